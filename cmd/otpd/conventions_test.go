@@ -22,7 +22,9 @@ func topCommands(t *testing.T) []*kong.Node {
 
 func TestEachCommandHasAHeading(t *testing.T) {
 	for _, command := range topCommands(t) {
-		listed := slices.ContainsFunc(headings, func(h heading) bool { return slices.Contains(h.commands, command.Name) })
+		listed := slices.ContainsFunc(headings, func(h heading) bool {
+			return slices.Contains(h.commands, command.Name)
+		})
 		assert.True(t, listed, "add %s to the headings in help.go", command.Name)
 		assert.LessOrEqual(t, len(command.Help), 64, "the help of %s does not fit into a line", command.Name)
 	}
@@ -37,7 +39,7 @@ var placeholders = map[string]string{
 // synonyms has names that no flag should have, each with the one to use instead.
 var synonyms = map[string]string{
 	"account": "player", "session": "player", "who": "player", "user": "player", "count": "limit", "max": "limit",
-	"force": "yes", "preview": "dry-run", "duration": "for", "cursor": "after", "before": "after",
+	"confirm": "yes", "preview": "dry-run", "duration": "for", "cursor": "after", "before": "after",
 }
 
 func TestTheSameThingHasTheSameFlag(t *testing.T) {

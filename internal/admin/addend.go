@@ -118,7 +118,8 @@ func isInteger(t *fields.Type) bool {
 // readElement reads the JSON of an element, by way of a map or list that has only this one.
 func (a *addend) readElement(text string) error {
 	var element any
-	if err := fields.ParseJSON(api.JSONOf(text, a.field.Type.Elem().Kind() == fields.KindString), &element); err != nil {
+	isString := a.field.Type.Elem().Kind() == fields.KindString
+	if err := fields.ParseJSON(api.JSONOf(text, isString), &element); err != nil {
 		return err
 	}
 
@@ -244,7 +245,7 @@ func (a *addend) addToNumber(t *fields.Type, value []byte) (sum []byte, change s
 	if limit, ok := new(big.Rat).SetString(least); ok && exact.Cmp(limit) < 0 {
 		return nil, "", fmt.Errorf("%s would be below its min of %s", text, least)
 	}
-	if a.isEntry() && least == "" && a.number.Sign() < 0 && exact.Sign() < 0 { // few bags declare that they have no debts
+	if a.isEntry() && least == "" && a.number.Sign() < 0 && exact.Sign() < 0 { // few bags declare a min
 		return nil, "", fmt.Errorf("%s would be below 0", text)
 	}
 

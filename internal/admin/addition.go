@@ -104,9 +104,11 @@ func (a *addition) claimName() error {
 	day := first.Began.UTC().Format(time.DateOnly)
 	switch {
 	case first.Digest != this.Digest:
-		return Errorf(http.StatusConflict, "the addition %s of %s has other amounts: use those, or a new name", a.name, day)
+		return Errorf(http.StatusConflict,
+			"the addition %s of %s has other amounts: use those, or a new name", a.name, day)
 	case this.Began.Sub(first.Began) > receipt.Life:
-		return Errorf(http.StatusConflict, "the addition %s of %s is older than %s, so it is no longer known who has it",
+		return Errorf(http.StatusConflict,
+			"the addition %s of %s is older than %s, so it is no longer known who has it",
 			a.name, day, when.Format(receipt.Life))
 	}
 	return nil

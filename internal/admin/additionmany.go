@@ -147,7 +147,9 @@ func (s *Server) addToMany(r *Request) (any, error) {
 	if err != nil && walk.result.Next == "" {
 		return nil, err
 	}
-	return walk.result, nil // the counts of whole pages are worth more than an error that the next request may meet again
+
+	// The counts of whole pages are worth more than an error, which the next request meets again if it lasts.
+	return walk.result, nil
 }
 
 // additionWalk is one request's part of the walk through the tables.

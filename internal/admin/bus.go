@@ -194,7 +194,7 @@ func (r *Request) OperatorOf(c do.Channel) string {
 		return ""
 	}
 	if api.IsRepl(c.ID) {
-		return replName
+		return api.ReplName
 	}
 	answers, _ := senderQuestion.AskAll(r, c.ID)
 	for _, a := range answers {

@@ -68,7 +68,8 @@ func (r *Request) destroy(id do.ID) error {
 		_, err = r.Bus().Ask(r.Context(), do.ObjectChannel(id), func(context uint32) wire.Body {
 			return deletionOf(context, schema, o)
 		})
-		if !errors.Is(err, wire.CodeActive) && !errors.Is(err, wire.CodeNoObject) && !errors.Is(err, wire.CodeConflict) {
+		loadedOrUnloaded := errors.Is(err, wire.CodeActive) || errors.Is(err, wire.CodeNoObject)
+		if !loadedOrUnloaded && !errors.Is(err, wire.CodeConflict) {
 			return err
 		}
 	}

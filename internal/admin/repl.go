@@ -13,9 +13,6 @@ import (
 // otpd repl --ai changes objects over the bus, so that it gets answers and updates in order. It reports each change
 // here first, and its outcome afterwards.
 
-// replName stands for the operator of a repl in the history.
-const replName = "(repl)"
-
 func replSubject() Subject {
 	return Subject{Title: "For otpd repl", Routes: []Route{
 		{"POST", "/repl", api.RoleDeveloper, "Adds a change to the audit log. Returns `ticket`.", (*Server).replBegin},

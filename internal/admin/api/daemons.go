@@ -39,6 +39,9 @@ type ReplOutcome struct {
 	Outcome Outcome `json:"outcome"`
 }
 
+// ReplName stands for the operator of otpd repl --ai in the history and the ledger.
+const ReplName = "(repl)"
+
 // ReplID returns an id for the channel of otpd repl --ai. It has the partition of operators, and no time.
 func ReplID(random uint64) do.ID { return do.NewID(math.MaxUint16, 0, random) }
 

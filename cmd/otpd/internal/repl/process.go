@@ -25,6 +25,8 @@ type process struct {
 	self do.Channel
 	now  func() time.Time
 
+	hasLedger bool // so all daemons can read the cause of a change
+
 	mu sync.Mutex
 	// Guarded by mu.
 	aliases map[do.ID]uint32
@@ -72,6 +74,7 @@ func join(ctx context.Context, url string) (_ carrier, _ *do.Schema, err error) 
 		p.close()
 		return nil, nil, fmt.Errorf("read the schema: %w", err)
 	}
+	p.hasLedger = s.HasLedger()
 	return p, s, nil
 }
 
@@ -97,6 +100,9 @@ func (p *process) readSchema(ctx context.Context) (*do.Schema, error) {
 }
 
 func (p *process) route(to do.Channel, body wire.Body) {
+	if p.hasLedger {
+		wire.SetCause(body, wire.Cause{Operator: api.ReplName})
+	}
 	p.bus.Route([]wire.Message{{To: []do.Channel{to}, From: p.self, Body: body}})
 }
 
