@@ -37,7 +37,8 @@ func (s *Server) deleteObject(r *Request) (any, error) {
 		return nil, Errorf(http.StatusUnprocessableEntity, "%s is an account: use otpd account delete", id)
 	}
 
-	deletion := api.ObjectDeletion{Object: Ref(r.Operator.Role, id, o.Class, o.Fields), Owned: !o.Owner.IsZero()}
+	deletion := api.ObjectDeletion{Object: Ref(r.Operator.Role, id, o.Class, o.Fields)}
+	deletion.Owned = o.Owner.Kind == do.KindSession || o.Owner.Kind == do.KindAccount // an AI can own objects, too
 	deletion.Below, deletion.More, err = r.listBelow(o)
 	if err != nil || dryRun == "true" {
 		return deletion, err

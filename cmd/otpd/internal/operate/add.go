@@ -51,8 +51,8 @@ func (c *objectAddCmd) Run() error {
 		return c.addToOne(asked)
 	}
 	if c.Once == "" && !c.DryRun {
-		return usageError("%q is not an id, and an addition to a class needs a name by which it can be resumed: "+
-			"add --once=NAME", c.Target)
+		return usageError("%q is not an id. For one player, otpd account objects PLAYER lists the ids. "+
+			"For a class, add --once=NAME, by which the addition can be resumed", c.Target)
 	}
 	asked.Class = c.Target
 	return c.addToMany(asked)
