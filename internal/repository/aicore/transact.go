@@ -275,8 +275,9 @@ func (t *transaction) gather() error {
 				return fmt.Errorf("repository: transact %s: %w: %v is not a db field", p.id, repository.ErrTransaction, f)
 			}
 			set := transactionSet{Pair: fields.Pair{Number: f.Number, Value: bytes.Clone(it.Value())}}
-			if old, ok := p.in.Saved(f.Number); ok {
-				set.old = bytes.Clone(old)
+			saved, _ := p.in.Saved(f.Number)
+			set.old = bytes.Clone(orInitial(f, saved))
+			if set.old != nil {
 				expect = append(expect, fields.Pair{Number: f.Number, Value: set.old})
 			} else {
 				p.where.Absent = append(p.where.Absent, f.Number)
@@ -294,6 +295,15 @@ func (t *transaction) gather() error {
 		return fmt.Errorf("repository: transact: %w: nothing is changed", repository.ErrTransaction)
 	}
 	return nil
+}
+
+// orInitial returns a field's value or, if nobody has set it, what a new row has. That is nil unless the field is
+// required or has a default.
+func orInitial(f *do.Field, value []byte) []byte {
+	if value == nil && (f.Keywords.Has(fields.Required) || f.Default != nil) {
+		return f.Initial()
+	}
+	return value
 }
 
 // noteSaved tells the handler of a committed transaction which fields that has changed.
@@ -403,7 +413,7 @@ func (ts *transactions) apply(t *transaction) {
 				continue
 			}
 			switch {
-			case !o.Writes(f.Number) && !repository.Equal(o.Values[f.Slot], set.old):
+			case !o.Writes(f.Number) && !repository.Equal(orInitial(f, o.Values[f.Slot]), set.old):
 				// The present value is newer.
 			case set.other:
 				// Somebody has set it to the old value, before the transaction or after it. Only the State knows.
