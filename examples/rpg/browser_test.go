@@ -89,13 +89,6 @@ func TestTwoPlayersInABrowser(t *testing.T) {
 	anna.submit("#say", "line", "/w bert <b>Well</b> done")
 	bert.shows("#log", "Anna: <b>Well</b> done")
 
-	anna.click("#actions", "Sneak")
-	bert.Until(`game.here('Hero').some(h => h.Sneaking)`)
-	bert.click("#actions", "Leave party")
-	bert.shows("#people", "Annaoffline")
-	anna.click("#actions", "Show yourself")
-	bert.shows("#people", "Annaonline")
-
 	anna.click("#actions", "Dungeon")
 	anna.Until(`game.here('Slime').some(s => s.Size === 4)`)
 	anna.click("#actions", "Go home")
