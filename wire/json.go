@@ -434,6 +434,9 @@ func (j *JSON) moved(context uint32, done bool) *ClientLocation {
 
 // oneField returns the fields of a set of one field.
 func oneField(n fields.Number, value []byte) fields.Map {
+	if len(value) == 0 { // a decoded frame has no value for a field that was unset
+		value = fields.AppendNil(nil)
+	}
 	return fields.MapOf(fields.Pair{Number: n, Value: value})
 }
 
