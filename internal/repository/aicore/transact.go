@@ -288,6 +288,10 @@ func (t *transaction) gather() error {
 			return fmt.Errorf("repository: transact %s: %w: its row is changed and removed, but Remove got no version "+
 				"to compare: pass it the Row that was read", p.id, repository.ErrTransaction)
 		}
+		if p.showsAndMoves() {
+			return fmt.Errorf("repository: transact %s: %w: it stops hiding and gets a new position, which its "+
+				"old cell would see: change both after Transact", p.id, repository.ErrTransaction)
+		}
 		p.where.Fields, p.where.Expect = fields.MapOf(pairs...), fields.MapOf(expect...)
 		changed = changed || len(pairs) > 0
 	}
@@ -304,6 +308,22 @@ func orInitial(f *do.Field, value []byte) []byte {
 		return f.Initial()
 	}
 	return value
+}
+
+// showsAndMoves reports whether a hidden object becomes visible and changes its position. It would get to its new cell
+// only after the transaction.
+func (p *transactionPart) showsAndMoves() bool {
+	shows, moves := false, false
+	for _, set := range p.sets {
+		switch words := p.in.Object().Class().Field(set.Number).Keywords; {
+		case bytes.Equal(set.old, set.Value):
+		case words.Has(fields.Hidden):
+			shows = bytes.Equal(set.old, fields.AppendBool(nil, true))
+		case words.Has(fields.Position):
+			moves = true
+		}
+	}
+	return shows && moves
 }
 
 // noteSaved tells the handler of a committed transaction which fields that has changed.

@@ -249,3 +249,37 @@ func TestVanishingShowsNothingOfTheLeap(t *testing.T) {
 		require.Contains(t, g.Saw("guard"), "boo")
 	})
 }
+
+func TestHidingInsideTransact(t *testing.T) {
+	playOnMoor(t, func(t *testing.T, g *moorGame) {
+		near, far := g.join("near", Tile{1, 1}), g.join("far", Tile{90, 1})
+		coffer := &Coffer{Pos: Tile{2, 1}, Buried: true}
+		g.change(func() { require.NoError(t, g.repo.Create(coffer, onMoor(1, coffer.Pos))) })
+		sees := func(p moorPlayer) bool { return client.Find[Coffer](p.client, coffer.ID()) != nil }
+		transact := func(ctx context.Context, buried bool, x float64) error {
+			c := ai.Find[Coffer](g.repo, coffer.ID())
+			return g.repo.Transact(ctx, func() error {
+				c.Pos.X = x
+				c.Buried = buried
+				return nil
+			}, &c.Object)
+		}
+
+		g.Do(g.repo, func(ctx context.Context) error { return transact(ctx, false, 2) })
+		require.True(t, sees(near))
+
+		g.Do(g.repo, func(ctx context.Context) error { return transact(ctx, true, 17.25) })
+		require.False(t, sees(near))
+		require.NotContains(t, g.Saw("near"), "17.25")
+
+		g.Do(g.repo, func(ctx context.Context) error {
+			require.ErrorIs(t, transact(ctx, false, 91.25), ai.ErrTransaction)
+			require.NoError(t, transact(ctx, true, 91.25))
+			coffer.Buried = false
+			return g.repo.Walk(&coffer.Object)
+		})
+		g.Advance(time.Second)
+		require.True(t, sees(far))
+		require.NotContains(t, g.Saw("near"), "91.25")
+	})
+}
