@@ -153,13 +153,19 @@ func (c clearance) had(kind string, to any) bool {
 	})
 }
 
+// orphaned reports whether a phase has outlasted its parent, which then hides it no longer.
+func (c clearance) orphaned(p *phase) bool {
+	died := c.w.told.died[p.parent]
+	return died != 0 && p.until >= died
+}
+
 func (c clearance) sees(p *phase) bool {
 	switch {
 	case c.had("Owner", p.id), c.had("Sight", p.id):
 		return true
 	case hiddenIn(p.class, p.values) && !c.had("Party", partyIn(p.class, p.values)), c.visited[p.parent]:
 		return false
-	case !slices.Contains(c.w.spies, p.parent), len(c.lives[p.parent]) == 0, c.w.told.died[p.parent] != 0:
+	case !slices.Contains(c.w.spies, p.parent), len(c.lives[p.parent]) == 0, c.orphaned(p):
 		return true
 	}
 

@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"cmp"
+	"math/rand/v2"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -13,7 +15,8 @@ func TestSecrets(t *testing.T) {
 	tier.Integration(t)
 
 	var sum Counters
-	for s := *seed; s < *seed+uint64(max(*seeds/2, 4)); s++ {
+	first := cmp.Or(*seed, rand.Uint64N(1e12)+1)
+	for s := first; s < first+uint64(max(*seeds/2, 4)); s++ {
 		calm, crowds := s%2 == 0, s%4 >= 2
 		r, err := Run(s, Options{Secrets: true, Calm: calm, Crowds: crowds, Steps: 5000})
 		require.NoError(t, err,
