@@ -188,7 +188,7 @@ func (t *session) inPartyOf(o *object) bool {
 // setParty notes the party that m, an entry or a set, has for an object. Whoever is in one party by that, is shown the
 // values that only members see.
 func (ob *objects) setParty(o *object, m fields.Map) {
-	if o.class == nil || !o.class.Marks().Has(fields.PartyID) {
+	if o.class == nil || (o.party == 0 && !o.class.Marks().Has(fields.PartyID)) { // the field may have been retired
 		return
 	}
 	party := partyAfter(o.class, m, o.party)

@@ -145,7 +145,7 @@ func (vs *views) learn(o *object, e *wire.Entry) {
 	o.version = e.Version
 	vs.objects.setParty(o, e.Fields)
 
-	hidden := hiddenInEntry(o.class, e.Fields) || (o.hidden && !vs.objects.schema.explains(e))
+	hidden := hiddenInEntry(o.class, e.Fields)
 	if hidden != o.hidden || party != o.party {
 		vs.setHidden(o, hidden)
 	}
@@ -153,7 +153,7 @@ func (vs *views) learn(o *object, e *wire.Entry) {
 
 // beforeUpdate ends the views that an update forbids, so that their sessions get none of its values.
 func (vs *views) beforeUpdate(u *wire.Update) {
-	if u.Latest {
+	if u.Latest || !vs.zones.schema.hides {
 		return
 	}
 	o := vs.objects.byID[u.DO]
@@ -164,9 +164,6 @@ func (vs *views) beforeUpdate(u *wire.Update) {
 	hidden := hiddenAfter(o.class, u.Fields, o.hidden)
 	if hidden == o.hidden && (!hidden || partyAfter(o.class, u.Fields, o.party) == o.party) {
 		return
-	}
-	if hidden && o.place != nil && !vs.objects.schema.explains(&wire.Entry{Class: o.number, Fields: u.Fields}) {
-		o.place.withheld = true
 	}
 	vs.objects.setParty(o, u.Fields)
 	vs.setHidden(o, hidden)
@@ -238,27 +235,18 @@ func hiddenInEntry(class *do.Class, values fields.Map) bool {
 	return isTrue(value)
 }
 
-// hiddenAfter reports whether an object is hidden after a set. A bool of a newer schema may be the one that hides it,
-// so it counts until the agent has that schema.
+// hiddenAfter reports whether an object is hidden after a set. A field that the agent does not know hides nothing:
+// States send a schema with a hidden field ahead of its values.
 func hiddenAfter(class *do.Class, set fields.Map, hidden bool) bool {
-	for f, value := range class.Entries(set) {
-		if f != nil && f.Keywords.Has(fields.Hidden) {
-			return isTrue(value)
-		}
-		if f == nil && isTrue(value) && !class.Marks().Has(fields.Hidden) && !declaresAll(class, set) {
-			return true
-		}
+	f := class.Marked(fields.Hidden)
+	if f == nil {
+		return hidden
+	}
+
+	if value, ok := set.Get(f.Number); ok {
+		return isTrue(value)
 	}
 	return hidden
-}
-
-func declaresAll(class *do.Class, set fields.Map) bool {
-	for n := range set.Numbers() {
-		if !class.Declares(n) {
-			return false
-		}
-	}
-	return true
 }
 
 func isTrue(value []byte) bool {
@@ -273,7 +261,7 @@ func partyAfter(class *do.Class, values fields.Map, party uint64) uint64 {
 		return 0
 	}
 
-	if value, ok := values.Get(f.Number); ok {
+	if value, ok := ruleValues(class, values).Get(f.Number); ok {
 		party, _, _ = fields.ReadUint(value) // checked by the object's State
 	}
 	return party
@@ -451,15 +439,21 @@ func (s *State) secretsChanged() {
 	s.watching.askAll(true)
 }
 
-// secretFields lists the fields of a schema that are hidden or watched. schema may be nil.
+// secretFields lists the fields of a schema that are hidden or watched, and the parties in a game that hides.
+// schema may be nil.
 func secretFields(schema *do.Schema) (names []string) {
 	if schema == nil {
 		return nil
 	}
 
+	words := fields.Hidden | fields.Watched
+	if schema.Marks().Has(fields.Hidden) {
+		words |= fields.PartyID
+	}
+
 	for _, class := range schema.Classes() {
 		for _, f := range class.Fields() {
-			if f.Keywords.Any(fields.Hidden | fields.Watched) {
+			if f.Keywords.Any(words) {
 				names = append(names, f.String())
 			}
 		}

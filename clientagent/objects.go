@@ -139,12 +139,13 @@ func (ob *objects) learnSet(o *object, u *wire.Update) {
 	ob.setParty(o, u.Fields)
 	ob.setWatched(o, u.Fields)
 	if o.class.Marks().Has(fields.Auto) {
+		set := ruleValues(o.class, u.Fields)
 		for _, k := range o.viewers {
-			ob.zones.setAuto(k, u.Fields)
+			ob.zones.setAuto(k, set)
 		}
 	}
 	if o.class.Marks().Has(fields.Open) {
-		ob.zones.openSet(o, u.Fields)
+		ob.zones.openSet(o, ruleValues(o.class, u.Fields))
 	}
 }
 

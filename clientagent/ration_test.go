@@ -88,6 +88,24 @@ func TestViewsOfACrowdBecomeExact(t *testing.T) {
 	}
 }
 
+func TestWhyKnowsThatHiddenObjectsIgnoreDetail(t *testing.T) {
+	g := newThrong(t, Config{}, 1, 3)
+	g.populate(1, 0, 0)
+	g.populate(1, 3, 3)
+	c := g.join(0, false)
+	g.setDetail(do.Detail{Rate: 20, Half: 2, Quarter: 3})
+	g.run(time.Second)
+
+	id := g.walkers[1].DO
+	visible, _ := g.s.Explain(c.id, id, Facts{})
+	g.s.objects.byID[id].hidden = true
+	hidden, _ := g.s.Explain(c.id, id, Facts{})
+
+	const note = "Its cell is at a distance of 3, so the grid's detail sends its latest values every 200ms."
+	require.Contains(t, visible.Because, note)
+	require.NotContains(t, hidden.Because, note)
+}
+
 func TestDetailByDistance(t *testing.T) {
 	g := newThrong(t, Config{}, 1, 3)
 	for distance := range int32(4) {

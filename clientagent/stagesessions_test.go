@@ -20,6 +20,7 @@ import (
 //	stuck client1 / unstuck client1                  its output is printed, but does not count as written
 //	unwritten client1 10                             so many bytes of it are left
 //	deny client1 avatar1 [serial=2] [HP=1]           its State refuses a set without a context, or a latest value
+//	tellstates                                       announce, but only the States hear it
 //	choose agent2 / sendoff                          the two halves of give
 //	trace SchemaGet OfferHeir                        prints these messages from now on
 //	refusals                                         prints the errors of the first agent's Steps since the last time
@@ -44,6 +45,13 @@ func (s *stage) sessionCommand(cmd *scenario.Command) (ok bool, err error) {
 		n, err := strconv.Atoi(cmd.Word(1))
 		s.give(&wire.SessionDrained{Session: c.id, Pending: uint32(n)})
 		return true, err
+	case "tellstates":
+		for version := range uint32(2) {
+			s.net.Send(wire.Message{
+				To: []do.Channel{do.Control(do.RoleStateServer)}, From: do.Control(do.RoleDatabase),
+				Body: &wire.SchemaRecord{Version: 1 + version, Text: s.world.Schema.Text(), Partitions: 4},
+			})
+		}
 	case "deny":
 		b := &wire.Failed{Of: wire.TypeSetFields, DO: s.world.ID(cmd.Word(1)), Code: wire.CodeDenied, Text: "not now"}
 		b.Fields = s.refusedValues(cmd)

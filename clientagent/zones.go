@@ -243,7 +243,7 @@ func (zs *zones) update(u *wire.Update) {
 		return
 	}
 	zs.updateLineage(r, u.Fields)
-	if zs.read(r, u.Fields) {
+	if zs.read(r, ruleValues(r.class, u.Fields)) {
 		zs.noteChange(r)
 	}
 }

@@ -116,5 +116,10 @@ func (f *Field) Audience() fields.Relation {
 	if f.IsDetail() {
 		return f.Keywords.Audience() | fields.Enters
 	}
-	return f.Keywords.Audience()
+
+	r := f.Keywords.Audience()
+	for _, part := range f.Parts {
+		r |= part.Audience()
+	}
+	return r
 }

@@ -8,9 +8,22 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// Client agents decide who sees a hidden object, and keep nothing of one that nobody sees. A State helps them in two
-// ways: it publishes the entry again when more clients may see the object, and it orders the steps of a bundle so that
-// they give nothing away.
+// Client agents decide who sees a hidden object, and keep nothing of one that nobody sees. A State helps them in three
+// ways: it passes on new schemas, it publishes the entry again when more clients may see the object, and it orders the
+// steps of a bundle so that they give nothing away.
+
+// passOnSecrets sends an update of the schema to the agents if the game has secrets. The database does that too, but
+// its message may come after the first value of a new hidden field. A State's first schema is no update: it may be a
+// saved one, which the database no longer has.
+func (ss *schemas) passOnSecrets(b *wire.SchemaRecord, out *wire.Outbox) {
+	if ss.schemaVersion == 0 || !ss.schema.Marks().Any(fields.Hidden|fields.Watched) {
+		return
+	}
+
+	record := *b
+	record.Context = 0
+	out.SendTo(do.Control(do.RoleClientAgent), ss.self, &record)
+}
 
 func isTrue(value []byte) bool {
 	is, _, err := fields.ReadBool(value)

@@ -122,6 +122,7 @@ func (ss *schemas) newSchema(b *wire.SchemaRecord, out *wire.Outbox) error {
 	}
 	before := ss.classes
 	ss.learn(schema)
+	ss.passOnSecrets(b, out)
 	ss.schemaVersion = b.Version
 	ss.state.awakeRows.restart()
 	ss.state.revivals.begin(before, out)
