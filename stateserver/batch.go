@@ -153,6 +153,7 @@ func (rs *rows) send(out *wire.Outbox) {
 		groups, rs.stuck, rs.stuckSince = append(rs.stuck, groups...), nil, 0
 	}
 	b, all := &batch{sent: rs.now}, &wire.DBWriteAll{Writes: make([]wire.DBWrite, 0, len(groups)), Longer: rs.longer}
+	all.Notes = rs.roomForNotes(groups)
 	for _, g := range groups {
 		switch {
 		case len(g.members) == 0:

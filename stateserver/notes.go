@@ -134,6 +134,23 @@ func (rs *rows) weighNotes(n *rowNotes, bytes int) {
 	rs.noteBytes += bytes
 }
 
+// roomForNotes returns an empty list that can take the notes of some groups, or nil if they have none.
+func (rs *rows) roomForNotes(groups []*group) []wire.Note {
+	if rs.noteBytes == 0 {
+		return nil
+	}
+
+	n := 0
+	for _, g := range groups {
+		for _, w := range g.members {
+			if w.notes != nil {
+				n += len(w.notes.list)
+			}
+		}
+	}
+	return slices.Grow([]wire.Note(nil), n)
+}
+
 // send appends the notes to those of a batch. Any later attempt may find them stored. n may be nil.
 func (n *rowNotes) send(batch []wire.Note) []wire.Note {
 	if n == nil {

@@ -71,9 +71,10 @@ type batch struct {
 
 	borrowed *pooledJob
 
-	notes  int // of all operations
-	booked []bookedWrite
-	book   *ledger.Book
+	notes     int // of all operations
+	booked    []bookedWrite
+	book      *ledger.Book
+	runsApart bool
 }
 
 // isWrite reports whether an operation changes anything.

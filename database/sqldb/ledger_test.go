@@ -179,6 +179,63 @@ func TestLedgerHasEachStepOfARepeatedWriteOnce(t *testing.T) {
 	})
 }
 
+func TestLedgerEntryThatIsStoredAlreadyStopsNoWrite(t *testing.T) {
+	t.Parallel()
+	both(t, func(t *testing.T, address string) {
+		m := newMarket(t, opened(t, address))
+		steps := m.op(database.OpSet, 0, "Gold=100",
+			m.note(wire.NoteSet, 0, "Gold=90"), m.note(wire.NoteSet, 0, "Gold=100"))
+
+		m.must(inGroup(steps))
+		m.must(inGroup(steps), inGroup(m.whole(database.OpSet, 1, "Gold=2")))
+		m.added("0 set Gold 100>90 -10", "0 set Gold 90>100 +10", "1 set Gold 100>2 -98")
+	})
+}
+
+func TestLedgerHasAllOfABatchThatIsStoredInParts(t *testing.T) {
+	t.Parallel()
+	onAllBackends(t, func(m *market) {
+		var notes []wire.Note
+		for n := range entriesAtOnce {
+			notes = append(notes, m.note(wire.NoteSet, 0, fmt.Sprint("Gold=", entriesAtOnce-n)))
+		}
+
+		m.must(inGroup(m.op(database.OpSet, 0, "Gold=1", notes...), m.whole(database.OpSet, 1, "Gold=2")))
+		m.seen += entriesAtOnce - 1
+		m.added("0 set Gold 2>1 -1", "1 set Gold 100>2 -98")
+	})
+}
+
+func TestLedgerReadsFewRowsOfATableThatHasGrown(t *testing.T) {
+	t.Parallel()
+	ctx, address := t.Context(), newPostgres(t)
+	b := opened(t, address)
+
+	const fill = "INSERT INTO grows SELECT md5(n::text)::uuid FROM generate_series"
+	raw(t, address, "CREATE TABLE grows (id uuid PRIMARY KEY)", fill+"(1, 180) n", "ANALYZE grows")
+
+	var ids []do.ID
+	for n := range 10 {
+		ids = append(ids, nth(n))
+	}
+
+	require.NoError(t, b.engine.transact(ctx, writing, func(tx transaction) error {
+		find := func() {
+			_, err := selectByIDs(ctx, tx, b.d, "SELECT id FROM grows WHERE id", ids)
+			require.NoError(t, err)
+		}
+		for range 10 { // PostgreSQL settles on a plan after five
+			find()
+		}
+		require.NoError(t, execute(ctx, tx, statement{sql: fill + "(181, 10000) n"}))
+		find()
+
+		scanned, err := countOf(ctx, tx, "SELECT seq_tup_read FROM pg_stat_xact_user_tables WHERE relname = 'grows'")
+		require.Less(t, scanned, int64(5000))
+		return err
+	}))
+}
+
 func TestLedgerLacksWhatWasNotWritten(t *testing.T) {
 	t.Parallel()
 	onAllBackends(t, func(m *market) {

@@ -72,10 +72,14 @@ func (r *replacement) renameInLedger(ctx context.Context, change *migration.Chan
 }
 
 // insertEntries stores entries of the ledger.
-func insertEntries(ctx context.Context, tx transaction, d dialect, entries []ledger.Entry) error {
+func insertEntries(ctx context.Context, tx transaction, d dialect, entries []ledger.Entry, skipStored bool) error {
 	for len(entries) > 0 {
 		values, n := entryValues(d, entries)
-		values.sql = "INSERT INTO otpd_ledger (" + ledgerColumns + ") " + values.sql + " ON CONFLICT DO NOTHING"
+		values.sql = "INSERT INTO otpd_ledger (" + ledgerColumns + ") " + values.sql
+		if skipStored {
+			values.sql += " ON CONFLICT DO NOTHING"
+		}
+
 		if _, err := exchange(ctx, tx, []statement{values}); err != nil {
 			return err
 		}
@@ -124,45 +128,65 @@ func unlessNull(value any, valid bool) any {
 	return value
 }
 
-// entryArrays has one array for each column. Typed slices save the driver a lookup for each value.
+// entryArrays has one array for each column. In a FROM clause, PostgreSQL would first copy each into a table.
 func entryArrays(list []ledger.Entry) statement {
 	type entry = *ledger.Entry
 	id := func(id do.ID) pgtype.UUID { return pgtype.UUID{Bytes: id, Valid: !id.IsZero()} }
+	name := func(name string) pgtype.Text { return pgtype.Text{String: name, Valid: true} }
 
-	const text = "SELECT * FROM unnest($1::uuid[], $2::timestamptz[], $3::bigint[], $4::text[], $5::uuid[], " +
-		"$6::text[], $7::uuid[], $8::uuid[], $9::bigint[], $10::text[], $11::text[], $12::text[], $13::text[], " +
-		"$14::float8[], $15::text[], $16::uuid[], $17::text[], $18::text[], $19::text[], $20::boolean[])"
+	const text = "SELECT unnest($1::uuid[]), unnest($2::timestamptz[]), unnest($3::bigint[]), unnest($4::text[]), " +
+		"unnest($5::uuid[]), unnest($6::text[]), unnest($7::uuid[]), unnest($8::uuid[]), unnest($9::bigint[]), " +
+		"unnest($10::text[]), unnest($11::text[]), unnest($12::text[]), unnest($13::text[]), unnest($14::float8[]), " +
+		"unnest($15::text[]), unnest($16::uuid[]), unnest($17::text[]), unnest($18::text[]), unnest($19::text[]), " +
+		"unnest($20::boolean[])"
 	return statement{text, []any{
 		arrayOf(list, func(e entry) pgtype.UUID { return id(e.ID) }),
-		arrayOf(list, entry.Time),
-		arrayOf(list, func(e entry) int64 { return int64(e.Tx) }),
-		arrayOf(list, func(e entry) string { return string(e.Kind) }),
+		arrayOf(list, func(e entry) pgtype.Timestamptz { return pgtype.Timestamptz{Time: e.Time(), Valid: true} }),
+		arrayOf(list, func(e entry) pgtype.Int8 { return pgtype.Int8{Int64: int64(e.Tx), Valid: true} }),
+		arrayOf(list, func(e entry) pgtype.Text { return name(string(e.Kind)) }),
 		arrayOf(list, func(e entry) pgtype.UUID { return id(e.Object) }),
-		arrayOf(list, func(e entry) string { return e.Class }),
+		arrayOf(list, func(e entry) pgtype.Text { return name(e.Class) }),
 		arrayOf(list, func(e entry) pgtype.UUID { return id(e.Owner) }),
 		arrayOf(list, func(e entry) pgtype.UUID { return id(e.At.Parent) }),
 		arrayOf(list, func(e entry) pgtype.Int8 { return pgtype.Int8{Int64: int64(e.At.Zone), Valid: !e.At.IsZero()} }),
-		arrayOf(list, func(e entry) string { return e.Field }),
+		arrayOf(list, func(e entry) pgtype.Text { return name(e.Field) }),
 		arrayOf(list, keyText),
 		arrayOf(list, func(e entry) pgtype.Text { return nullText(e.Old) }),
 		arrayOf(list, func(e entry) pgtype.Text { return nullText(e.New) }),
-		arrayOf(list, func(e entry) float64 { return e.Amount }),
+		arrayOf(list, func(e entry) pgtype.Float8 { return pgtype.Float8{Float64: e.Amount, Valid: true} }),
 		arrayOf(list, func(e entry) pgtype.Text { return nullText(e.By.Handler) }),
 		arrayOf(list, func(e entry) pgtype.UUID { return id(e.By.Account) }),
 		arrayOf(list, func(e entry) pgtype.Text { return nullText(e.By.Operator) }),
 		arrayOf(list, callerText),
 		arrayOf(list, othersText),
-		arrayOf(list, func(e entry) bool { return e.Merged }),
+		arrayOf(list, func(e entry) pgtype.Bool { return pgtype.Bool{Bool: e.Merged, Valid: true} }),
 	}}
 }
 
-func arrayOf[T any](entries []ledger.Entry, value func(*ledger.Entry) T) []T {
-	array := make([]T, len(entries))
-	for i := range entries {
-		array[i] = value(&entries[i])
-	}
-	return array
+// entryArray is one column of some entries. For a slice, the driver would allocate a copy of each element.
+type entryArray[T any] struct {
+	entries []ledger.Entry
+	value   func(*ledger.Entry) T
+	element T // the driver encodes it before it asks for the next one
 }
+
+func arrayOf[T any](entries []ledger.Entry, value func(*ledger.Entry) T) pgtype.ArrayGetter {
+	return &entryArray[T]{entries: entries, value: value}
+}
+
+// Dimensions implements pgtype.ArrayGetter.
+func (a *entryArray[T]) Dimensions() []pgtype.ArrayDimension {
+	return []pgtype.ArrayDimension{{Length: int32(len(a.entries)), LowerBound: 1}}
+}
+
+// Index implements pgtype.ArrayGetter.
+func (a *entryArray[T]) Index(i int) any {
+	a.element = a.value(&a.entries[i])
+	return &a.element
+}
+
+// IndexType implements pgtype.ArrayGetter.
+func (a *entryArray[T]) IndexType() any { return &a.element }
 
 // nullText returns a text that the database accepts, or NULL for an empty one.
 func nullText(text string) pgtype.Text { return pgtype.Text{String: storable(text), Valid: text != ""} }

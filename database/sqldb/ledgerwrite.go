@@ -26,9 +26,19 @@ type bookedWrite struct {
 	job *job // of its whole group or transaction
 }
 
+// size returns the bytes of the values in the write and its notes.
+func (w *bookedWrite) size() int {
+	n := len(w.Fields)
+	for i := range w.Notes {
+		n += len(w.Notes[i].Fields)
+	}
+	return n
+}
+
 // openBook reads what the entries of the batch depend on. In a batch that runs apart, only the jobs on a table that
 // cannot be read fail.
 func (b *batch) openBook(ctx context.Context, tx transaction, runsApart bool) error {
+	b.runsApart = runsApart
 	b.findBooked()
 	if len(b.booked) == 0 {
 		return nil
@@ -74,6 +84,7 @@ func (b *batch) findBooked() {
 		return
 	}
 
+	b.booked = make([]bookedWrite, 0, min(len(b.named), b.notes))
 	for _, j := range b.jobs {
 		for _, part := range j.onTables() {
 			if w, matters := database.LedgerWrite(part.op, part.result.Class); matters {
@@ -128,25 +139,55 @@ func (b *batch) failBooked(class *do.Class, err error) error {
 	return nil
 }
 
+// Entries are stored whenever there are so many, or their writes have so many bytes. After an outage, making all of a
+// batch's entries first could exceed idleLimit, and take many times the memory of its notes.
+const (
+	entriesAtOnce = 1000
+	bytesAtOnce   = 1 << 20
+)
+
 // closeBook stores the entries of the writes that the batch has done.
 func (b *batch) closeBook(ctx context.Context, tx transaction) error {
 	if len(b.booked) == 0 {
 		return nil
 	}
+	if b.impatient() {
+		tx = &opening{transaction: tx, before: []statement{usualWait}, judge: func([][]sqlRow) error { return nil }}
+	}
 
-	b.book.Entries = make([]ledger.Entry, 0, max(len(b.booked), b.notes))
+	b.book.Entries = make([]ledger.Entry, 0, min(max(len(b.booked), b.notes), entriesAtOnce))
+	size := 0
 	for i := range b.booked {
 		w := &b.booked[i]
 		doneBefore := w.job.several != nil && len(w.job.result.Rows) == 0
-		if w.job.result.Err == nil && !doneBefore {
-			b.book.Add(&w.Write)
+		if w.job.result.Err != nil || doneBefore {
+			continue
+		}
+
+		b.book.Add(&w.Write)
+		size += w.size()
+		if len(b.book.Entries) >= entriesAtOnce || size >= bytesAtOnce {
+			if err := b.storeEntries(ctx, tx); err != nil {
+				return err
+			}
+			size = 0
 		}
 	}
+	return b.storeEntries(ctx, tx)
+}
 
-	if b.impatient() && len(b.book.Entries) > 0 {
-		tx = &opening{transaction: tx, before: []statement{usualWait}, judge: func([][]sqlRow) error { return nil }}
+// storeEntries moves the entries of the book to the table. It rarely has one of them already, and PostgreSQL inserts
+// faster if it need not allow for that. So there only a batch that runs apart does.
+func (b *batch) storeEntries(ctx context.Context, tx transaction) error {
+	_, onPostgres := b.d.(postgresDialect)
+	skipStored := b.runsApart || !onPostgres
+
+	err := insertEntries(ctx, tx, b.d, b.book.Entries, skipStored)
+	b.book.Entries = b.book.Entries[:0]
+	if _, stored := errors.AsType[*uniqueError](err); stored && !skipStored {
+		return errApart
 	}
-	return ledgerError(insertEntries(ctx, tx, b.d, b.book.Entries))
+	return ledgerError(err)
 }
 
 // usualWait undoes shortWait. Vacuum locks the ledger for a moment when it returns the pages of expired entries.
@@ -164,17 +205,31 @@ func ledgerError(err error) error {
 	return fmt.Errorf("%w: the table %s: %s", database.ErrFailed, ledgerName, withoutValue(err).Error())
 }
 
+// PostgreSQL would keep the plan that it has made while a table was small, until the table is analyzed. That plan
+// compares each row with each id.
+var (
+	freshPlans = statement{sql: "SET LOCAL plan_cache_mode = force_custom_plan"}
+	usualPlans = statement{sql: "SET LOCAL plan_cache_mode TO DEFAULT"}
+)
+
 // selectByIDs runs a query that ends with a column, for the rows that have one of some ids there.
 func selectByIDs(ctx context.Context, tx transaction, d dialect, query string, ids []do.ID) (all []sqlRow, _ error) {
 	for some := range slices.Chunk(ids, wire.ChunkRows) {
 		q := builder{d: d}
 		q.text("%s %s", query, q.among(some))
 
-		rows, err := tx.query(ctx, q.statement())
+		statements := []statement{q.statement()}
+		if _, ok := d.(postgresDialect); ok {
+			statements = []statement{freshPlans, q.statement(), usualPlans}
+		}
+
+		answers, err := exchange(ctx, tx, statements)
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, rows...)
+		for _, rows := range answers {
+			all = append(all, rows...)
+		}
 	}
 	return all, nil
 }
