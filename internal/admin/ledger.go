@@ -47,12 +47,10 @@ func (s *Server) searchLedger(r *Request) (any, error) {
 		}
 		return err
 	}
-	if f.Before.IsZero() {
-		target := cmp.Or(unlessZero(f.Owner), r.Param("object"), r.Param("zone"), r.Param("with"))
-		err = r.Audit(Change{Action: "ledger search", Target: target}, search)
-	} else {
-		err = search(nil)
-	}
+
+	// Later pages are audited too, since any search can pass for one.
+	target := cmp.Or(unlessZero(f.Owner), r.Param("object"), r.Param("zone"), r.Param("with"))
+	err = r.Audit(Change{Action: "ledger search", Target: target}, search)
 	return page, err
 }
 
