@@ -260,6 +260,8 @@ type migrateUpCmd struct {
 	Replace bool `help:"Also accept a schema that is incompatible with the database's. Values are carried over by name, including those of the saved world; those that no longer fit are set aside and listed. Stop the daemon first."`
 	Grow    bool `help:"Also accept a schema with longer structs or arrays. All values are kept, including those of the saved world. Stop the daemon first."`
 	Tighten bool `help:"With --replace: also apply the limits that earlier releases have tightened. Values beyond them are reset, and set aside."`
+
+	AllTables bool `help:"Also create the tables for mutes, maintenance and the alarms of sums, for daemons that may not create tables."`
 }
 
 // Run applies the plan.
@@ -270,6 +272,7 @@ func (c migrateUpCmd) Run(out io.Writer, notices noticeWriter) error {
 	}
 	m.Replace, m.Grow = c.Replace, c.Grow
 	m.Tighten = c.Tighten
+	m.AllTables = c.AllTables
 	return m.Up(context.Background())
 }
 

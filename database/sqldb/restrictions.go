@@ -171,7 +171,7 @@ func (b *Backend) putRestriction(id string, terms *Terms) statement {
 
 // restrict makes changes in one transaction.
 func (b *Backend) restrict(ctx context.Context, changes ...statement) error {
-	if err := b.makeRestrictions(ctx); err != nil {
+	if err := b.MakeRestrictionTable(ctx); err != nil {
 		return err
 	}
 
@@ -193,16 +193,8 @@ func (b *Backend) restrictIn(ctx context.Context, tx transaction, changes ...sta
 	return nil
 }
 
-// PrepareRestrictions, for otpd's own packages, makes the table of restrictions on PostgreSQL, where the user of the
-// daemons may not be allowed to.
-func (b *Backend) PrepareRestrictions(ctx context.Context) error {
-	if !b.isPostgres() {
-		return nil
-	}
-	return b.makeRestrictions(ctx)
-}
-
-func (b *Backend) makeRestrictions(ctx context.Context) error {
+// MakeRestrictionTable, for otpd's own packages, creates the table for mutes and maintenance, unless it exists.
+func (b *Backend) MakeRestrictionTable(ctx context.Context) error {
 	exists := func(tx transaction) (bool, error) { return b.hasRestrictions(ctx, tx) }
 	there, err := read(ctx, b, "look for "+restrictionName, exists)
 	if err != nil || there {
@@ -220,7 +212,7 @@ func (b *Backend) makeRestrictions(ctx context.Context) error {
 	})
 	if errors.Is(err, database.ErrDenied) && !errors.Is(err, database.ErrReadOnly) {
 		return fmt.Errorf("database: the table for mutes and maintenance is missing: "+
-			"run otpd migrate up as the owner of the tables: %w", err)
+			"run otpd migrate up --all-tables as the owner of the tables: %w", err)
 	}
 	return err
 }

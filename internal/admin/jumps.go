@@ -42,8 +42,8 @@ func (s *Server) recordJump(ctx context.Context, sum *watch.Sum, before, after a
 	}
 
 	if err := s.storeJump(ctx, sum.Name, j); err != nil && ctx.Err() == nil {
-		s.Log.Warn("the jump of a sum cannot be stored; if its table is missing, run otpd migrate up as the owner",
-			"sum", sum.Name, "err", err)
+		s.Log.Warn("the jump of a sum cannot be stored; if its table is missing, "+
+			"run otpd migrate up --all-tables as the owner", "sum", sum.Name, "err", err)
 	}
 	return attributes
 }

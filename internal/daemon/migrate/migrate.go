@@ -34,6 +34,10 @@ type Command struct {
 	Grow    bool            // accept longer structs and arrays
 	Tighten bool            // with Replace: see migration.Options
 
+	// AllTables also creates the tables that a daemon would create at their first use. It is not the default, because
+	// release 0.4.0 cannot copy a database that has them.
+	AllTables bool
+
 	JSON         bool
 	Out, Notices io.Writer
 
@@ -294,19 +298,13 @@ func (c *Command) Up(ctx context.Context) error {
 		if err := s.backend.MakeAdminTables(ctx); err != nil { // a daemon may not be allowed to
 			c.log().Warn("cannot create the tables of the admin API", "err", err)
 		}
-		if err := s.backend.PrepareRestrictions(ctx); err != nil {
-			c.log().Warn("cannot create the table for mutes and maintenance", "err", err)
-		}
 		if err := s.backend.IndexAsides(ctx); err != nil {
 			c.log().Warn("cannot index the values that are set aside", "err", err)
 		}
-		if !strings.HasPrefix(c.DB, "postgres") { // on SQLite, the first alarm can always create its table
+		if !c.AllTables {
 			return nil
 		}
-		if err := s.backend.MakeJumpTable(ctx); err != nil {
-			c.log().Warn("cannot create the table for the jumps of sums", "err", err)
-		}
-		return nil
+		return errors.Join(s.backend.MakeRestrictionTable(ctx), s.backend.MakeJumpTable(ctx))
 	})
 }
 
