@@ -1,6 +1,7 @@
 package clientagent
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
@@ -163,8 +164,20 @@ func (sc *schemas) agreeOnSchema(t *session, f *wire.ClientHello) bool {
 		return false
 	}
 	t.offered, t.firstSchema = true, string(f.Schema)
+	if f.Enters && f.Reads == 0 { // the hello of the first release
+		t.conn.send(&wire.ClientSchema{Text: withFirstTicket(sc.current.TextFor(nil))})
+		return false
+	}
+
 	sc.tell(t, f.Reads)
 	return false
+}
+
+// withFirstTicket returns a schema's text with the limit that auth.Ticket had in the first release. The clients of that
+// release take any other limit for an incompatible change, and would leave each game that has accounts.
+func withFirstTicket(text []byte) []byte {
+	const head = "{Issuer string(max 32), Text string(max "
+	return bytes.ReplaceAll(text, []byte(head+"16384)}"), []byte(head+"4096)}"))
 }
 
 // laterWords match the comments of a schema's text that each earlier release skips: the third, the second and the first.
