@@ -249,3 +249,42 @@ func TestTheLogHasNoKeyOfAProvider(t *testing.T) {
 	require.Regexp(t, "provider.test/check.*timeout", w.log.String())
 	require.NotContains(t, w.log.String()+err.Error(), "HIDDEN")
 }
+
+func TestAProcessWithoutLoginsFollowsLinks(t *testing.T) {
+	w := newWorld(t, linking())
+	phone := w.guest()
+	require.NoError(t, phone.link("ann", ""))
+
+	w.Kill("auth")
+	w.serve("plain", accounts.Config{})
+
+	desktop := w.enter("ann")
+	require.Equal(t, phone.who.Account, desktop.who.Account)
+	require.NoError(t, try(desktop, &desktop.auth.Enter, ticket("ann")), "it can be repeated")
+	require.Equal(t, 1, count[auth.Account](w))
+}
+
+func TestDetachStopsLoginsThatAreUnderWay(t *testing.T) {
+	for _, policy := range []accounts.Sessions{accounts.KickOld, accounts.AllowMany} {
+		t.Run(policy.String(), func(t *testing.T) { detachDuringLogins(t, policy) })
+	}
+}
+
+func detachDuringLogins(t *testing.T, policy accounts.Sessions) {
+	cfg := linking()
+	cfg.Sessions = policy
+	w := newWorld(t, cfg)
+
+	for lead := range 12 {
+		name := fmt.Sprint("ann", lead)
+		owner, thief := w.member(name), w.connect()
+		require.NoError(t, owner.link(name, ""))
+		w.SetLink("auth", otpdtest.Link{RoundTrip: 10 * time.Millisecond})
+
+		begin(t, thief, &thief.auth.Enter, ticket(name))
+		w.Advance(time.Duration(lead) * 5 * time.Millisecond)
+		must(t, w.game, &w.logins.Detach, owner.change(name))
+		w.Advance(time.Second)
+		require.False(t, w.isOnline(owner), "lead %d", lead)
+	}
+}

@@ -54,9 +54,9 @@ func (s *service) admit(ctx context.Context, a *account, from loginAttempt) (aut
 	defer s.locks.unlock(a.id)
 	var err error
 	if s.cfg.Sessions == AllowMany {
-		err = s.admitAnother(ctx, a, from.session)
+		err = s.admitAnother(ctx, a, from.session, from.proof)
 	} else {
-		err = s.admitOnly(ctx, a, from.session)
+		err = s.admitOnly(ctx, a, from.session, from.proof)
 	}
 	if err != nil {
 		err = fmt.Errorf("accounts: admit %s: %w", a.name, err)
@@ -91,25 +91,38 @@ func (s *service) checkBanned(a *account) error {
 
 // admitAnother binds the session beside others of the account. Then it reads the account again: a ban that came before the
 // session was bound could not end it.
-func (s *service) admitAnother(ctx context.Context, a *account, session do.Channel) error {
+func (s *service) admitAnother(ctx context.Context, a *account, session do.Channel, p proof) error {
+	// A session can ask for a token as soon as it is bound, so a proof that has long been void must not get that far.
+	now, err := s.store.byID(ctx, a.id)
+	if err != nil {
+		return err
+	}
+	if err := p.check(ctx, now); err != nil {
+		return err
+	}
+
 	if err := s.sessions.bind(ctx, session, a.id); err != nil {
 		return err
 	}
-	now, err := s.store.byID(ctx, a.id)
+	now, err = s.store.byID(ctx, a.id)
 	if err == nil {
 		*a = *now
 		err = s.checkBanned(a)
 	}
-	if err != nil {
-		return errors.Join(err, s.sessions.kick(session, wire.ReasonKicked, ""))
+	if err == nil {
+		err = p.check(ctx, a)
 	}
-	return nil
+	if err != nil {
+		err = errors.Join(err, s.sessions.kick(session, wire.ReasonKicked, ""))
+		_, _ = s.sessions.address(ctx, session) // this wait sends the kick, which the error would undo
+	}
+	return err
 }
 
 // admitOnly makes the session the account's only one. The account's row names that session, its holder, and changes only by
 // compare-and-set, so this holds for several processes, too. Each login ends the session that it replaces as holder; the last
 // one stays.
-func (s *service) admitOnly(ctx context.Context, a *account, session do.Channel) error {
+func (s *service) admitOnly(ctx context.Context, a *account, session do.Channel, p proof) error {
 	if s.cfg.Sessions == KickOld {
 		// There may be sessions from a time when the policy was AllowMany, of which the row knows nothing. This comes before the
 		// row is changed: later it could end a session that has replaced this one.
@@ -119,6 +132,9 @@ func (s *service) admitOnly(ctx context.Context, a *account, session do.Channel)
 	}
 	err := s.update(ctx, a, func() error {
 		if err := s.checkBanned(a); err != nil { // it may have been banned since; a later kick finds the holder
+			return err
+		}
+		if err := p.check(ctx, a); err != nil {
 			return err
 		}
 		before := a.holder

@@ -58,6 +58,7 @@ func (s *service) continueSignUp(ctx context.Context, name, password string, fro
 	}
 
 	s.names.forgive(name)
+	from.proof = s.passwordProof(from.session, password, a.hash, v)
 	return s.admit(ctx, a, from)
 }
 

@@ -2,15 +2,12 @@ package accounts
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/otpd/otpd/ai"
-	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/accountrow"
 	"github.com/otpd/otpd/uberdog/auth"
-	"github.com/otpd/otpd/wire"
 )
 
 // The search for abandoned guests reads all guests, a page at a time, because no index has the end of their tokens.
@@ -117,8 +114,8 @@ func (u *AuthUD) expireGuest(ctx context.Context, a *account) error {
 
 // keepsGuest reports whether a guest without a valid token has a reason to stay.
 func (u *AuthUD) keepsGuest(ctx context.Context, a *account) (bool, error) {
-	linked, err := u.hasExternalLogin(ctx, a.id)
-	if err != nil || linked {
+	linked, err := u.ownerOfLogin(ctx, "Account", fields.AppendBin(nil, a.id[:]))
+	if err != nil || !linked.IsZero() {
 		return true, err
 	}
 
@@ -131,26 +128,4 @@ func (u *AuthUD) keepsGuest(ctx context.Context, a *account) (bool, error) {
 		return false, nil
 	}
 	return u.cfg.KeepGuest(ctx, a.identity())
-}
-
-// hasExternalLogin goes by the cluster's schema, since another process may link logins although this one does not.
-func (u *AuthUD) hasExternalLogin(ctx context.Context, id do.ID) (bool, error) {
-	class := u.repo.Schema().Class("AccountLogin")
-	if class == nil || class.AccountField() == nil {
-		return false, nil
-	}
-
-	field, value := class.AccountField().Number, fields.AppendBin(nil, id[:])
-	answer, err := u.repo.Request(ctx, do.Control(do.RoleDatabase), func(c uint32) wire.Body {
-		return &wire.DBFind{Context: c, Class: class.Number(), Field: field, Value: value}
-	})
-	if err != nil {
-		return false, err
-	}
-
-	found, ok := answer.(*wire.DBFound)
-	if !ok {
-		return false, fmt.Errorf("find its logins: unexpected %s", answer.Type())
-	}
-	return len(found.Objects) > 0, nil
 }

@@ -292,16 +292,25 @@ func (s *service) canSignUp(a *account) bool {
 
 // accountOfSubject returns the account that an external login leads to, and creates it at the first login.
 func (s *service) accountOfSubject(ctx context.Context, who Subject) (*account, error) {
-	if s.logins == nil {
-		return s.accountNamedBy(ctx, who)
+	if s.logins != nil {
+		return s.logins.rows.findOrCreate(ctx, who)
 	}
-	return s.logins.rows.findOrCreate(ctx, who)
+
+	linked, err := s.linkedTo(ctx, who)
+	if linked != nil || err != nil {
+		return linked, err
+	}
+	return s.accountNamedBy(ctx, who)
 }
 
 // leadsTo reports whether an external login is one of an account's.
 func (s *service) leadsTo(ctx context.Context, who Subject, a *account) (bool, error) {
 	if s.logins == nil {
-		return who.key() == a.name, nil
+		linked, err := s.linkedTo(ctx, who)
+		if linked == nil {
+			return who.key() == a.name, err
+		}
+		return linked.id == a.id, nil
 	}
 
 	found, _, err := s.logins.rows.find(ctx, who)

@@ -3,10 +3,12 @@ package accounts
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/accountrow"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
@@ -14,8 +16,8 @@ import (
 
 // loginRows are the external logins in the cluster's database.
 //
-// An account that a ticket creates is named by the key of that first login. Without Config.Logins, that name is all
-// there is. With it, these rules hold after each single write, so a process may die at any time:
+// An account that a ticket creates is named by the key of that first login. Until a game sets Config.Logins, that
+// name is all there is. Then these rules hold after each single write, so a process may die at any time:
 //
 //   - If a login has a row, the row says which account it leads to. Its unique key decides between processes.
 //   - A login without a row leads to the account that is named by its key.
@@ -161,7 +163,7 @@ func (l *loginRows) unlink(ctx context.Context, row loginRow, from *account) err
 		return err
 	}
 
-	// An account that has lost a race, or that a process without Config.Logins has created, may be named by the login.
+	// An account that has lost a race, or that a process of an earlier release has created, may be named by the login.
 	// The login then leads to that one.
 	return l.remove(ctx, row)
 }
@@ -181,4 +183,50 @@ func (l *loginRows) release(ctx context.Context, row loginRow, a *account) error
 // remove deletes a row, unless it has changed. DeleteDisk would not compare its version.
 func (l *loginRows) remove(ctx context.Context, row loginRow) error {
 	return l.repo.Transact(ctx, func() error { return ai.Remove(l.repo, row) }, &row.Object.Object)
+}
+
+// ownerOfLogin returns the account of a login whose row has a value in a field, or zero. It goes by the cluster's
+// schema, since another process may link logins although this one does not know their class.
+func (u *AuthUD) ownerOfLogin(ctx context.Context, field string, value []byte) (do.ID, error) {
+	schema := u.repo.Schema()
+	class := schema.Class("AccountLogin")
+	if schema.Class("Logins") == nil || class == nil || class.AccountField() == nil || class.FieldByName(field) == nil {
+		return do.ID{}, nil
+	}
+
+	answer, err := u.repo.Request(ctx, do.Control(do.RoleDatabase), func(c uint32) wire.Body {
+		return &wire.DBFind{Context: c, Class: class.Number(), Field: class.FieldByName(field).Number, Value: value}
+	})
+	if err != nil {
+		return do.ID{}, err
+	}
+	found, ok := answer.(*wire.DBFound)
+	if !ok {
+		return do.ID{}, fmt.Errorf("find a login: unexpected %s", answer.Type())
+	}
+	if len(found.Objects) == 0 {
+		return do.ID{}, nil
+	}
+
+	stored, _ := found.Objects[0].Fields.Get(class.AccountField().Number)
+	id, _, err := fields.ReadBin(stored)
+	if err != nil || len(id) != len(do.ID{}) {
+		return do.ID{}, fmt.Errorf("the login %s has no account", found.Objects[0].DO)
+	}
+	return do.ID(id), nil
+}
+
+// followLink returns the account that the row of a login leads to, or nil. Without it, a process that lacks
+// Config.Logins would give a linked player an empty account, and a banned one a way back in.
+func (u *AuthUD) followLink(ctx context.Context, who Subject) (*account, error) {
+	id, err := u.ownerOfLogin(ctx, "Key", fields.AppendString(nil, who.key()))
+	if err != nil || id.IsZero() {
+		return nil, err
+	}
+
+	a, err := u.store.byID(ctx, id)
+	if isMissing(err) {
+		return nil, nil
+	}
+	return a, err
 }

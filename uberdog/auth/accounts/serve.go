@@ -57,8 +57,8 @@ type Config struct {
 	// stays, too.
 	KeepGuest func(ctx context.Context, who auth.Identity) (bool, error)
 
-	// Logins serves the Logins UberDOG: nonces, linked logins and reset codes. It needs [RegisterLogins]. Once logins
-	// are linked, each process that serves Auth must set it.
+	// Logins serves the Logins UberDOG: nonces, linked logins and reset codes. It needs [RegisterLogins]. A process
+	// without it still follows the links that exist.
 	Logins *LoginsConfig
 
 	// Authenticator checks tickets. nil: logins by ticket are refused.
@@ -138,6 +138,7 @@ func Serve(r *ai.Repository, cfg Config) (*AuthUD, error) {
 	}
 	u := &AuthUD{service: s, repo: r}
 	s.store, s.sessions = &accountRows{r}, &clusterSessions{r}
+	s.linkedTo = u.followLink
 	s.locks.wait = r.Elsewhere
 	s.now, s.caller, s.offload, s.sleep = r.Now, uberdog.CallerOf, r.Offload, r.Sleep
 	s.afterAnswer = func(fn func(context.Context)) {
@@ -187,6 +188,7 @@ func newService(cfg Config) (*service, error) {
 		locks: accountLocks{waiting: make(map[do.ID][]*lockWaiter)}, loggingIn: make(map[do.Channel]bool), log: cfg.Log,
 		newGuests:   newLimiter(cfg.AddressBurst, cfg.AddressInterval),
 		afterAnswer: func(fn func(context.Context)) { fn(context.Background()) },
+		linkedTo:    func(context.Context, Subject) (*account, error) { return nil, nil },
 	}, nil
 }
 

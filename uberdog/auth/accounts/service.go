@@ -113,6 +113,8 @@ type service struct {
 	sleep   func(ctx context.Context, d time.Duration) error
 	// afterAnswer runs fn as a handler of its own, when the running one has ended.
 	afterAnswer func(fn func(ctx context.Context))
+	// linkedTo returns the account that another process has linked a login to, or nil. It is used without logins.
+	linkedTo func(ctx context.Context, who Subject) (*account, error)
 }
 
 // refused makes an error whose text the client sees.
@@ -130,6 +132,7 @@ func nameTaken() error {
 type loginAttempt struct {
 	session do.Channel
 	network string
+	proof   proof // nil for a sign-up that has created the account
 }
 
 // beginLogin checks that the caller is a session without an account, since a session keeps its account for life, and that
@@ -270,6 +273,7 @@ func (s *service) OnLogin(ctx context.Context, c auth.Credentials) (auth.Identit
 	}
 	s.names.forgive(name)
 	s.addresses.giveBack(from.network)
+	from.proof = s.passwordProof(from.session, c.Password, a.hash, v)
 	if v.rehashed != "" {
 		// If this fails, the next login tries again.
 		old := a.hash

@@ -119,6 +119,7 @@ func (s *service) OnResume(ctx context.Context, r auth.Resumption) (auth.Identit
 	}
 	s.addresses.giveBack(from.network)
 	s.counts.resumed.Add(1)
+	from.proof = s.tokenProof(token)
 	return s.admit(ctx, a, from)
 }
 
@@ -202,6 +203,7 @@ func (s *service) OnGuest(ctx context.Context, r auth.Resumption) (auth.GuestLog
 	if err != nil {
 		return auth.GuestLogin{}, err
 	}
+	from.proof = s.tokenProof(parseToken(login.Token.Secret))
 	if login.Identity, err = s.admit(ctx, a, from); err != nil {
 		return auth.GuestLogin{}, err
 	}
@@ -364,6 +366,7 @@ func (s *service) OnEnter(ctx context.Context, t auth.Ticket) (auth.Identity, er
 		return auth.Identity{}, fmt.Errorf("accounts: enter as %q of %q: %w", who.Name, who.Issuer, err)
 	}
 	s.addresses.giveBack(from.network)
+	from.proof = s.ticketProof(who)
 	return s.admit(ctx, a, from)
 }
 
