@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
@@ -53,7 +54,8 @@ func (u *RealmUD) OnHeroes(ctx context.Context, _ none) ([]Character, error) {
 // OnCreate makes a hero. The database keeps names unique, regardless of case. Slot is unique, too, so two calls at
 // once cannot pass the limit.
 func (u *RealmUD) OnCreate(ctx context.Context, name string) (do.ID, error) {
-	mine, err := u.OnHeroes(ctx, none{})
+	account := ai.CallerOf(ctx).Account
+	mine, err := ai.Query[Hero](ctx, u.game.repo, "Account", account, 0)
 	if err != nil {
 		return do.ID{}, err
 	}
@@ -62,8 +64,8 @@ func (u *RealmUD) OnCreate(ctx context.Context, name string) (do.ID, error) {
 	}
 
 	hero := do.New[Hero]()
-	hero.Account = ai.CallerOf(ctx).Account
-	hero.Slot = fmt.Sprint(hero.Account, len(mine))
+	hero.Account = account
+	hero.Slot = freeSlot(account, mine)
 	hero.Name = name
 	hero.Bag["potion"] = 3
 
@@ -72,6 +74,16 @@ func (u *RealmUD) OnCreate(ctx context.Context, name string) (do.ID, error) {
 		return do.ID{}, errors.New("that name is taken")
 	}
 	return id, err
+}
+
+// freeSlot returns the first slot that none of an account's heroes has. A deleted hero leaves a gap.
+func freeSlot(account do.ID, heroes []ai.Row[Hero]) string {
+	for i := 0; ; i++ {
+		slot := fmt.Sprint(account, i)
+		if !slices.ContainsFunc(heroes, func(row ai.Row[Hero]) bool { return row.Object.Slot == slot }) {
+			return slot
+		}
+	}
 }
 
 // OnPlay brings a hero into the world until the session ends, and shows the player its surroundings.

@@ -40,7 +40,7 @@ type Hero struct {
 
 	Say       do.Event[string]      `do:"ownsend,broadcast,chat,rate=3,max=200"` // guild.go; Say needs no code
 	Guild     string                `do:"required,broadcast"`
-	JoinGuild do.Call[string, none] `do:"ownsend,rate=2,pattern='[A-Za-z ]{0,20}'"`
+	JoinGuild do.Call[string, none] `do:"ownsend,chat,rate=2,pattern='[A-Za-z ]{0,20}'"`
 	TellGuild do.Call[string, none] `do:"ownsend,chat,rate=3,max=200"`
 
 	Friends     []do.ID              `do:"required,db,ownrecv,watch"` // friends.go
