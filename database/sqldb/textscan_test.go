@@ -66,3 +66,43 @@ func TestATextScanMissesNothingInPiecesOfAnySize(t *testing.T) {
 		})
 	}
 }
+
+// Maintenance finds the staff in this way.
+func TestATextScanReturnsAListAsJSON(t *testing.T) {
+	t.Parallel()
+	type Member struct {
+		do.Object
+		Roles []string `do:"db,max=32"`
+	}
+	registry := do.NewRegistry()
+	require.NoError(t, registry.Class(Member{}))
+	schema := registry.Schema()
+	class := schema.Class("Member")
+	field := class.FieldByName("Roles").Number
+
+	var rows []database.Op
+	for i, role := range []string{"staffer", "staff"} {
+		list := fields.AppendString(fields.AppendString(fields.AppendArrayHeader(nil, 2), "tester"), role)
+		value := fields.MapOf(fields.Pair{Number: field, Value: list})
+		id := do.NewID(1, 2, uint64(i))
+		rows = append(rows, database.Op{Kind: database.OpCreate, ID: id, Class: class, Fields: value})
+	}
+
+	for _, url := range []string{newSQLite(t), newPostgres(t)} {
+		whileOpen(t, url, func(b *Backend) {
+			cluster := database.Cluster{ID: do.NewID(0, 1, 1), Partitions: 4, Created: time.Now()}
+			_, err := database.Begin(t.Context(), b, cluster)
+			require.NoError(t, err)
+			_, err = b.SetSchema(t.Context(), 0, schema)
+			require.NoError(t, err)
+			done(t, b, schema, rows...)
+
+			parts := []string{`"admin"`, `"staff"`}
+			scan := TextScan{Class: class, Fields: []fields.Number{field}, Parts: parts, Rows: 10}
+			found, _, err := b.ScanText(t.Context(), scan)
+			require.NoError(t, err)
+			require.Len(t, found, 1)
+			require.JSONEq(t, `["tester", "staff"]`, found[0].Texts[0])
+		})
+	}
+}
