@@ -52,6 +52,9 @@ func (c *accountUnlinkCmd) Run() error {
 		if !a.Password && len(a.Logins) == 0 && len(a.Devices) == 0 {
 			p.Linef("nobody can log in to it now; its id is %s", a.ID)
 		}
+		if a.Ban != nil {
+			p.Linef("the account is banned, but this login can now begin a new one")
+		}
 	})
 }
 

@@ -112,6 +112,7 @@ func (d *dialer) dial(ctx context.Context) (_ *player, s *do.Schema, err error) 
 // greet says hello, and again with the server's schema if that is news.
 func (p *player) greet() (*do.Schema, error) {
 	reads := p.reads | wire.ReadsAll | wire.ReadsPatches | wire.ReadsLatestBatch | wire.ReadsLonger
+	reads |= wire.ReadsMaintenance
 	for s, early := p.schema.Load(), false; ; early = true {
 		var sum [32]byte
 		if s != nil {
