@@ -14,7 +14,7 @@ import (
 // TextScan, for otpd's own packages, asks for the rows of a class in which some fields may contain a text.
 type TextScan struct {
 	Class  *do.Class
-	Fields []fields.Number // strings, or values that are stored as JSON
+	Fields []fields.Number // strings, or lists of them, which are read as JSON
 	Parts  []string        // results of database.Fold; one of them has to occur in one of the fields
 	After  do.ID
 	Rows   int // how many rows are looked at
@@ -56,6 +56,9 @@ func (b *Backend) ScanText(ctx context.Context, scan TextScan) (found []TextRow,
 			return nil, next, fmt.Errorf("database: search: %w", err)
 		}
 		text := "CAST(" + col.name + " AS text)"
+		if b.isPostgres() && scan.Class.Field(n).Type.Kind() != fields.KindString { // an array has a text of its own
+			text = "CAST(to_jsonb(" + col.name + ") AS text)"
+		}
 		texts = append(texts, text)
 		conditions = append(conditions, b.mayContain(&q, text, scan.Parts)...)
 	}
