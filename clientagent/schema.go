@@ -197,7 +197,8 @@ func (sc *schemas) fingerprintFor(f *wire.ClientHello) []byte {
 	}
 	if sc.earlier == nil {
 		for _, words := range laterWords {
-			sc.earlier = append(sc.earlier, sha256.Sum256(words.ReplaceAll(sc.current.TextFor(nil), nil)))
+			text := words.ReplaceAll(sc.current.TextFor(nil), nil)
+			sc.earlier = append(sc.earlier, sha256.Sum256(text), sha256.Sum256(withFirstTicket(text)))
 		}
 		sc.skipping = sc.current.SkippingFingerprints()
 	}
