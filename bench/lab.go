@@ -186,7 +186,7 @@ func (l *lab) measure(ctx context.Context, r row) (result load.Result, err error
 	if cfg.Warm < 0 {
 		cfg.Warm = r.warmUp()
 	}
-	cfg.Whole = r.whole
+	cfg.Whole = r.whole || r.table == "crowd" // one core cannot decode the small values of all its players in time
 	if r.link > 0 {
 		slow, err := startSlowLink(ports[0], r.link*r.players)
 		if err != nil {
