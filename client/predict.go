@@ -201,10 +201,6 @@ func (p *Predictor[V, T]) reconcile() (now int64) {
 // they change should send the last one once more, with the time of then. Otherwise the object is shown to move on for a
 // moment, and to come back.
 //
-// A Smoother follows the rate at which samples come, down to one a second. If they are further apart than 150 ms and
-// than three quarters of Delay, as those of a distant object may be, it shows the object later: see [Smoother.Lag].
-// If the object has moved on without a sample, it glides back to its path within 200 ms of the next one.
-//
 // The zero value needs Between; the other members have defaults. A Smoother has one owner.
 type Smoother[V any] struct {
 	// Between is the place at f, 0 to 1, on the way from a to b. f is above 1 when the next sample is late.
@@ -216,8 +212,10 @@ type Smoother[V any] struct {
 	// Future is how far in the future a sample's time may lie. Beyond it one of the clocks is wrong: the sample is
 	// dropped, and Resync asks for a new look at the clock. Default 200 ms.
 	Future time.Duration
-	// Fixed shows the object exactly Delay late, however rarely its samples come, and corrects its position at once.
-	Fixed bool
+	// Adaptive follows the rate at which samples come, down to one a second. If they are further apart than 150 ms and
+	// than three quarters of Delay, as those of a distant object may be, the object is shown later: see [Smoother.Lag].
+	// If it has moved on without a sample, it glides back to its path within 200 ms of the next one.
+	Adaptive bool
 
 	rate    sampleRate
 	glide   glide[V]
@@ -281,7 +279,7 @@ func (s *Smoother[V]) Add(at, now time.Time, v V) bool {
 	if known || i == 0 && len(s.samples) > 1 {
 		return false // it is too old to be needed
 	}
-	if i > 0 && i == len(s.samples) && !s.Fixed {
+	if i > 0 && i == len(s.samples) && s.Adaptive {
 		s.follow(at)
 	}
 	s.samples = slices.Insert(s.samples, i, sample[V]{at, v, s.rate.rareInterval()})

@@ -50,7 +50,7 @@ func (r *sampleRate) advance(now time.Time) {
 }
 
 // Lag returns how much later than Delay the object is shown, because its samples are rare. It approaches twice their
-// interval less 1.5 times Delay, which bridges a lost sample.
+// interval less 1.5 times Delay, which bridges a lost sample. It is 0 without Adaptive.
 func (s *Smoother[V]) Lag() time.Duration { return s.rate.lag }
 
 // shownTime returns the time whose position the last At has shown.

@@ -168,7 +168,7 @@ namespace Otpd.Tests
 
         private static List<double> Draw(IReadOnlyList<IReadOnlyList<double>> events, bool isFixed)
         {
-            var smoother = new Smoother<double>((a, b, f) => a + (b - a) * f) { Fixed = isFixed };
+            var smoother = new Smoother<double>((a, b, f) => a + (b - a) * f) { Adaptive = !isFixed };
             smoother.Set(DateTime.UnixEpoch.AddMilliseconds(events[0][0]), events[0][1]);
 
             var places = new List<double>();

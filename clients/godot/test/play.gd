@@ -230,7 +230,8 @@ func _smooth(samples: Array, times: Array) -> Array:
 
 func _draw_walk(events: Array, fixed: bool) -> Array:
 	var smoother := OtpdSmoother.new()
-	smoother.fixed = fixed
+	if not fixed:
+		smoother.adaptive = true
 	smoother.reset(float(events[0][0]) / 1000, float(events[0][1]))
 
 	var places := []

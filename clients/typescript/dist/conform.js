@@ -160,8 +160,7 @@ var Driver = class {
         return c.at.map((now) => smoother.at(now));
       }
       case "draw": {
-        const smoother = new Smoother((a, b, f) => a + (b - a) * f);
-        smoother.fixed = c.fixed;
+        const smoother = new Smoother((a, b, f) => a + (b - a) * f, void 0, c.fixed ? {} : { adaptive: true });
         const places = [];
         for (const [i, [at, v]] of c.events.entries()) {
           if (v === void 0) places.push(smoother.at(at));

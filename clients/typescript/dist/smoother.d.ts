@@ -2,14 +2,14 @@
  * Gives the place of a moving object between the places that were told. Samples carry the server's time at which they were true. The
  * object is shown a little late, so that there nearly always is a sample on either side.
  *
- * It follows the rate at which samples come, down to one a second. If they are further apart than 150 ms and than three
- * quarters of the delay, as those of a distant object may be, it shows the object later: see `lag`.
+ * An adaptive one follows the rate at which samples come, down to one a second. If they are further apart than 150 ms and
+ * than three quarters of the delay, as those of a distant object may be, it shows the object later: see `lag`.
  */
 export declare class Smoother<V> {
     private between;
     private delay;
-    /** Shows the object exactly `delay` late, however rarely its samples come, and corrects its place at once. */
-    fixed: boolean;
+    /** Follows the rate of the samples, and glides to a corrected place. */
+    readonly adaptive: boolean;
     private samples;
     /** The only sample is from `set`. */
     private snapshot;
@@ -28,7 +28,9 @@ export declare class Smoother<V> {
      * @param between the place at f, from 0 to 1, on the way from a to b; a little above 1 when the next sample is late.
      * @param delay how late the object is shown.
      */
-    constructor(between: (a: V, b: V, f: number) => V, delay?: number);
+    constructor(between: (a: V, b: V, f: number) => V, delay?: number, { adaptive }?: {
+        adaptive?: boolean | undefined;
+    });
     /** How much later than the delay the object is shown, because its samples are rare. */
     get lag(): number;
     /** Puts the object to a place where it stands. */

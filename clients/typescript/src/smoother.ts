@@ -29,12 +29,12 @@ interface Sample<V> {
  * Gives the place of a moving object between the places that were told. Samples carry the server's time at which they were true. The
  * object is shown a little late, so that there nearly always is a sample on either side.
  *
- * It follows the rate at which samples come, down to one a second. If they are further apart than 150 ms and than three
- * quarters of the delay, as those of a distant object may be, it shows the object later: see `lag`.
+ * An adaptive one follows the rate at which samples come, down to one a second. If they are further apart than 150 ms and
+ * than three quarters of the delay, as those of a distant object may be, it shows the object later: see `lag`.
  */
 export class Smoother<V> {
-  /** Shows the object exactly `delay` late, however rarely its samples come, and corrects its place at once. */
-  fixed = false
+  /** Follows the rate of the samples, and glides to a corrected place. */
+  readonly adaptive: boolean
 
   private samples: Sample<V>[] = []
   /** The only sample is from `set`. */
@@ -55,7 +55,9 @@ export class Smoother<V> {
    * @param between the place at f, from 0 to 1, on the way from a to b; a little above 1 when the next sample is late.
    * @param delay how late the object is shown.
    */
-  constructor(private between: (a: V, b: V, f: number) => V, private delay = defaultDelay) {}
+  constructor(private between: (a: V, b: V, f: number) => V, private delay = defaultDelay, { adaptive = false } = {}) {
+    this.adaptive = adaptive
+  }
 
   /** How much later than the delay the object is shown, because its samples are rare. */
   get lag(): number {
@@ -80,7 +82,7 @@ export class Smoother<V> {
     this.snapshot = false
 
     const i = samples.findIndex(s => s.at >= at)
-    if (i < 0 && samples.length && !this.fixed) this.follow(at)
+    if (i < 0 && samples.length && this.adaptive) this.follow(at)
 
     const sample = { at, v, interval: this.rareInterval }
     if (i < 0) samples.push(sample)

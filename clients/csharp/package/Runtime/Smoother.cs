@@ -7,7 +7,7 @@ namespace Otpd
     /// <summary>
     /// Gives the place of a moving object between its updates. Samples carry the server's time at which they were true. The object is shown a
     /// little late, so that there nearly always is a sample on either side.
-    /// It follows the rate at which samples come, down to one a second. If they are further apart than 150 ms and than
+    /// An adaptive one follows the rate at which samples come, down to one a second. If they are further apart than 150 ms and than
     /// three quarters of the delay, as those of a distant object may be, it shows the object later: see <see cref="Lag"/>.
     /// </summary>
     public sealed class Smoother<T>
@@ -46,8 +46,8 @@ namespace Otpd
         /// <param name="delay">How late the object is shown. The default is 200 ms.</param>
         public Smoother(Func<T, T, float, T> between, TimeSpan? delay = null) => (this.between, this.delay) = (between, delay?.Ticks ?? DefaultDelay);
 
-        /// <summary>Shows the object exactly by the delay late, however rarely its samples come, and corrects its place at once.</summary>
-        public bool Fixed { get; set; }
+        /// <summary>Follows the rate of the samples, and glides to a corrected place.</summary>
+        public bool Adaptive { get; set; }
 
         /// <summary>How much later than the delay the object is shown, because its samples are rare.</summary>
         public TimeSpan Lag => new(lag);
@@ -79,7 +79,7 @@ namespace Otpd
             // A snapshot has the time of its arrival, so what follows it is newer, whatever its time.
             if (snapshot && t <= samples[0].At) samples[0] = (t - Math.Max(delay, DefaultDelay), samples[0].Place, 0);
             snapshot = false;
-            if (samples.Count > 0 && t > samples[samples.Count - 1].At && !Fixed) Follow(t);
+            if (samples.Count > 0 && t > samples[samples.Count - 1].At && Adaptive) Follow(t);
 
             int i = 0;
             while (i < samples.Count && samples[i].At < t) i++;

@@ -5,7 +5,7 @@ extends RefCounted
 ## Samples carry the server's time at which they were true, in seconds as [method OtpdClient.now] has it. The object is shown a little late,
 ## so that there nearly always is a sample on either side. A place is anything that [method @GlobalScope.lerp] takes, such as a Vector2.
 ##
-## It follows the rate at which samples come, down to one a second. If they are further apart than 150 ms and than three
+## An adaptive one follows the rate at which samples come, down to one a second. If they are further apart than 150 ms and than three
 ## quarters of [member delay], as those of a distant object may be, it shows the object later: see [method get_lag].
 
 const _MOST_SAMPLES = 128
@@ -28,8 +28,8 @@ const _MAX_SLEW = 0.4
 
 ## How late the object is shown, in seconds.
 var delay := _DEFAULT_DELAY
-## Shows the object exactly [member delay] late, however rarely its samples come, and corrects its place at once.
-var fixed := false
+## Follows the rate of the samples, and glides to a corrected place.
+var adaptive := false
 
 ## The stretch that [method at] has used last, with the lag added. Most frames fall into the same one.
 var _from := INF
@@ -139,7 +139,7 @@ func _insert(time: float, place: Variant) -> void:
 			_places[i] = place
 		if i == 0 or _times[i] == time:
 			return
-	elif i > 0 and not fixed:
+	elif i > 0 and adaptive:
 		var gap := time - _times[-1]
 		_follow(gap, maxf(0.0, _drawn - delay - _lag - _times[-1]))
 		if _target_lag > 0.0 and gap > 5.0 * delay:
@@ -198,7 +198,7 @@ func _coast() -> float:
 		return 0.0
 	if _target_lag > 0.0:
 		return 2.0 * delay
-	return 1.5 * delay if _interval > _BRAKES_FROM and not fixed else delay
+	return 1.5 * delay if _interval > _BRAKES_FROM and adaptive else delay
 
 
 ## Returns how far beyond its newest sample the object is shown, when that sample is [param late] old.

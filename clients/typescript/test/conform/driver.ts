@@ -135,8 +135,7 @@ class Driver {
         return c.at.map(now => smoother.at(now))
       }
       case 'draw': {
-        const smoother = new Smoother<number>((a, b, f) => a + (b - a) * f)
-        smoother.fixed = c.fixed
+        const smoother = new Smoother<number>((a, b, f) => a + (b - a) * f, undefined, c.fixed ? {} : { adaptive: true })
         const places = []
         for (const [i, [at, v]] of c.events.entries()) {
           if (v === undefined) places.push(smoother.at(at))

@@ -40,7 +40,7 @@ window.join = async (url, version, carrier) => {
   window.world = await connect(url, null, { version, carrier, login: w => w.Gate.Login('ann') })
   world.on('Walker', {
     enter(w) {
-      tracks.set(w, [false, true].map(fixed => ({ smoother: Object.assign(new Smoother(between), { fixed }) })))
+      tracks.set(w, [true, false].map(adaptive => ({ smoother: new Smoother(between, 200, { adaptive }) })))
     },
     Body(w, body) {
       const angle = body.At / 2000 + w.Float64

@@ -341,7 +341,7 @@ func smooth(c command) (places []float64) {
 }
 
 func draw(c command) (places []float64) {
-	s := client.Smoother[float64]{Between: func(a, b, f float64) float64 { return a + (b-a)*f }, Fixed: c.Fixed}
+	s := client.Smoother[float64]{Between: func(a, b, f float64) float64 { return a + (b-a)*f }, Adaptive: !c.Fixed}
 	for i, event := range c.Events {
 		switch at := time.UnixMilli(int64(event[0])); {
 		case i == 0:

@@ -16,6 +16,7 @@ func _ready() -> void:
 	if object.owned:
 		predictor = OtpdPredictor.new(object, step)
 		predictor.between = between
+	smoother.adaptive = true
 	smoother.reset(game.now(), place(object.body))
 	object.body_changed.connect(_on_body_changed)
 	object.score_changed.connect(queue_redraw.unbind(2))

@@ -128,7 +128,7 @@ export class WorldScene extends Phaser.Scene {
     return this.world.on('Avatar', {
       enter: avatar => {
         const label = this.add.text(0, 0, avatar.Name, style).setOrigin(0.5, 1).setDepth(depth.above)
-        const smoother = new Smoother<Point>(between)
+        const smoother = new Smoother<Point>(between, 200, { adaptive: true })
         smoother.set(this.world.now(), avatar.Body)
         this.avatars.set(avatar, { label, smoother, facing: { X: 0, Y: 1 } })
         this.addSprite(avatar.id, avatar.Body, sheet.columns).setOrigin(0.5, 0.7)

@@ -60,7 +60,7 @@ const others = new WeakMap<object, Smoother<Body>>()
 world.on('Avatar', {
   enter(a) {
     if (a.owned) mine = predict(world, a, 'Body', step, { between })
-    others.set(a, new Smoother(between))
+    others.set(a, new Smoother(between, 200, { adaptive: true }))
     others.get(a)!.set(world.now(), a.Body)
   },
   Body: (a, body) => others.get(a)!.add(+body.At, body),

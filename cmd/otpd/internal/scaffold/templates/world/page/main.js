@@ -40,7 +40,7 @@ const placeOf = a => (a.owned ? mine.shown : others.get(a).at(world.now()))
 world.on('Avatar', {
   enter(a) {
     if (a.owned) mine = predict(world, a, 'Body', step, { between })
-    others.set(a, new Smoother(between))
+    others.set(a, new Smoother(between, 200, { adaptive: true }))
     others.get(a).set(world.now(), a.Body)
     showScore(a)
   },
