@@ -511,7 +511,8 @@ func (a *Agent) drained(least uint32) {
 		}
 		if p := a.peers[t.Session]; p != nil {
 			if left := uint32(p.w.unwritten.Load()); left != t.Pending {
-				a.step(wire.Message{Body: &wire.SessionDrained{Session: t.Session, Pending: left}})
+				text := link.TakeTextCount(p.conn)
+				a.step(wire.Message{Body: &wire.SessionDrained{Session: t.Session, Pending: left, Text: text}})
 			}
 		}
 	}

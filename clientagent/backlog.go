@@ -117,6 +117,7 @@ func (c *connection) pause() {
 // sessionDrained handles how much output of a session is not written yet.
 func (s *State) sessionDrained(b *wire.SessionDrained) {
 	if t := s.sessions.byConnection(b.Session); t != nil {
+		t.ration.translated(max(0, t.conn.pending-int(b.Pending)), int(b.Text))
 		t.conn.drained(int(b.Pending))
 		s.interests.resume(t)
 	}

@@ -56,6 +56,7 @@ type output struct {
 	rationed  []*session // sessions whose latest values may have been put off: see ration.go
 	rationsAt int64      // when they are checked next
 	turns     []turn     // result of turnsOf
+	stalled   int64      // for how long the agent was held up so far, which is no fault of any link
 
 	ticks ticks
 	beat  beat

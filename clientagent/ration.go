@@ -43,6 +43,9 @@ type ration struct {
 	otherDebt float64 // bytes of other output that are not paid for
 	paid      int     // bytes of the unflushed output that were taken from balance
 
+	// Of a JSON client: the bytes of its recent frames, and of the text that they have become.
+	binary, text float64
+
 	detailed bool // an interest may be on a grid with detail
 	measured bool // the distances of the session's watches are current
 
@@ -165,6 +168,7 @@ func (q *output) serve(t *session) {
 	r := &t.ration
 	r.earn(q.now)
 	t.measureDistances()
+	q.tellWithExempt(t)
 	q.writeLatest(t, 0) // only those of owned objects
 
 	for _, x := range q.turnsOf(t) {
@@ -186,6 +190,36 @@ func (q *output) serve(t *session) {
 
 	clear(q.turns)
 	q.dropServed(t)
+}
+
+// tellWithExempt sends the feeds that are due and have a value which must not wait. The value would otherwise come
+// twice: alone, and with its feed. Under a budget that is done for owned objects, while it leaves credit for others.
+func (q *output) tellWithExempt(t *session) {
+	r := &t.ration
+	if r.budget > 0 && r.balance < -r.budget*nearCredit/2 {
+		return
+	}
+
+	q.turns = q.turns[:0]
+	for _, ref := range t.latest {
+		k, bit := ref.k, uint64(1)<<ref.index
+		if k.marks&^k.streamed&bit == 0 || !k.feedOwes(&k.o.latest[ref.index]) {
+			continue
+		}
+		if w := k.placeWatch(); (r.budget == 0 || (k.owned && w.distance == 0)) && w.due(q.now) {
+			k.marks &^= bit
+			q.turns = append(q.turns, turn{watch: w})
+		}
+	}
+
+	before := t.conn.out.size()
+	for _, x := range q.turns {
+		if x.watch.behind() {
+			q.tell(x.watch)
+		}
+	}
+	r.pay(t.conn.out.size() - before)
+	clear(q.turns)
 }
 
 // turnsOf returns what is due for a session, the most urgent first. Priority grows with nearness and with the wait, so
@@ -227,21 +261,31 @@ func (r *ration) room(near bool) int {
 	case r.budget == 0:
 		return unlimited
 	case near:
-		return int(r.balance + r.budget*nearCredit)
+		return int((r.balance + r.budget*nearCredit) / r.weight())
 	}
-	return int(r.balance)
+	return int(r.balance / r.weight())
 }
+
+// translated notes that so many bytes of frames were written as so many of JSON.
+func (r *ration) translated(binary, text int) {
+	const kept = 0.75 // of the earlier writes
+	r.binary = r.binary*kept + float64(binary)
+	r.text = r.text*kept + float64(text)
+}
+
+// weight returns what a byte of a frame costs.
+func (r *ration) weight() float64 { return max(1, r.text/max(1, r.binary)) }
 
 func (r *ration) pay(bytes int) {
 	if r.budget > 0 {
-		r.balance -= float64(bytes)
+		r.balance -= float64(bytes) * r.weight()
 		r.paid += bytes
 	}
 }
 
 // flushed counts the bytes of a flush that serve has not counted.
 func (r *ration) flushed(bytes int) {
-	r.otherDebt = min(r.otherDebt+float64(max(0, bytes-r.paid)), r.budget*maxOtherDebt)
+	r.otherDebt = min(r.otherDebt+float64(max(0, bytes-r.paid))*r.weight(), r.budget*maxOtherDebt)
 	r.paid = 0
 }
 

@@ -165,6 +165,7 @@ func TestABudgetGoesToNearCellsFirst(t *testing.T) {
 		t.Logf("%d bytes a second, ages %v", c.bytes/4, c.age)
 		require.InEpsilon(t, 32_000, c.bytes/4, 0.05)
 		require.Zero(t, c.age[0]+c.age[1])
+		require.Less(t, c.ownTwice, 8, "of 80 values")
 		require.Less(t, slices.Max(c.age[:]), time.Second)
 	}
 
@@ -211,16 +212,20 @@ func TestABudgetFollowsItsLinkAndNotItsJitter(t *testing.T) {
 
 func TestASlowLinkFindsItsBudget(t *testing.T) {
 	g := heavyThrong(t)
-	slow := []*throngClient{g.join(readsSmall, false), g.join(readsSmall, true), g.join(0, false)}
+	slow := []*throngClient{g.join(readsSmall, false), g.join(readsSmall, true)}
 	for _, c := range slow {
 		c.speed, c.delay = 50_000, 20*time.Millisecond
 	}
 	distant, shaky := g.join(readsSmall, false), g.join(readsSmall, false)
 	distant.delay, shaky.jitter = 700*time.Millisecond, 120*time.Millisecond
 
-	g.run(8 * time.Second)
+	g.run(5 * time.Second)
+	g.run(3 * time.Second)
+	require.Less(t, slow[0].ownAge, 150*time.Millisecond, "its first queue is gone")
+
 	g.run(16 * time.Second)
-	for _, c := range slow[:2] {
+	require.Equal(t, 2, g.s.Stats().SlowLinks)
+	for _, c := range slow {
 		t.Logf("%d bytes a second, own avatar %v, ages %v", c.bytes/16, c.ownAge, c.age)
 		require.LessOrEqual(t, c.ownAge, 200*time.Millisecond, "at worst, while it tries a higher budget")
 		require.Greater(t, c.bytes/16, 35_000)
@@ -230,16 +235,77 @@ func TestASlowLinkFindsItsBudget(t *testing.T) {
 	require.LessOrEqual(t, slices.Max(shaky.age[:]), shaky.jitter, "it was never limited")
 
 	g.run(20 * time.Second)
-	old := slow[2]
-	t.Logf("without probes: %d bytes a second, own avatar %v", old.bytes/20, old.ownAge)
-	require.Less(t, old.ownAge, 500*time.Millisecond)
-	require.Greater(t, old.bytes/20, 35_000)
-
 	for i, c := range g.clients {
-		require.Equal(t, c == old, g.ration(c).SlowLink, "client %d", i)
+		require.False(t, g.ration(c).SlowLink, "client %d", i)
 	}
-	require.Equal(t, 1, g.s.Stats().SlowLinks)
 	g.rest(2 * time.Second)
+}
+
+func TestAHealthyClientIsNotThrottled(t *testing.T) {
+	const ms = time.Millisecond
+	for name, disturb := range map[string]func(*throng, *throngClient){
+		"a frame each second": func(_ *throng, c *throngClient) { c.frame = 1030 * ms },
+		"long frames":         func(_ *throng, c *throngClient) { c.frame = 330 * ms },
+		"a frozen tab":        func(_ *throng, c *throngClient) { c.frame = 5000 * ms },
+		"a longer route":      func(_ *throng, c *throngClient) { c.delay = 600 * ms },
+		"jitter":              func(_ *throng, c *throngClient) { c.jitter = 400 * ms },
+		"a busy daemon": func(g *throng, _ *throngClient) {
+			g.run(10 * ms)
+			for i := range 20 {
+				g.now += time.Duration(4+i) * throngTick
+				g.run(throngTick)
+			}
+		},
+	} {
+		for _, reads := range []wire.Reads{readsSmall, 0} {
+			t.Run(fmt.Sprint(name, " ", reads), func(t *testing.T) {
+				g := heavyThrong(t)
+				c := g.join(reads, false)
+				c.delay = 20 * ms
+				g.run(2 * time.Second)
+
+				disturb(g, c)
+				g.run(12 * time.Second)
+				require.False(t, c.throttled)
+			})
+		}
+	}
+}
+
+func TestABudgetEndsWhenABusyClientCatchesUp(t *testing.T) {
+	g := heavyThrong(t)
+	c := g.join(readsSmall, false)
+	g.run(time.Second)
+
+	c.speed = 25_000
+	g.run(3 * time.Second)
+	require.True(t, c.throttled)
+
+	c.speed, c.free, c.ordered = 0, 0, 0
+	for i := range c.underWay {
+		c.underWay[i].at = 0
+	}
+	g.run(200 * time.Millisecond)
+	require.False(t, g.ration(c).SlowLink)
+}
+
+func TestAnswersToProbesDoNotCountAgainstTheRate(t *testing.T) {
+	g := heavyThrong(t)
+	g.s.cfg.Frames = 3
+	g.join(readsSmall, false).speed = 50_000
+	g.run(6 * time.Second) // which fails if the client is ejected
+}
+
+func TestABudgetCountsTheTextOfAJSONClient(t *testing.T) {
+	g := newThrong(t, Config{Budget: 10_000}, 1, 1)
+	g.populate(3, 0, 0)
+	g.populate(30, 1, 1)
+	c := g.join(0, false)
+	c.text = 5
+
+	g.run(3 * time.Second)
+	g.run(4 * time.Second)
+	require.InEpsilon(t, 10_000, c.text*c.bytes/4, 0.1)
 }
 
 // weddingTick returns a function that has the agent deliver one tick of a wedding, and allocates nothing itself.

@@ -292,6 +292,9 @@ func (s *State) tick(unix int64) {
 	if unix <= s.now {
 		return
 	}
+	if step := unix - s.now; step > stallFrom {
+		s.output.stalled += step
+	}
 	s.now = unix
 	s.fanout.repeatLatest()
 	s.output.ticks.releaseAcks(unix)

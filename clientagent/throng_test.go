@@ -52,12 +52,14 @@ type throngClient struct {
 	avatar *throngWalker
 	line   do.ID // its connection, which is also its token
 	reads  wire.Reads
+	text   int // bytes of JSON for each byte of a frame; 0: it gets frames
 
 	speed         float64 // bytes a second; 0: any
 	delay, jitter time.Duration
 	loss          float64 // of datagrams
 	free, ordered time.Duration
 	underWay      []throngPacket
+	frame         time.Duration // it reads only at multiples of this
 
 	decoder wire.SmallDecoder
 	frames  uint64
@@ -65,6 +67,8 @@ type throngClient struct {
 
 	// Of the last run.
 	bytes, values int
+	ownTwice      int
+	throttled     bool // its link counted as slow
 	ownAge        time.Duration
 	age           [4]time.Duration // by distance: the longest time for which it lacked a value
 	got           [4]int           // values by distance
@@ -261,6 +265,7 @@ func (g *throng) walk(w *throngWalker) {
 func (g *throng) run(d time.Duration) {
 	for _, c := range g.clients {
 		c.bytes, c.values, c.ownAge = 0, 0, 0
+		c.ownTwice, c.throttled = 0, false
 		clear(c.age[:])
 		clear(c.got[:])
 	}
@@ -277,7 +282,10 @@ func (g *throng) run(d time.Duration) {
 		g.s.Flush(g.deliver)
 
 		for _, c := range g.clients {
-			g.receive(c)
+			if c.frame == 0 || g.now%c.frame == 0 {
+				g.receive(c)
+			}
+			c.throttled = c.throttled || g.s.sessions.byID[c.id].onSlowLink()
 		}
 	}
 
@@ -294,7 +302,7 @@ func (g *throng) deliver(o *Out) {
 	}
 	require.False(g.t, o.Close, o.Text)
 	c := g.clients[slices.IndexFunc(g.clients, func(c *throngClient) bool { return c.line == o.Session })]
-	o.Written = true
+	o.Written = c.text == 0
 
 	send := func(b []byte, datagram bool) {
 		c.bytes += len(b)
@@ -323,6 +331,10 @@ func (g *throng) deliver(o *Out) {
 }
 
 func (g *throng) receive(c *throngClient) {
+	if pending := g.s.sessions.byID[c.id].conn.pending; pending > 0 {
+		g.step(g.s.self, &wire.SessionDrained{Session: c.line, Text: uint32(c.text * pending)})
+	}
+
 	c.underWay = slices.DeleteFunc(c.underWay, func(p throngPacket) bool {
 		for b := p.bytes; p.at <= g.now && len(b) > 0; {
 			f, n, err := wire.NextFrame(b)
@@ -394,6 +406,8 @@ func (g *throng) apply(c *throngClient, f *wire.ClientLatest, datagram bool) {
 		c.got[g.noteAge(c, o)]++
 		c.values++
 		o.serial = f.Serial
+	} else if o.walker == c.avatar {
+		c.ownTwice++
 	}
 }
 

@@ -116,6 +116,8 @@ var optional = map[string]int{
 	"Set":       5,
 	"Phase":     4,
 
+	"SessionDrained": 3,
+
 	"SetFields": 9, "DeleteFields": 7, "DeleteDisk": 3, "DeleteZones": 4,
 	"DBCreate": 5, "DBSet": 9, "DBDelete": 4, "DBCommit": 7,
 

@@ -112,6 +112,7 @@ func (m *SessionClosed) code(c *coder) {
 type SessionDrained struct {
 	Session do.ID
 	Pending uint32 // bytes
+	Text    uint32 // bytes of JSON that the output has become which was written since the last time
 }
 
 func (*SessionDrained) Type() Type       { return 5404 }
@@ -121,6 +122,9 @@ func (*SessionDrained) Facts() Facts     { return Facts{} }
 func (m *SessionDrained) code(c *coder) {
 	c.id("session", &m.Session)
 	num(c, "pending", &m.Pending)
+	if c.optional(m.Text == 0) {
+		num(c, "text", &m.Text)
+	}
 }
 
 // Drain tells an agent's core to let nobody in, and to tell its clients that the server will end. A later one replaces it.

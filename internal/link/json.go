@@ -209,6 +209,7 @@ type translator struct {
 	whole   *Reader       // Owned by the writer. It keeps a frame whose end comes with a later write
 	written atomic.Uint64 // frames
 	ejected atomic.Bool   // one of them was an Eject
+	count   atomic.Uint32 // bytes of text, until TakeTextCount
 
 	mu   sync.Mutex
 	json wire.JSON // Guarded by mu
@@ -338,5 +339,17 @@ func (t *translator) write(p []byte) (int, error) {
 		return 0, err
 	}
 	t.written.Add(frames)
+	t.count.Add(uint32(len(out)))
 	return len(p), nil
+}
+
+// TakeTextCount returns how many bytes of JSON a connection has written since the last call.
+func TakeTextCount(c Conn) uint32 {
+	switch c := c.(type) {
+	case *jsonConn:
+		return c.count.Swap(0)
+	case *lineConn:
+		return c.count.Swap(0)
+	}
+	return 0
 }
