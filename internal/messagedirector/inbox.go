@@ -307,7 +307,9 @@ func weight(s *wire.Scale, m *wire.Message) int {
 	case *wire.Update:
 		return baseWeight + len(b.Fields)
 	case *wire.SetFields:
-		return baseWeight + len(b.Fields)
+		if len(b.By) == 0 {
+			return baseWeight + len(b.Fields)
+		}
 	case *wire.Done:
 		return baseWeight + len(b.Others)*appliedWeight
 	case *wire.SetEach:
