@@ -14,7 +14,7 @@ const jumpName = "otpd_jump"
 // jumpTable is made at the first alarm of a sum. A jump has one row without an object, and one for each gainer, so that
 // a player can be erased from it.
 var jumpTable = []string{
-	"CREATE TABLE otpd_jump (id text PRIMARY KEY NOT NULL, name text NOT NULL, time {time} NOT NULL, " +
+	"CREATE TABLE " + jumpName + " (id text PRIMARY KEY NOT NULL, name text NOT NULL, time {time} NOT NULL, " +
 		"object {id}, account {id}, data text NOT NULL, author text NOT NULL)",
 	"CREATE INDEX otpd_jump_time ON otpd_jump (name, time)",
 }

@@ -20,7 +20,7 @@ const ledgerName = "otpd_ledger"
 // ledgerTable is made with the first schema that marks a field, so it needs no new format. Each index costs every
 // entry in it a write. Most changes are made by the object's own player, and the index of owners finds these.
 var ledgerTable = []string{
-	"CREATE TABLE otpd_ledger (id {id} PRIMARY KEY NOT NULL, time {time} NOT NULL, tx bigint NOT NULL, " +
+	"CREATE TABLE " + ledgerName + " (id {id} PRIMARY KEY NOT NULL, time {time} NOT NULL, tx bigint NOT NULL, " +
 		"kind text NOT NULL, object {id} NOT NULL, class text NOT NULL, owner {id}, parent {id}, zone bigint, " +
 		"field text NOT NULL, entry text, old_value text, new_value text, amount double precision NOT NULL, " +
 		"handler text, account {id}, operator text, caller text, others text, merged {bool} NOT NULL)",

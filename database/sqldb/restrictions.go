@@ -16,7 +16,7 @@ import (
 // The table of mutes and maintenance is made by its first change. Its times are as in adminTables, or empty for none.
 const (
 	restrictionName  = "otpd_restriction"
-	restrictionTable = `CREATE TABLE otpd_restriction (id text PRIMARY KEY NOT NULL, ends text NOT NULL,
+	restrictionTable = `CREATE TABLE ` + restrictionName + ` (id text PRIMARY KEY NOT NULL, ends text NOT NULL,
 		reason text NOT NULL)`
 )
 
