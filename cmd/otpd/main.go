@@ -44,7 +44,7 @@ type cli struct {
 	Gen        genCmd        `cmd:"" help:"Write the types and the client library for this game."`
 	Schema     schemaCmd     `cmd:"" help:"Print, compare and convert schemas and .dc files."`
 	Migrate    migrateCmd    `cmd:"" help:"Migrate a database to a game's schema."`
-	DB         dbCmd         `cmd:"" name:"db" help:"Copy a world between SQLite and PostgreSQL."`
+	DB         dbCmd         `cmd:"" name:"db" help:"Copy a world to another database, or reconcile a restored one."`
 	Version    versionCmd    `cmd:"" help:"Print the version."`
 
 	parsed daemon.Parsed

@@ -23,16 +23,32 @@ import (
 )
 
 // statusCmd is `otpd status`.
-type statusCmd struct{ operate.Flags }
+type statusCmd struct {
+	whichDaemon
+	remoteDaemon
+	JSON bool `help:"Print one JSON object."`
+}
 
-// readStatus asks the daemon that the flags name. On its own machine that needs no login, and so no database.
-func readStatus(f *operate.Flags) (s daemon.Status, err error) {
-	if f.URL != "" {
-		err = f.With(func(ctx context.Context, d *operate.Client) error { return d.Get(ctx, "/status", nil, &s) })
+// remoteDaemon is the flags that name one daemon on another machine. OTPD_URL names a world by any of its daemons, so
+// it does not count.
+type remoteDaemon struct {
+	URL      string `name:"url" help:"Instead of --data: the admin port of the daemon. Needs --operator."`
+	Operator string `env:"OTPD_OPERATOR" placeholder:"NAME" help:"With --url: log in as this operator."`
+	Pin      string `env:"OTPD_PIN" placeholder:"HEX" help:"With --url: the SHA-256 in client.pin."`
+}
+
+func (r *remoteDaemon) with(run func(context.Context, *operate.Client) error) error {
+	return (&operate.Flags{URL: r.URL, Operator: r.Operator, Pin: r.Pin}).With(run)
+}
+
+// read asks the daemon that the flags name. On its own machine that needs no login, and so no database.
+func (c *statusCmd) read() (s daemon.Status, err error) {
+	if c.URL != "" {
+		err = c.with(func(ctx context.Context, d *operate.Client) error { return d.Get(ctx, "/status", nil, &s) })
 		return s, err
 	}
 
-	r, err := findDaemon(f.Data)
+	r, err := c.find()
 	if err != nil {
 		return s, err
 	}
@@ -42,7 +58,7 @@ func readStatus(f *operate.Flags) (s daemon.Status, err error) {
 
 // Run prints how all daemons are, as one of them sees them.
 func (c *statusCmd) Run() error {
-	s, err := readStatus(&c.Flags)
+	s, err := c.read()
 	if err != nil {
 		return err
 	}
@@ -302,17 +318,13 @@ type drainCmd struct {
 	For    *time.Duration `placeholder:"DURATION" help:"How long players may stay. Default: the daemon's setting drain."`
 	To     *string        `placeholder:"ADDRESS" help:"Where games send their players. Default: the daemon's setting drain_to."`
 	Cancel bool           `help:"Stop draining and accept players again."`
-
-	// OTPD_URL names a world by any of its daemons, so it does not choose the one that stops.
-	URL      string `name:"url" help:"Instead of --data: the admin port of the daemon to stop. Needs --operator."`
-	Operator string `env:"OTPD_OPERATOR" placeholder:"NAME" help:"With --url: log in as this operator."`
-	Pin      string `env:"OTPD_PIN" placeholder:"HEX" help:"With --url: the SHA-256 in client.pin."`
+	remoteDaemon
 }
 
 // Run makes the daemon drain, and waits until it has ended.
 func (c *drainCmd) Run() error {
 	if c.URL != "" {
-		return (&operate.Flags{URL: c.URL, Operator: c.Operator, Pin: c.Pin}).With(c.drainRemote)
+		return c.with(c.drainRemote)
 	}
 
 	r, err := c.find()
