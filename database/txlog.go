@@ -237,6 +237,11 @@ func (b *numbered) inOrder(ctx context.Context, s *do.Schema, ops []Op, writes b
 		if err != nil {
 			return nil, err
 		}
+		if showsLoss(ops, results) {
+			if err := b.noteLoss(ctx); err != nil {
+				return nil, err
+			}
+		}
 		l.trim(b.now)
 		return results, nil
 	}
@@ -261,6 +266,9 @@ func (b *numbered) reconcile(ctx context.Context, found uint64) error {
 	}
 	err := b.repair(ctx, found)
 	if errors.Is(err, errNotKept) {
+		if err := b.noteLoss(ctx); err != nil {
+			return err
+		}
 		l.restart(found)
 		b.back = append(b.back, wire.DBBack{Number: found})
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"regexp"
 	"slices"
 	"sync"
 	"testing"
@@ -141,6 +142,42 @@ func TestAdditionIsGivenOnceWhenTheDatabaseGoesBack(t *testing.T) {
 	w.result(command)
 	require.Zero(t, w.result(w.give(s)).Added)
 	w.audit()
+}
+
+// The daemon is restarted before the failover, so it cannot write the lost transactions again.
+func TestAdditionIsNotRepeatedAfterItsReceiptsAreLost(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	primary := testpg.Own(t)
+	replica := primary.Replica(t)
+	data, db := t.TempDir(), "--db="+replica.FailoverURL()
+	s := serve(t, data, db)
+	w := newTreasury(t, primary.URL(), s, 30)
+	require.NoError(t, replica.Detach(t.Context()))
+	w.result(w.give(s))
+
+	s.kill()
+	s = serve(t, data, db)
+	require.NoError(t, primary.Kill())
+	require.NoError(t, replica.Promote(t.Context()))
+	w.db = replica.URL()
+	const losses = `SELECT count(*) FROM otpd_object WHERE class LIKE 'lost transactions%'`
+	for end := time.Now().Add(patience); w.number(losses) == 0; time.Sleep(50 * time.Millisecond) { // polls
+		require.True(t, time.Now().Before(end), "the loss is not recorded")
+	}
+
+	refused := w.give(s)
+	refused.wait()
+	suffix := regexp.MustCompile(`\.after-[\d-]+`).FindString(refused.errs.String())
+	require.NotEmpty(t, suffix, refused.errs.String())
+
+	add := func(args ...string) *process {
+		return start(t, nil, otpd(t), append([]string{"object", "add", "--data=" + data}, args...)...)
+	}
+	add("Coffer", "Gold=1", "--once=new"+suffix, "--dry-run").succeeds()
+	paused := add(w.cashier.ids[0].String(), "Gold=1")
+	paused.wait()
+	require.Contains(t, paused.errs.String(), "additions pause for a minute")
 }
 
 func TestTwoOperatorsCountEachObjectOnce(t *testing.T) {

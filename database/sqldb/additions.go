@@ -98,3 +98,49 @@ func (b *Backend) FirstAddition(ctx context.Context, a Addition, dryRun bool) (A
 	}
 	return Addition{a.Name, began, digest}, nil
 }
+
+// lossPrefix begins the entry of otpd_object that has the time of the last loss.
+const lossPrefix = "lost transactions: "
+
+// lossPause is how long no receipt is committed after a loss. It outlasts the requests that have called LastLoss just
+// before.
+const lossPause = time.Minute
+
+var errJustLost = fmt.Errorf("%w: additions pause for a minute after a loss of transactions", database.ErrFailed)
+
+// NoteLoss, for otpd's own packages, records that the database has lost transactions for good.
+func (b *Backend) NoteLoss(ctx context.Context) error {
+	now := time.Now()
+	b.lost.Store(&now)
+
+	q := builder{d: b.d}
+	q.text("INSERT INTO otpd_object (otpd_id, class)")
+	q.text(" VALUES (%s, %s)", q.param(b.d.id(wire.MarkID(do.ID{}, lossPrefix))), q.param(lossPrefix+timeText(now)))
+	q.text(" ON CONFLICT (otpd_id) DO UPDATE SET class = excluded.class")
+	err := b.engine.transact(ctx, writing, func(tx transaction) error { return execute(ctx, tx, q.statement()) })
+	return during("record the loss of transactions", err)
+}
+
+func (b *Backend) hasJustLost() bool {
+	at := b.lost.Load()
+	return at != nil && time.Since(*at) < lossPause
+}
+
+// LastLoss, for otpd's own packages, returns the time of the last NoteLoss by any daemon. It is zero if there was none.
+func (b *Backend) LastLoss(ctx context.Context) (time.Time, error) {
+	q := builder{d: b.d}
+	q.text("SELECT class FROM otpd_object WHERE otpd_id = %s", q.param(b.d.id(wire.MarkID(do.ID{}, lossPrefix))))
+
+	return read(ctx, b, "look for lost transactions", func(tx transaction) (time.Time, error) {
+		rows, err := tx.query(ctx, q.statement())
+		if err != nil || len(rows) == 0 {
+			return time.Time{}, err
+		}
+
+		at, ok := asTime(strings.TrimPrefix(fmt.Sprint(rows[0][0]), lossPrefix))
+		if !ok {
+			return at, fmt.Errorf("%w: otpd_object has %v", database.ErrValue, rows[0])
+		}
+		return at, nil
+	})
+}

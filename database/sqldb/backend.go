@@ -44,8 +44,11 @@ type Backend struct {
 	engine engine
 	tables tables
 
+	lost atomic.Pointer[time.Time] // see NoteLoss
+
 	hasAdminTables atomic.Bool
-	serves         atomic.Bool  // a world has begun on it: see Cluster
+	serves         atomic.Bool // a world has begun on it: see Cluster
+	mayReadAsides  atomic.Bool
 	hasAsides      atomic.Bool  // see asiderows.go
 	pruned         atomic.Int64 // this backend has deleted the rows of otpd_transaction below this number
 	depart         func()       // ends Attend; nil without it
@@ -205,6 +208,7 @@ func (b *Backend) Do(ctx context.Context, s *do.Schema, ops []database.Op) ([]da
 		return nil, nil
 	}
 	work := &batch{d: b.d, tables: &b.tables, schema: s, pruned: b.pruned.Load()}
+	work.lost = b.hasJustLost()
 	work.asides = b.hasAsides.Load()
 	defer work.release()
 	var err error

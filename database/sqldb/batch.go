@@ -66,6 +66,7 @@ type batch struct {
 	defers  bool   // it runs apart, and the database has constraints that are only checked at the commit
 	last    bool   // there is no further attempt: what the database gives up because of others has failed
 	pruned  int64  // see Backend.pruned
+	lost    bool   // see Backend.hasJustLost
 	asides  bool   // see Backend.hasAsides
 	prunes  bool   // this attempt deletes old numbers
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/receipt"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -23,6 +24,9 @@ func (b *batch) compileTransaction(op *database.Op, result *database.Result, epo
 	for i := range op.Parts {
 		part := &op.Parts[i]
 		err := checkEpoch(part, epochs)
+		if b.lost && receipt.Is(op.ID) {
+			err = errJustLost
+		}
 		var j *job
 		if err == nil {
 			j, err = b.job(part, &t.results[i], classes)

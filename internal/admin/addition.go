@@ -61,6 +61,8 @@ type addition struct {
 	class   *do.Class
 	addends []addend
 	only    selection
+	toMany  bool
+	began   time.Time // the first use of the name; only for one object
 }
 
 func newAddition(r *Request, asked *api.AddRequest, class *do.Class) (*addition, error) {
@@ -111,7 +113,28 @@ func (a *addition) claimName() error {
 			"the addition %s of %s is older than %s, so it is no longer known who has it",
 			a.name, day, when.Format(receipt.Life))
 	}
-	return nil
+
+	a.began = first.Began
+	return a.checkLoss()
+}
+
+// checkLoss refuses an addition whose receipts the database may have lost, while objects in memory have kept the
+// amounts. The record of its name may be lost, too. So a class needs a name that nobody can have used before.
+func (a *addition) checkLoss() error {
+	s := a.r.server
+	lost, err := s.Database.LastLoss(a.r.Context())
+	if err != nil {
+		return err
+	}
+
+	suffix := ".after-" + lost.UTC().Format("0102-1504")
+	isNew := strings.HasSuffix(a.name, suffix) || (!a.toMany && a.began.After(lost))
+	if isNew || a.name == "" || s.Director.Now().Sub(lost) > receipt.Life {
+		return nil
+	}
+	return Errorf(http.StatusConflict, "the database has lost transactions at %s, so it is not known who has an "+
+		"addition from before that. A new addition needs a name that ends in %s, and goes to all its objects",
+		lost.UTC().Format(time.RFC3339), suffix)
 }
 
 // audited runs apply, with an entry in the audit log unless this is a dry run.
@@ -167,6 +190,10 @@ func (a *addition) deliver(all []*delivery) error {
 		}
 		if round > 0 {
 			sleep.For(ctx, additionPause<<(round-1))
+		}
+
+		if err := a.checkLoss(); err != nil {
+			return err
 		}
 
 		inLanesOf(ctx, additionLanes, len(open), func(i int) { a.try(open[i]) })

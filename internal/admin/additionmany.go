@@ -110,6 +110,7 @@ func additionsTo(r *Request, asked *api.AddRequest) ([]*addition, error) {
 		if err != nil {
 			return nil, err
 		}
+		a.toMany = true
 		a.only, err = newSelection(asked, class)
 		if err != nil {
 			return nil, err
