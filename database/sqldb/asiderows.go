@@ -8,6 +8,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/migration"
 	"github.com/otpd/otpd/internal/secret"
 )
 
@@ -30,6 +31,7 @@ func (b *Backend) findAsides(ctx context.Context) error {
 	if errors.Is(err, database.ErrDenied) || errors.Is(err, database.ErrSchema) {
 		return nil
 	}
+	b.mayReadAsides.Store(err == nil)
 	if err != nil || len(rows) == 0 {
 		return err
 	}
@@ -60,13 +62,20 @@ func dropAsides(d dialect, id do.ID, class *do.Class) statement {
 // Asides implements database.AsideKeeper.
 func (b *Backend) Asides(ctx context.Context, s *do.Schema, ids []do.ID) ([]database.Aside, error) {
 	return read(ctx, b, "read values that are set aside", func(tx transaction) (all []database.Aside, err error) {
-		r := &replacement{Backend: b, tx: tx, before: s}
+		r := &replacement{Backend: b, tx: tx, before: s, job: &migration.Job{DryRun: true}}
 		r.have, err = b.readCatalog(ctx, tx)
 		if err != nil {
 			return nil, err
 		}
 		r.past, err = b.readPast(ctx, tx, r.have)
 		if err != nil {
+			return nil, err
+		}
+
+		if !b.mayReadAsides.Load() {
+			delete(r.have.columns, asideName) // the history may still know the types
+		}
+		if err := r.findWholeColumns(ctx); err != nil {
 			return nil, err
 		}
 
@@ -119,27 +128,35 @@ func (r *replacement) asidesOf(ctx context.Context, ids []do.ID) (all []database
 	return all, err
 }
 
-// retiredOf returns what the rows of some objects have in the columns of removed fields.
+// retiredOf returns what the rows of some objects have in the columns of removed fields, and in whole columns.
 func (r *replacement) retiredOf(ctx context.Context, ids []do.ID) (all []database.Aside, err error) {
+	columns := slices.Clone(r.whole)
 	for _, class := range r.before.Classes() {
 		for _, retired := range r.retired(class.Name(), r.before) {
-			if retired.Secret || secret.Became(r.before, class.Name(), retired.Name) {
-				continue
-			}
+			columns = append(columns, wholeColumn{class, retired.Name, retired})
+		}
+	}
 
-			col := r.columnFor(class, retired)
-			rows, err := r.selectByID(ctx, class.Name(), fmt.Sprintf(col.read, quote(retired.Name)), ids)
-			if err != nil {
-				return nil, err
-			}
-			for _, row := range rows {
-				id, _ := row.id() // it was found by that
-				if value, ok := col.stored(row[1]); ok && value != nil {
-					all = append(all, database.Aside{
-						Object: id, Class: class.Name(), Field: retired.Name,
-						Why: "the field is removed", Value: retired.Type.Text(value),
-					})
-				}
+	for _, c := range columns {
+		class := c.class.Name()
+		if c.Secret || secret.Became(r.before, class, c.Name) {
+			continue
+		}
+		why := "the field is removed"
+		if c.name != c.Name {
+			why = "the field has changed"
+		}
+
+		col := r.columnFor(c.class, c.Column)
+		rows, err := r.selectByID(ctx, class, fmt.Sprintf(col.read, quote(c.name)), ids)
+		if err != nil {
+			return nil, err
+		}
+		for _, row := range rows {
+			id, _ := row.id() // it was found by that
+			if value, ok := col.stored(row[1]); ok && value != nil {
+				text := c.Type.Text(value)
+				all = append(all, database.Aside{Object: id, Class: class, Field: c.Name, Why: why, Value: text})
 			}
 		}
 	}

@@ -41,3 +41,19 @@ func TestSetAsideValuesAreExportedAndDeletedWithTheirRow(t *testing.T) {
 		})
 	}
 }
+
+func TestTheColumnsOfEarlierReleasesAreExportedWithoutSecrets(t *testing.T) {
+	const loose = "dclass Hero { int32 Gold db; int32 Pin db /* secret */; };"
+	const tight = "dclass Hero { int32(0-100) Gold db; int32(0-100) Pin db /* secret */; };"
+	story(t, loose, []string{"Gold=500|Pin=4711"}, func(t *testing.T, e *evolution) {
+		e.sql(`ALTER TABLE "Hero" RENAME COLUMN "Gold" TO "Gold_before_2"`)
+		e.sql(`ALTER TABLE "Hero" RENAME COLUMN "Pin" TO "Pin_before_2"`)
+		require.NoError(t, e.offer(tight))
+
+		asides, err := e.b.Asides(e.ctx, e.schema, []do.ID{nth(0)})
+		require.NoError(t, err)
+		require.Equal(t, []database.Aside{
+			{Object: nth(0), Class: "Hero", Field: "Gold", Why: "the field has changed", Value: "500"},
+		}, asides)
+	})
+}

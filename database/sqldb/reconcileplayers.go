@@ -88,7 +88,12 @@ func doAll(ctx context.Context, b *Backend, s *do.Schema, ops ...database.Op) ([
 // account takes over password, tokens and roles. Only the game can delete an account, so a deleted one is banned.
 func (r *reconciler) account(class *do.Class, row database.Row, later *database.Result) *database.Op {
 	op := &database.Op{Kind: database.OpSet, ID: row.ID, Class: class}
-	for _, name := range []string{"Hash", "Tokens", "Roles"} {
+	names := []string{"Hash", "Tokens", "Roles"}
+	if lacksFirstLogin(class, row.ID, later) {
+		names = append(names, "Name", "Outside")
+	}
+
+	for _, name := range names {
 		f := storedField(class, name)
 		if f == nil {
 			continue
@@ -115,6 +120,17 @@ func (r *reconciler) account(class *do.Class, row database.Row, later *database.
 	return op
 }
 
+// lacksFirstLogin reports whether an account has lost the external login that was its name, and would lead to it.
+func lacksFirstLogin(class *do.Class, id do.ID, later *database.Result) bool {
+	f := storedField(class, "Name")
+	if f == nil {
+		return false
+	}
+
+	name, _, _ := fields.ReadString(laterValue(f, nil, later))
+	return string(name) == "~"+accountrow.Digest(id.String())
+}
+
 // laterValue returns what a field of an account is to have.
 func laterValue(f *do.Field, old []byte, later *database.Result) []byte {
 	if later == nil && f.Name == "Roles" {
@@ -129,11 +145,17 @@ func laterValue(f *do.Field, old []byte, later *database.Result) []byte {
 	return value
 }
 
-// linkedLogin removes a login that was unlinked since.
+// linkedLogin removes a login that was unlinked since, or has gone to another account.
 func (r *reconciler) linkedLogin(class *do.Class, row database.Row, later *database.Result) *database.Op {
-	if later != nil {
+	f := class.AccountField()
+	if f == nil {
 		return nil
 	}
+	account, _ := row.Fields.Get(f.Number)
+	if later != nil && bytes.Equal(account, laterValue(f, account, later)) {
+		return nil
+	}
+
 	r.result.Unlinked++
 	return &database.Op{Kind: database.OpDelete, ID: row.ID, Class: class}
 }

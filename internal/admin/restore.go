@@ -74,7 +74,7 @@ func (*Server) restoreAccount(r *Request) (any, error) {
 	}
 
 	report := x.report(plan)
-	if err := x.warnOfRepetition(&report); err != nil {
+	if err := x.warnOfRepetition(&report, plan.Account.Old); err != nil {
 		return nil, err
 	}
 	if asked.DryRun {
@@ -432,7 +432,7 @@ func (x *restore) logged(report *api.Restoration) restoreEntry {
 
 // warnOfRepetition keeps a ticket that is answered twice from paying twice. Only an object that an earlier restore from
 // the same source has changed counts, so a second run may take what the first one has left out.
-func (x *restore) warnOfRepetition(report *api.Restoration) error {
+func (x *restore) warnOfRepetition(report *api.Restoration, account *belongings.Row) error {
 	filter := sqldb.AuditFilter{Action: restoreAction, Target: report.Name, Limit: usualPage, Size: maxPageBytes}
 	entries, _, err := x.server.Database.Audit(x.Context(), filter)
 	if err != nil {
@@ -444,17 +444,29 @@ func (x *restore) warnOfRepetition(report *api.Restoration) error {
 		changing[id] = true
 	}
 
+	// A restore lifts its ban as it commits. If that is still there, the last attempts have changed nothing.
+	unfinished := account != nil && belongings.HasLock(account)
 	for _, e := range entries {
 		var earlier restoreEntry
-		if err := json.Unmarshal([]byte(e.New), &earlier); err != nil || e.Outcome != string(api.OutcomeDone) {
+		if err := json.Unmarshal([]byte(e.New), &earlier); err != nil || e.Outcome == string(api.OutcomeRefused) {
 			continue
+		}
+
+		done := e.Outcome == string(api.OutcomeDone)
+		unfinished = unfinished && !done && earlier.Source == x.digest
+		if unfinished {
+			continue
+		}
+		verb := "may have"
+		if done {
+			verb = "has"
 		}
 
 		overlaps := slices.ContainsFunc(earlier.ids(), func(id do.ID) bool { return changing[id] })
 		if earlier.Source == x.digest && overlaps {
-			report.Warnings = append(report.Warnings, fmt.Sprintf("%s has restored this already, at %s: "+
+			report.Warnings = append(report.Warnings, fmt.Sprintf("%s %s restored this already, at %s: "+
 				"another restore doubles what the player has given away since",
-				e.Operator, e.Time.Format(time.RFC3339)))
+				e.Operator, verb, e.Time.Format(time.RFC3339)))
 			break
 		}
 	}

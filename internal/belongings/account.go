@@ -152,6 +152,12 @@ func Locked(account *Row, now time.Time, lock accountrow.Ban) *Row {
 	})
 }
 
+// HasLock reports whether an account's row has the ban of a restore, even one that has ended.
+func HasLock(account *Row) bool {
+	_, ban := accountrow.ReadRoles(decoded[[]string](account, "Roles"), time.Time{})
+	return ban.Reason == accountrow.BeingRestored
+}
+
 // planAccount decides about the row of the account itself. One that exists keeps its name, its roles and its ban.
 func (p *planner) planAccount(now time.Time) error {
 	s := p.source.Account
@@ -168,6 +174,8 @@ func (p *planner) planAccount(now time.Time) error {
 	next := old
 	if old == nil {
 		next = withRoles(saved, now, p.withoutStaffRoles)
+		p.Notes = append(p.Notes, "the deletion has ended any mute, and any later ban than that of the source: "+
+			"otpd audit "+NameOf(saved)+" lists them")
 	}
 	next = p.planLogins(Unlocked(next, now, accountrow.BeingDeleted, accountrow.BeingRestored), saved, old == nil)
 
@@ -219,12 +227,18 @@ func (p *planner) planLogins(next, saved *Row, deleted bool) *Row {
 		p.Logins = "a guest has only tokens, so those of the backup work again; newer tokens and any password end"
 		return withValuesOf(next, saved, "Hash", "Tokens")
 	case isGuest(next) && p.Rename == "":
-		p.Logins = "a guest has only tokens, and an export has none, so nothing changes: " +
+		effect := "nothing changes"
+		if deleted {
+			effect = "no token works"
+		}
+		p.Logins = "a guest has only tokens, and an export has none, so " + effect + ": " +
 			"to give the player a password, add --rename=NAME, and then use " + advice
 		return next
 	case decoded[string](saved, "Hash") != "":
 		p.Logins = "all tokens and reset codes end, and the password is that of the backup again: " +
 			"if a thief knows it, use " + advice
+	case strings.HasPrefix(saved.Text("Name"), "~") && p.Rename == "":
+		p.Logins = "all tokens end, and the player logs in by the external logins of the source"
 	default:
 		p.Logins = "all tokens and reset codes end, and no password works: for a new one, use " + advice
 	}

@@ -87,10 +87,15 @@ func (w *World) PointingTo(class *do.Class, f *do.Field, ids ...do.ID) (rows []*
 			rows = append(rows, r)
 		}
 	}
-	err = w.each(class, visit, func(context uint32, after do.ID) wire.Body {
+	err = w.eachRow(class, visit)
+	return rows, err
+}
+
+// eachRow visits all rows of a class.
+func (w *World) eachRow(class *do.Class, visit func(*Row)) error {
+	return w.each(class, visit, func(context uint32, after do.ID) wire.Body {
 		return &wire.DBList{Context: context, Class: class.Number(), After: after, Limit: pageRows}
 	})
-	return rows, err
 }
 
 // each visits the rows on all pages of a query.

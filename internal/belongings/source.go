@@ -110,7 +110,7 @@ func ReadSource(schema *do.Schema, e *api.AccountExport) (*Source, error) {
 	for _, o := range stored.Omitted {
 		s.partial = append(s.partial, migration.CarryClasses(map[string]string{o.Class: ""}, schema)[o.Class])
 		s.Notes = append(s.Notes, fmt.Sprintf("in the backup, %s.%s points to the player in %d more rows: "+
-			"if these belong to the player, add --with=%[1]s.%[2]s", o.Class, o.Field, o.Rows))
+			"if these belong to the player, add --include=%[1]s.%[2]s", o.Class, o.Field, o.Rows))
 	}
 	return s, nil
 }

@@ -95,3 +95,43 @@ func TestAGameExportsAndDeletesTheNewestObjects(t *testing.T) {
 		})
 	}
 }
+
+// A stranger puts his tent into Ann's after her belongings were read.
+func TestADeletionSparesWhatArrivesMeanwhile(t *testing.T) {
+	r := do.NewRegistry()
+	require.NoError(t, errors.Join(auth.Register(r), accounts.Register(r), r.Class(Meadow{}), r.Class(Tent{})))
+	w := otpdtest.New(t, r, otpdtest.Shards(3))
+	ground := do.Location{Parent: do.WellKnown(1), Zone: 5}
+
+	var game *ai.Repository
+	lists := 0
+	intrude := func(ctx context.Context, _ auth.Identity, rows []do.ID) ([]do.ID, error) {
+		lists++
+		if lists != 2 {
+			return rows, nil
+		}
+
+		inside := ai.Place{At: do.Location{Parent: rows[0], Zone: 1}}
+		return rows, game.CreateWait(ctx, &Tent{Account: do.WellKnown(9)}, inside)
+	}
+
+	var u *accounts.AuthUD
+	game = w.AI("game", func(ctx context.Context, repo *ai.Repository) (err error) {
+		cfg := accounts.Config{Params: accounts.Cheap(), Log: w.Log("accounts"), Belongings: intrude}
+		u, err = accounts.Serve(repo, cfg)
+		require.NoError(t, err)
+		return repo.CreateWait(ctx, new(Meadow), ai.Place{ID: ground.Parent})
+	})
+
+	w.Do(game, func(ctx context.Context) error {
+		ann, err := u.CreateAccount.Call(ctx, auth.NewAccount{Login: auth.Login{Name: "ann", Password: secret}})
+		require.NoError(t, err)
+		require.NoError(t, game.CreateWait(ctx, &Tent{Account: ann.Account}, ai.Place{At: ground}))
+		_, err = u.DeleteAccount.Call(ctx, ann.Account)
+		return err
+	})
+
+	left := ai.In[Tent](game, ground.Parent, ground.Zone)
+	require.Len(t, left, 1)
+	require.Equal(t, do.WellKnown(9), left[0].Account)
+}

@@ -76,16 +76,38 @@ func (u *AuthUD) deleteBelongings(ctx context.Context, a *account) error {
 		if len(ids) == 0 {
 			return nil
 		}
-		for _, id := range slices.Backward(ids) {
-			if err := u.deleteObject(ctx, id); err != nil {
-				return err
-			}
-			deleted[id] = true
+		if err := u.deleteListed(ctx, owned.Set, ids, deleted); err != nil {
+			return err
 		}
-		if err := u.awaitSweep(ctx, owned.Rows); err != nil {
+		if err := u.awaitSweep(ctx, owned.GoneWith(deleted)); err != nil {
 			return err
 		}
 	}
+}
+
+// deleteListed deletes objects of a set, last to first, and adds them to deleted. It stops at one that another player
+// has filled or bought since the set was read. The caller has to look again.
+func (u *AuthUD) deleteListed(ctx context.Context, set *belongings.Set, ids []do.ID, deleted map[do.ID]bool) error {
+	w := u.world(ctx)
+	containers := w.Containers(set)
+
+	for _, id := range slices.Backward(ids) {
+		if containers[id] != nil { // erasing the ledger and the other objects may have taken many seconds
+			if _, err := u.repo.FlushRows(ctx, false); err != nil {
+				return err
+			}
+			shared, err := w.IsShared(id, containers)
+			if err != nil || shared {
+				return err
+			}
+		}
+
+		if err := u.deleteObject(ctx, id); err != nil {
+			return err
+		}
+		deleted[id] = true
+	}
+	return nil
 }
 
 // evict moves the objects of other accounts out of those that are about to be deleted. The caller has to look again:

@@ -104,9 +104,21 @@ func readExport(path string) (export api.AccountExport, err error) {
 
 var errNotInBackup = errors.New("no account has that name or id")
 
+// accountFinder returns the account of a player in a backup, or nil.
+type accountFinder func(w *belongings.World, player string) (*belongings.Row, error)
+
+// byAnyName is the accountFinder that also takes the name of a character.
+func byAnyName(w *belongings.World, player string) (*belongings.Row, error) {
+	account, err := w.FindAccount(player)
+	if account != nil || err != nil {
+		return account, err
+	}
+	return w.FindByCharacter(player)
+}
+
 // exportFromBackup reads one account from a backup. with is as for belongings.World.Collect.
 func exportFromBackup(
-	ctx context.Context, address, player string, with []string, secrets bool,
+	ctx context.Context, address, player string, find accountFinder, with []string, secrets bool,
 ) (export api.AccountExport, err error) {
 	defer func() {
 		if err != nil {
@@ -123,7 +135,7 @@ func exportFromBackup(
 	w := &belongings.World{Schema: schema, Ask: func(_ do.Channel, build func(uint32) wire.Body) (wire.Body, error) {
 		return answerFromBackup(ctx, db, schema, build(0))
 	}}
-	account, err := w.FindAccount(player)
+	account, err := find(w, player)
 	if err != nil {
 		return export, err
 	}

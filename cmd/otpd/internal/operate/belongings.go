@@ -9,7 +9,9 @@ import (
 	"net/http"
 	"strconv"
 
+	"github.com/otpd/otpd/internal/accountrow"
 	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/belongings"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/daemon/printable"
 )
@@ -29,7 +31,7 @@ func patient(r request) request {
 
 // followed is the flag that stands in for the game's Belongings in a backup.
 type followed struct {
-	Links []string `name:"with" placeholder:"CLASS.FIELD" help:"From a backup: also the rows that point to the player by this field."`
+	Links []string `name:"include" placeholder:"CLASS.FIELD" help:"From a backup: also the rows that point to the player by this field."`
 }
 
 type accountExportCmd struct {
@@ -57,7 +59,7 @@ func (c *accountExportCmd) Run() error {
 func (c *accountExportCmd) export() (any, error) {
 	if c.From == "" {
 		if len(c.Links) > 0 {
-			return nil, usageError("--with needs --from: a running game says itself what belongs to a player")
+			return nil, usageError("--include needs --from: a running game says itself what belongs to a player")
 		}
 		r := c.request(http.MethodGet, nil, "export")
 		r.path += "?stored=true"
@@ -71,7 +73,7 @@ func (c *accountExportCmd) export() (any, error) {
 	if address == "" {
 		return nil, fmt.Errorf("%s is no SQLite database", c.From)
 	}
-	return exportFromBackup(daemon.UntilSignal(), address, c.Account, c.Links, false)
+	return exportFromBackup(daemon.UntilSignal(), address, c.Account, byAnyName, c.Links, false)
 }
 
 type accountDeleteCmd struct {
@@ -93,6 +95,9 @@ func printDeletion(p *Printer, d api.AccountDeletion) {
 	p.Linef("%s the account %s and %s", verb, d.Account.Name, counted(len(d.Objects), "object"))
 	for _, o := range d.Objects {
 		p.Linef("  %s", seenText(o))
+	}
+	if ban := d.Account.Ban; ban != nil && ban.Reason != accountrow.BeingDeleted {
+		p.Linef("the account is banned, and its ban ends with it: the player can make a new one")
 	}
 
 	spared := p.Section("MOVED OUT AND KEPT", "BELONGS TO", "GOES TO")
@@ -163,21 +168,30 @@ func (c *accountRestoreCmd) source(ctx context.Context, d *Client) (export api.A
 	case err != nil:
 		return export, err
 	case address == "" && len(c.Links) > 0:
-		return export, usageError("--with needs a backup: an export has only what was exported")
+		return export, usageError("--include needs a backup: an export has only what was exported")
 	case address == "":
 		return readExport(c.From)
 	}
 
-	export, err = exportFromBackup(ctx, address, c.Account, c.Links, true)
+	export, err = exportFromBackup(ctx, address, c.Account, (*belongings.World).FindAccount, c.Links, true)
 	if !errors.Is(err, errNotInBackup) {
 		return export, err
 	}
 
 	var present api.Account
-	if unknown := d.Get(ctx, Path("accounts", c.Account), nil, &present); unknown != nil {
+	unknown := d.Get(ctx, Path("accounts", c.Account), nil, &present)
+	if unknown == nil {
+		return exportFromBackup(ctx, address, present.ID, (*belongings.World).FindAccount, c.Links, true)
+	}
+
+	// The characters of the backup come last, because a newer account may have the name of one.
+	if refusal, ok := errors.AsType[*Refusal](unknown); ok && refusal.Status == http.StatusNotFound {
+		export, err = exportFromBackup(ctx, address, c.Account, byAnyName, c.Links, true)
+	}
+	if err != nil {
 		return export, fmt.Errorf("%w. In the world: %w", err, unknown)
 	}
-	return exportFromBackup(ctx, address, present.ID, c.Links, true)
+	return export, nil
 }
 
 // fateHints say how to get another fate than the default.
