@@ -93,7 +93,7 @@ func (fo *fanout) broadcastLatest(o *object, i int, writer *session) (lost bool)
 	if p == nil {
 		return lost
 	}
-	if k := o.owner; k != nil && k.t != writer && k.bypassesFeed() {
+	if k := o.owner; k != nil && k.t != writer && (k.bypassesFeed() || k.needsWhole(&o.latest[i])) {
 		k.mark(i)
 	}
 

@@ -241,7 +241,7 @@ func (q *output) writeLatest(t *session, bytes int) {
 		if len(lf.frame) == 0 || lf.whole || lf.writer == t {
 			continue // There is no value, or the session has it.
 		}
-		if r.k.feedOwes(lf) && !r.k.bypassesFeed() {
+		if r.k.feedOwes(lf) && !r.k.bypassesFeed() && !r.k.needsWhole(lf) {
 			w := r.k.placeWatch()
 			w.sure = w.sure || sure
 			continue

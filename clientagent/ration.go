@@ -203,7 +203,10 @@ func (q *output) tellWithExempt(t *session) {
 	q.turns = q.turns[:0]
 	for _, ref := range t.latest {
 		k, bit := ref.k, uint64(1)<<ref.index
-		if k.marks&^k.streamed&bit == 0 || !k.feedOwes(&k.o.latest[ref.index]) {
+		if k.marks&^k.streamed&bit == 0 {
+			continue
+		}
+		if lf := &k.o.latest[ref.index]; !k.feedOwes(lf) || k.needsWhole(lf) {
 			continue
 		}
 		if w := k.placeWatch(); (r.budget == 0 || (k.owned && w.distance == 0)) && w.due(q.now) {

@@ -51,6 +51,17 @@ func (t *session) readsSmall() bool {
 	return t.reads&both == both
 }
 
+// needsWhole reports whether a client gets a value whole, too, because it predicts the field. A difference in a
+// datagram is useless while its base waits for a retransmission, and the predictor would slow down meanwhile.
+func (k *knownObject) needsWhole(lf *latestField) bool {
+	if !k.owned || !k.t.conn.datagrams || !k.t.readsSmall() || k.o.class == nil {
+		return false
+	}
+
+	_, predicted := k.o.class.Inputs()
+	return predicted != nil && predicted.Number == lf.number
+}
+
 // forgetBases has the next value of each field sent whole.
 func (w *placeWatch) forgetBases() {
 	w.bases = watchBases{since: w.upTo, newer: rebase{upTo: w.upTo}}
