@@ -49,7 +49,7 @@ func watchSubject() Subject {
 		{"GET", "/ais", api.RoleViewer, "The AI processes: their objects, slow handlers, late ticks and panics.", (*Server).ais},
 		{"GET", "/sums", api.RoleViewer, "The totals in the setting `sums` over time, and whether they have jumped.", (*Server).sums},
 		{
-			"GET", "/sums/{name}/gains", api.RoleSupport,
+			"GET", "/sums/{name}/gains", api.RoleDeveloper,
 			"The objects that have added most to a sum, by default at its last jump.", (*Server).gains,
 		},
 	}, Questions: []question{censusQuestion, dotsQuestion, trafficQuestion, traceQuestion, sumsQuestion, gainsQuestion}}

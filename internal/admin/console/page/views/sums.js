@@ -38,7 +38,7 @@ function sumCard(sum) {
     ${sum.error && note('warn', sentence(sum.error))}
     ${after && before && note(sum.alarm ? 'bad' : '', html`Jumped by ${count(after.value - before.value)} between ${date(before.time)} and ${clock(after.time)}.${' '}
       <a href=${link('history', { class: inClass, field, since: before.time, until: after.time })}>Changes in that time</a>`)}
-    ${after && api.may('support') && h(Gains, { name: sum.name, jump: after.time })}
+    ${after && api.may('developer') && h(Gains, { name: sum.name, jump: after.time })}
     ${h(Chart, { key: theme.value, name: sum.name, points: lastDay })}
   </section>`
 }
