@@ -85,8 +85,10 @@ func TestAModeratorAnswersAReportOnACluster(t *testing.T) {
 	page.Shows("aside", "Banned until")
 
 	t.Log("the one who is online is muted")
-	searchConsole(page, "lancel", "xq77session")
-	page.Click("aside", "xq77")
+	const playerLink = `aside a[href*="account="]`
+	searchConsole(page, "lancel", "SirLancelot")
+	page.Shows(playerLink, "xq77")
+	page.Eval("document.querySelector(`"+playerLink+"`).click()", nil)
 	page.Shows("aside header", "xq77account")
 	page.Click("aside", "Mute")
 	page.Fill("dialog [name=text]", "<b>insults</b>")

@@ -28,7 +28,9 @@ async function search(text) {
     ...accounts.map(a => ({ kind: 'account', name: a.name, detail: about(a), href: inspect('account', a.id) })),
     ...objects.map(o => ({ kind: o.class, name: title(o), detail: o.live ? (o.parent ? `zone ${o.zone}` : '') : 'in the database', href: inspect('object', o.id) })),
   ]
-  // An id finds its object first, and then the session that owns it.
+  // An id or a character's name finds its object first, and then the session that owns it.
+  const indirect = hits.filter(hit => hit.kind === 'session' && !matches(text, hit.name))
+  hits.sort((a, b) => Number(indirect.includes(a)) - Number(indirect.includes(b)))
   hits.sort((a, b) => Number(b.href === inspect('object', text)) - Number(a.href === inspect('object', text)))
 
   const skipped = found.status === 'fulfilled' ? unsearched(found.value.skipped, 'choose the class under Objects') : ''
