@@ -275,7 +275,7 @@ func open(ctx context.Context, conn link.Conn, dial dialFunc, host repository.Ho
 	r.core = clientcore.NewClient(core, clientcore.ClientConfig{
 		Version: cfg.Version, Meta: cfg.Meta, Datagrams: !cfg.NoDatagrams && (conn == nil || conn.Datagrams()),
 		CaughtUp: cfg.CaughtUp, Draining: cfg.Draining, Returns: dial != nil, Connected: cfg.Connected, Login: r.login(cfg.Login),
-		Small:       true,
+		Small:       host == nil, // in otpdtest, a seeded link must lose the values that it always has
 		Maintenance: true,
 	})
 	r.loop = repository.NewLoop(r.core, shell)
