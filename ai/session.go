@@ -184,7 +184,8 @@ const budgetProtocol = 4
 // daemon's setting budget for this session, and 0 restores that.
 func (s Session) SetBudget(ctx context.Context, bytes int) error {
 	if bytes != 0 && bytes < wire.MinBudget {
-		return fmt.Errorf("ai: budget of %d bytes a second: %w: the least is %d", bytes, fields.ErrRange, wire.MinBudget)
+		return fmt.Errorf("ai: budget of %d bytes a second: %w: the least is %d",
+			bytes, fields.ErrRange, wire.MinBudget)
 	}
 	if s.r.core.Shards.Before(budgetProtocol) {
 		return fmt.Errorf("ai: budget of %s: this daemon is too old for SetBudget: upgrade it", s.channel)

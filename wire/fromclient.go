@@ -14,7 +14,7 @@ type ClientHello struct {
 	Meta    string // free text of the client: platform, build
 	Early   bool   // after ClientSchema: the client has compared the schemas and stays
 	Enters  bool   // the client reads ClientEnters; the member may be missing
-	Reads   Reads  // bits for frames that were added later: 1 is ClientCaughtUp, 2 is ClientToken, 4 and 8 are ClientDraining, 16 is ClientMoving, 32 and 64 are ClientSchema, 128 is patches, 256 is longer types, 1024 is ClientLatestBatch, 2048 is ClientHeirs, 4096 is ClientSmall and ClientProbe; the member may be missing
+	Reads   Reads  // bits for frames that were added later: 1 is ClientCaughtUp, 2 is ClientToken, 4 and 8 are ClientDraining, 16 is ClientMoving, 32 and 64 are ClientSchema, 128 is patches, 256 is longer types, 1024 is ClientLatestBatch, 2048 is ClientHeirs; the member may be missing
 }
 
 // Reads says which of the frames that are newer than ClientEnters a client reads. An agent sends it no others of these.
