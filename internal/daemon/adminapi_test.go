@@ -300,6 +300,8 @@ func TestASearchOverManyRowsIsBounded(t *testing.T) {
 
 	found, pages = o.pages("/objects?q=trader+7")
 	require.Equal(t, []int{0, 1}, []int{len(found), pages}, "a name alone is not searched without an index")
-	found, _ = o.pages("/objects?q=TRADER+7&class=Trader")
+	found, _ = o.pages(fmt.Sprint("/objects?class=Trader&q=TRADER+", rows))
 	require.Len(t, found, 1)
+	found, _ = o.pages(fmt.Sprint("/objects?class=Trader&q=DER+", rows/10-1))
+	require.Len(t, found, 11, "a part of a name finds rows as it finds objects in memory")
 }
