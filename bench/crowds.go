@@ -28,7 +28,7 @@ func crowdRows() []row {
 		body.on(otpd, 200, 1), body.on(alsoQUIC, 200, 1), whole(body).on(otpd, 200, 1),
 		grid.on(otpd, 300, 1), whole(grid).on(otpd, 300, 1),
 
-		budget.on(otpd, 100, 1), budget.on(alsoQUIC, 100, 1), budget.on(otpd, 300, 1),
+		budget.on(otpd, 50, 1), budget.on(alsoQUIC, 50, 1), budget.on(otpd, 100, 1),
 
 		slow.on(otpd, 1, 1), slow.on(alsoQUIC, 1, 1),
 	}
