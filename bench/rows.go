@@ -98,7 +98,7 @@ func (r row) warmUp() time.Duration {
 		return 15 * time.Second
 	}
 	if r.workload == world.Wedding { // sessions have to find their rates
-		return 5 * time.Second
+		return 15 * time.Second
 	}
 	return 2 * time.Second
 }
