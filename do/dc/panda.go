@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
 )
 
 const (
@@ -203,8 +204,8 @@ func (h *hasher) class(c *class) {
 
 func (h *hasher) field(f *field) {
 	if f.form == parameter {
-		if len(f.keywords) > 0 {
-			h.keywords(f.keywords)
+		if ks := f.legacyKeywords(); len(ks) > 0 {
+			h.keywords(ks)
 		}
 		h.typ(f.params[0].typ)
 		return
@@ -225,7 +226,14 @@ func (h *hasher) field(f *field) {
 	for i := range f.params {
 		h.typ(f.params[i].typ)
 	}
-	h.keywords(f.keywords)
+	h.keywords(f.legacyKeywords())
+}
+
+// legacyKeywords leaves out the guarded keywords. They stand in comments, which Panda3D and Astron skip.
+func (f *field) legacyKeywords() []keyword {
+	return slices.DeleteFunc(slices.Clone(f.keywords), func(k keyword) bool {
+		return !k.declared && fields.WordOf(k.name).Guarded() != 0
+	})
 }
 
 // keywords hashes a set of bits if all keywords are historical, else their names in alphabetical order.
