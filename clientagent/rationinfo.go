@@ -2,7 +2,7 @@ package clientagent
 
 import "time"
 
-// RationInfo says which latest values a session gets less often than they change.
+// RationInfo, for otpd's own packages, says which latest values a session gets less often than they change.
 type RationInfo struct {
 	Budget   int           // bytes a second; 0: no limit
 	SlowLink bool          // the agent has found that budget

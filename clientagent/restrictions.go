@@ -32,7 +32,8 @@ type maintenance struct {
 // remindEvery is the least time between two notices of one mute, in nanoseconds.
 const remindEvery = int64(5 * time.Second)
 
-// Restrict passes a wire.Mute or wire.Maintenance to the State. It is safe for concurrent use.
+// Restrict, for otpd's own packages, passes a wire.Mute or wire.Maintenance to the State. It is safe for concurrent
+// use.
 func (a *Agent) Restrict(ctx context.Context, order wire.Body) error {
 	return a.Inspect(ctx, func(*State) { a.step(wire.Message{Body: order}) })
 }
@@ -72,8 +73,8 @@ func (pm *permissions) checkMute(t *session) verdict {
 	return verdict{}
 }
 
-// NoticeOf returns the event with which operators write to players: Notice of one of the game's UberDOGs, or else that
-// of Auth. The event is nil if the schema has neither.
+// NoticeOf, for otpd's own packages, returns the event with which operators write to players: Notice of one of the
+// game's UberDOGs, or else that of Auth. The event is nil if the schema has neither.
 func NoticeOf(schema *do.Schema) (dog do.ID, event *do.Field) {
 	for _, b := range schema.UberDOGs() {
 		f := schema.Class(b.Class).FieldByName("Notice")

@@ -41,7 +41,8 @@ func (b *Backend) findAsides(ctx context.Context) error {
 	return nil
 }
 
-// IndexAsides makes the index that finds the set-aside values of an object. Earlier releases have not made it.
+// IndexAsides, for otpd's own packages, makes the index that finds the set-aside values of an object. Earlier releases
+// have not made it.
 func (b *Backend) IndexAsides(ctx context.Context) error {
 	return b.change(ctx, func(tx transaction) error {
 		if err := b.lockSchema(ctx, tx); err != nil {
@@ -59,7 +60,7 @@ func dropAsides(d dialect, id do.ID, class *do.Class) statement {
 	return q.statement()
 }
 
-// Asides implements database.AsideKeeper.
+// Asides, for otpd's own packages, implements database.AsideKeeper.
 func (b *Backend) Asides(ctx context.Context, s *do.Schema, ids []do.ID) ([]database.Aside, error) {
 	return read(ctx, b, "read values that are set aside", func(tx transaction) (all []database.Aside, err error) {
 		r := &replacement{Backend: b, tx: tx, before: s, job: &migration.Job{DryRun: true}}

@@ -12,8 +12,9 @@ import (
 	"github.com/otpd/otpd/do"
 )
 
-// OpenBackup opens a database of any known format to read it, and returns its schema. It changes nothing, so the file
-// or the user may be read-only. The address is that of Open. A database without a world is ErrNoWorld.
+// OpenBackup, for otpd's own packages, opens a database of any known format to read it, and returns its schema. It
+// changes nothing, so the file or the user may be read-only. The address is that of Open. A database without a world is
+// ErrNoWorld.
 func OpenBackup(ctx context.Context, address string) (b *Backend, schema *do.Schema, err error) {
 	if path, isFile := strings.CutPrefix(address, "sqlite:"); isFile {
 		b, err = readOnlySQLite(ctx, strings.TrimPrefix(path, "//"))

@@ -18,8 +18,8 @@ func withKeywords(address string) string {
 const runningText = `SELECT clients FROM otpd_daemon
 	WHERE CASE route WHEN '' THEN asked ELSE seen END > statement_timestamp() - interval '%d ms'`
 
-// UnknownKeywords returns which of some guarded keywords a daemon that runs on a PostgreSQL database does not know.
-// An SQLite file does not show who uses it, so there the result is empty.
+// UnknownKeywords, for otpd's own packages, returns which of some guarded keywords a daemon that runs on a PostgreSQL
+// database does not know. An SQLite file does not show who uses it, so there the result is empty.
 func (b *Backend) UnknownKeywords(ctx context.Context, k fields.Words) (fields.Words, error) {
 	if !b.isPostgres() {
 		return 0, nil

@@ -20,7 +20,7 @@ var accessTables = []string{"otpd_audit", "otpd_operator", restrictionName}
 
 const reconcileAction = "db reconcile"
 
-// Reconciled is the result of Reconcile.
+// Reconciled, for otpd's own packages, is the result of Reconcile.
 type Reconciled struct {
 	Logins    int64    `json:"logins"`    // of operators, which have ended
 	Operators []string `json:"operators"` // who can log in afterwards, as NAME (ROLE)
@@ -37,8 +37,9 @@ type reconciler struct {
 	result             Reconciled
 }
 
-// Reconcile ends the logins of all operators in a database that was restored from a backup. If replaced is not empty,
-// it also takes the operators, the audit log and the players' credentials from that database, which it only reads.
+// Reconcile, for otpd's own packages, ends the logins of all operators in a database that was restored from a backup.
+// If replaced is not empty, it also takes the operators, the audit log and the players' credentials from that database,
+// which it only reads.
 //
 // It can be repeated. As for the source of Copy, no daemon may use the restored database.
 func Reconcile(ctx context.Context, restored, replaced string, dryRun bool) (_ Reconciled, err error) {
