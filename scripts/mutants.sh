@@ -4,6 +4,7 @@
 # Brings known mistakes back, one at a time, and checks that a test finds each. Every file of testdata/mutants whose name
 # matches is a patch below a header with the rule that it breaks and the test that must fail. Each is applied to a copy of
 # the tree. The script ends with status 1 if a test passes (LIVES), or if a patch does not fit or compile any more (STALE).
+# A test that hangs has found its mutant, unless the machine was too busy: repeat that one.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -25,9 +26,13 @@ for patch in testdata/mutants/*.patch; do
 	read -r package test <<<"$(field Fails)"
 	tried=$((tried + 1)) verdict=STALE start=$SECONDS
 	if git apply -C0 --whitespace=nowarn "$patch" 2>/dev/null; then
-		# Without paths in what is built, the copy uses the build cache of the tree.
-		if OTPD_TEST_ALL=1 GOFLAGS=-trimpath go test -vet=off -ldflags=-w -count=1 -timeout 2m -run "^${test//\//\$/^}\$" "./$package" >out.txt 2>&1; then
+		# Without paths in what is built, the copy uses the build cache of earlier copies. The tested package is not
+		# optimized, because compiling it takes longer than its test.
+		if OTPD_TEST_ALL=1 GOFLAGS=-trimpath go test -vet=off -gcflags='-N -l -dwarf=false' -ldflags=-w -count=1 \
+			-timeout 2m -run "^${test//\//\$/^}\$" "./$package" >out.txt 2>&1; then
 			verdict=LIVES
+		elif grep -qF 'panic: test timed out' out.txt; then
+			verdict=hangs found=$((found + 1))
 		elif grep -qF -e "--- FAIL: $test" -e 'panic: ' out.txt; then
 			verdict=found found=$((found + 1))
 		fi
