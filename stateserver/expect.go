@@ -102,7 +102,8 @@ func (d *draft) checkChildren(e *wire.Expected, named map[do.ID]bool) *wire.Fail
 		watched := slices.Contains(e.Zones, p.loc.Zone)
 		for _, c := range p.ordered() {
 			mayInherit := !c.explicit && !c.entered // a parent in another State has yet to name its AI
-			visible := watched || mayInherit || c.ai == d.writer || c.owner() == d.writer
+			read := e.AllZones && c.persistent()
+			visible := watched || read || mayInherit || c.ai == d.writer || c.owner() == d.writer
 			if visible && c.class.comesWithZone && !named[c.id] {
 				return &wire.Failed{DO: c.id, Code: wire.CodeConflict, Text: deletesUnseen}
 			}

@@ -103,6 +103,7 @@ type Expected struct {
 	Had      uint32     // ExpectSame: as in SetFields
 	Children bool       // the bundle names all children that the sender can see, and whose rows would go with it
 	Zones    []do.Zone  // with Children: the sender sees the children in these zones, besides those it runs or owns
+	AllZones bool       // with Children: the sender has read the rows of all children
 }
 
 func (m *Expected) code(c *coder) {
@@ -113,7 +114,11 @@ func (m *Expected) code(c *coder) {
 	num(c, "had", &m.Had)
 	c.bool("children", &m.Children)
 	list(c, "zones", &m.Zones, 1, plainZone)
+	c.bool("allzones", &m.AllZones)
 }
+
+// MaxExpected is how many expectations a sender puts into a Bundle, so that it stays within MaxFrame.
+const MaxExpected = 100_000
 
 // ExpectKind says what is expected of an object.
 type ExpectKind uint8

@@ -38,8 +38,24 @@ func (w *World) isLive(id do.ID) (bool, error) {
 	return err == nil && answer.Active, err
 }
 
-// refresh returns a row with what its object has in memory, if it is there. The Old of a Change needs that.
+// refresh is inMemory for the Old of a Change, which must still have its account and its parent.
 func (w *World) refresh(r *Row) (*Row, error) {
+	fresh, err := w.inMemory(r)
+	if err != nil {
+		return nil, err
+	}
+	if fresh.Account() != r.Account() || fresh.Location().Parent != r.Location().Parent {
+		return nil, changingHands(r)
+	}
+	return fresh, nil
+}
+
+func changingHands(r *Row) error {
+	return &wire.Error{Code: wire.CodeConflict, Text: r.ID.String() + " is just changing hands"}
+}
+
+// inMemory returns a row with what its object has in memory, if it is there.
+func (w *World) inMemory(r *Row) (*Row, error) {
 	live, err := w.isLive(r.ID)
 	if !live {
 		return r, err
@@ -62,10 +78,6 @@ func (w *World) refresh(r *Row) (*Row, error) {
 	if r.Class.Traits().Persistent {
 		fresh = fresh.at(answer.Entry.Location)
 	}
-
-	if fresh.Account() != r.Account() || fresh.Location().Parent != r.Location().Parent {
-		return nil, &wire.Error{Code: wire.CodeConflict, Text: r.ID.String() + " is just changing hands"}
-	}
 	return fresh, nil
 }
 
@@ -85,16 +97,20 @@ func (w *World) Commit(changes []Change) error {
 		return err
 	}
 
-	_, err := w.Ask(do.ObjectChannel(b.DO), func(context uint32) wire.Body {
-		b.Context = context
-		return &b
-	})
-	if err != nil {
+	if err := w.send(&b); err != nil {
 		return err
 	}
 
 	w.unloadOrphans(&b)
 	return nil
+}
+
+func (w *World) send(b *wire.Bundle) error {
+	_, err := w.Ask(do.ObjectChannel(b.DO), func(context uint32) wire.Body {
+		b.Context = context
+		return b
+	})
+	return err
 }
 
 func addChange(b *wire.Bundle, c Change) {

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/wire"
 )
 
 // Containers returns the rows of a set whose deletion could take the object of another account along.
@@ -14,22 +16,73 @@ func (w *World) Containers(set *Set) map[do.ID]*Row {
 	return byID(slices.DeleteFunc(slices.Clone(set.Rows), func(r *Row) bool { return !r.Class.Traits().Persistent }))
 }
 
-// IsShared reports whether one of the Containers has changed hands since they were read, or holds the object of another
-// account by now.
-func (w *World) IsShared(id do.ID, containers map[do.ID]*Row) (bool, error) {
-	row, err := w.Get(id)
-	if row == nil {
-		return false, err
-	}
-	inside, err := w.Complete([]*Row{row})
-	if err != nil {
-		return false, err
+// Contents reads one of the Containers again, and returns its row followed by all that is inside of it. It returns
+// nothing if the row is gone. The error is stale if the container has changed hands since it was read, or holds the
+// object of another account by now.
+func (w *World) Contents(id do.ID, containers map[do.ID]*Row) (rows []*Row, err error) {
+	container, err := w.Get(id)
+	if container == nil {
+		return nil, err
 	}
 
-	return slices.ContainsFunc(append(inside.Foreign, row), func(r *Row) bool {
-		known := containers[r.ID]
-		return known == nil || known.Account() != r.Account()
-	}), nil
+	// Complete stops at each object that names an account, even the same one.
+	for next := []*Row{container}; len(next) > 0; {
+		for _, r := range next {
+			if known := containers[r.ID]; known == nil || known.Account() != r.Account() {
+				return nil, changingHands(r)
+			}
+		}
+
+		inside, err := w.Complete(append(rows, next...))
+		if err != nil {
+			return nil, err
+		}
+		rows = inside.Rows
+		next = inside.Foreign
+	}
+	return rows, nil
+}
+
+// DeleteContainer deletes a container that is in memory, with its Contents. It deletes nothing, and the error is stale,
+// if one of these objects has got another child or another account since.
+func (w *World) DeleteContainer(contents []*Row) error {
+	id := contents[0].ID
+	b := wire.Bundle{DO: id, Ops: []wire.Op{{Kind: wire.OpDelete, DO: id}}}
+	if len(contents) > wire.MaxExpected {
+		contents = nil
+	}
+
+	for _, r := range contents {
+		e, err := w.unchanged(r)
+		if err != nil {
+			return err
+		}
+		b.Expect = append(b.Expect, e)
+	}
+	return w.send(&b)
+}
+
+// unchanged returns the expectation that an object keeps the account in its row, and gets no children.
+func (w *World) unchanged(r *Row) (wire.Expected, error) {
+	e := wire.Expected{Kind: wire.ExpectAny, DO: r.ID, Fields: fields.EmptyMap(), Children: true, AllZones: true}
+	account := r.Class.AccountField()
+	if account == nil || !account.Stored() {
+		return e, nil
+	}
+
+	fresh, err := w.inMemory(r)
+	if err != nil || !fresh.live {
+		return e, err
+	}
+	if fresh.Account() != r.Account() {
+		return e, changingHands(r)
+	}
+
+	e.Kind = wire.ExpectSame
+	e.Parent = fresh.Location().Parent
+	e.Fields = fields.MapOf(fields.Pair{Number: account.Number, Value: fields.AppendNil(nil)})
+	e.Had = fresh.had(e.Fields)
+	return e, nil
 }
 
 // GoneWith returns the rows of a set that are among some deleted objects, or inside of these.

@@ -24,7 +24,7 @@ import (
 const expectProtocol = 4
 
 // maxExpected keeps the deletion of a whole map within wire.MaxFrame. Beyond it, a write names only what was used.
-const maxExpected = 100_000
+const maxExpected = wire.MaxExpected
 
 // noteListing notes that the running handler, if there is one, has asked for a list of objects.
 func (s *State) noteListing() {

@@ -2,12 +2,14 @@ package accounts
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/accountrow"
 	"github.com/otpd/otpd/internal/belongings"
+	"github.com/otpd/otpd/wire"
 )
 
 func (u *AuthUD) deleteAccount(ctx context.Context, a *account) error {
@@ -88,26 +90,53 @@ func (u *AuthUD) deleteBelongings(ctx context.Context, a *account) error {
 // deleteListed deletes objects of a set, last to first, and adds them to deleted. It stops at one that another player
 // has filled or bought since the set was read. The caller has to look again.
 func (u *AuthUD) deleteListed(ctx context.Context, set *belongings.Set, ids []do.ID, deleted map[do.ID]bool) error {
-	w := u.world(ctx)
-	containers := w.Containers(set)
+	containers := u.world(ctx).Containers(set)
 
 	for _, id := range slices.Backward(ids) {
-		if containers[id] != nil { // erasing the ledger and the other objects may have taken many seconds
-			if _, err := u.repo.FlushRows(ctx, false); err != nil {
-				return err
+		var err error
+		if containers[id] != nil {
+			err = u.deleteContainer(ctx, id, containers)
+			if belongings.IsStale(err) {
+				return u.sleep(ctx, firstLook)
 			}
-			shared, err := w.IsShared(id, containers)
-			if err != nil || shared {
-				return err
-			}
+		} else {
+			err = u.deleteObject(ctx, id)
 		}
-
-		if err := u.deleteObject(ctx, id); err != nil {
+		if err != nil {
 			return err
 		}
 		deleted[id] = true
 	}
 	return nil
+}
+
+// deleteContainer is deleteObject for an object into which other players can put theirs. Erasing the ledger and the
+// other objects may have taken many seconds, so it reads the contents again.
+func (u *AuthUD) deleteContainer(ctx context.Context, id do.ID, containers map[do.ID]*belongings.Row) error {
+	if _, err := u.repo.FlushRows(ctx, false); err != nil {
+		return err
+	}
+	w := u.world(ctx)
+	contents, err := w.Contents(id, containers)
+	if len(contents) == 0 {
+		return err
+	}
+
+	_, err = u.repo.Request(ctx, do.ObjectChannel(id), func(c uint32) wire.Body {
+		return &wire.Activate{Context: c, DO: id, Class: wire.AnyClass}
+	})
+	if err != nil && !errors.Is(err, wire.CodeActive) {
+		return err
+	}
+	if err := w.DeleteContainer(contents); err != nil {
+		return err
+	}
+
+	// The row of the account must not go first.
+	_, err = u.repo.Request(ctx, do.ObjectChannel(id), func(c uint32) wire.Body {
+		return &wire.AwaitRows{Context: c, DO: id}
+	})
+	return err
 }
 
 // evict moves the objects of other accounts out of those that are about to be deleted. The caller has to look again:
