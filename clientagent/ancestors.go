@@ -153,6 +153,20 @@ func (zs *zones) sightOf(t *session, r *zoneRules) sight {
 	return sightUnsure
 }
 
+// lacksAncestor reports whether a parent, or one above it, is not in memory. That one may be stored as hidden.
+// Well-known ids do not count, because games use them as roots without creating them. r may be nil.
+func (r *zoneRules) lacksAncestor(t *session) bool {
+	for x := range r.upward() {
+		if t.alwaysSees(x.parent) {
+			return false
+		}
+		if x.known && x.class == nil {
+			return !x.parent.IsWellKnown()
+		}
+	}
+	return false
+}
+
 // rulesFor returns the rules of a parent as a session may know them. One that is hidden from it does not exist, and one
 // that may turn out to be hidden is not sure. r may be nil. The result must not be kept.
 func (zs *zones) rulesFor(t *session, r *zoneRules) *zoneRules {

@@ -229,6 +229,8 @@ func (x *explanation) unseen() {
 		x.because(CauseUnderWay, "The session has just become its owner, and the object is on its way to the agent.")
 	case hiddenBy != nil:
 		x.hidden(hiddenBy)
+	case watched && !x.absentAncestor(e).IsZero():
+		x.belowAbsent(x.absentAncestor(e))
 	case watched && x.t.conn.paused:
 		x.paused()
 	case watched:

@@ -72,3 +72,32 @@ func (x *explanation) noteSecrets(k *knownObject) {
 
 // hasWords reports whether a field has some keywords. It may be nil.
 func hasWords(f *do.Field, words fields.Words) bool { return f != nil && f.Words.Has(words) }
+
+// absentAncestor returns the ancestor that keeps an object from its watchers by not being in memory, or zero.
+func (x *explanation) absentAncestor(e *wire.Entry) do.ID {
+	if !x.s.schema.hides || x.t.alwaysSees(e.DO) {
+		return do.ID{}
+	}
+
+	for range len(x.facts.Objects) {
+		parent := e.Location.Parent
+		if parent.IsZero() || x.t.alwaysSees(parent) || !x.has(parent) {
+			break
+		}
+
+		e = x.facts.entry(parent)
+		switch {
+		case e == nil && parent.IsWellKnown():
+			return do.ID{}
+		case e == nil:
+			return parent
+		}
+	}
+	return do.ID{}
+}
+
+// belowAbsent explains a watched object that has an absentAncestor.
+func (x *explanation) belowAbsent(ancestor do.ID) {
+	x.because(CauseNoParent, "It is below %s, which is not in memory, and so may be hidden.", ancestor)
+	x.fix("Create or activate %s, or move the object to a parent that exists.", ancestor)
+}

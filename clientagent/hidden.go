@@ -47,17 +47,23 @@ func (t *session) surelyOwns(o *object) bool {
 	return !o.owner.awaited && (t.watchList == nil || !slices.Contains(t.watchList.unread, o.id))
 }
 
-// sightAt says whether a session may see an object if that is below a parent.
-func (vs *views) sightAt(t *session, o *object, parent do.ID) sight {
+// sightAt says whether a session may see an object if that is at a location.
+func (vs *views) sightAt(t *session, o *object, at do.Location) sight {
 	switch {
 	case !o.hidden && !vs.zones.schema.hides, t.alwaysSees(o.id):
 		return sightClear
 	case o.hidden && !t.inParty(o.party):
 		return sightDenied
-	case parent.IsZero():
+	case at.Parent.IsZero():
 		return sightClear
 	}
-	return vs.zones.sightOf(t, vs.zones.byParent[parent])
+
+	r := vs.zones.byParent[at.Parent]
+	sight := vs.zones.sightOf(t, r)
+	if sight == sightClear && !t.covers(at) && r.lacksAncestor(t) {
+		return sightUnsure
+	}
+	return sight
 }
 
 // admits reports whether a session sees an object, or may begin to. If not, a review loads its place again.
@@ -72,7 +78,7 @@ func (vs *views) admits(t *session, o *object) bool {
 	// An object that has entered has a parent. If the agent knows of none, that is new, and may be hidden.
 	r := vs.zones.byParent[o.location.Parent]
 	newParent := o.entered && r != nil && r.class == nil && !t.alwaysSees(o.id)
-	if !newParent && vs.sightAt(t, o, o.location.Parent) == sightClear {
+	if !newParent && vs.sightAt(t, o, o.location) == sightClear {
 		return true
 	}
 
@@ -110,7 +116,7 @@ func (ob *objects) unpinAll() {
 
 // evict ends a view if its object is hidden from the session. k may be nil.
 func (vs *views) evict(k *knownObject) {
-	if k != nil && k.view >= 0 && vs.sightAt(k.t, k.o, k.o.location.Parent) == sightDenied {
+	if k != nil && k.view >= 0 && vs.sightAt(k.t, k.o, k.o.location) == sightDenied {
 		vs.conceal(k)
 	}
 }
@@ -181,7 +187,7 @@ func (vs *views) beforeMove(o *object, to do.Location) {
 			continue // it loses the object anyway
 		}
 
-		switch sight := vs.sightAt(k.t, o, to.Parent); {
+		switch sight := vs.sightAt(k.t, o, to); {
 		case sight == sightUnsure && k.watched && k.shownInView():
 			vs.suspend(k)
 		case sight != sightClear:

@@ -116,7 +116,7 @@ func (vs *views) takeOwner(k *knownObject) {
 	if k.silent {
 		vs.removeViewer(k) // the client knew the object only because it owned it
 	}
-	if k.view >= 0 && vs.sightAt(t, o, o.location.Parent) == sightDenied {
+	if k.view >= 0 && vs.sightAt(t, o, o.location) == sightDenied {
 		vs.conceal(k)
 		return
 	}
