@@ -206,7 +206,8 @@ type AuditFilter struct {
 	Operator, Action, Target string
 	Before                   string // an id
 	Limit                    int
-	Size                     int // characters of old and new values after which no entry is added; 0: no limit
+	Size                     int    // characters of old and new values after which no entry is added; 0: no limit
+	NewPrefix                string // how the new value begins, in ASCII
 }
 
 // Audit returns entries of the audit log, the newest first, and whether older ones follow these.
@@ -217,6 +218,10 @@ func (b *Backend) Audit(ctx context.Context, f AuditFilter) (all []AuditEntry, m
 			args = append(args, storable(c[1]))
 			where += fmt.Sprintf(" AND %s $%d", c[0], len(args))
 		}
+	}
+	if f.NewPrefix != "" {
+		args = append(args, f.NewPrefix)
+		where += fmt.Sprintf(" AND substr(new_value, 1, %d) = $%d", len(f.NewPrefix), len(args))
 	}
 	// An entry can have megabytes, so the sizes are read first.
 	const query = "SELECT %s FROM otpd_audit WHERE %s ORDER BY id DESC LIMIT %d"

@@ -46,6 +46,7 @@ type restore struct {
 
 // restoreEntry is what the audit log keeps of a restore. It has no values, which a later deletion could not erase.
 type restoreEntry struct {
+	Account string               `json:"account"` // comes first: see earlierRestores
 	Source  string               `json:"source"`
 	Sums    map[string]float64   `json:"sums,omitempty"`
 	Objects map[api.Fate][]do.ID `json:"objects,omitempty"`
@@ -418,7 +419,9 @@ func (x *restore) sums(changes []belongings.Change) (all []api.SumChange) {
 }
 
 func (x *restore) logged(report *api.Restoration) restoreEntry {
-	e := restoreEntry{Source: x.digest, Sums: map[string]float64{}, Objects: map[api.Fate][]do.ID{}}
+	e := restoreEntry{
+		Account: x.id.String(), Source: x.digest, Sums: map[string]float64{}, Objects: map[api.Fate][]do.ID{},
+	}
 	for _, sum := range report.Sums {
 		e.Sums[sum.Name] = sum.Adds
 	}
@@ -430,11 +433,26 @@ func (x *restore) logged(report *api.Restoration) restoreEntry {
 	return e
 }
 
+// earlierRestores returns the audit entries of the account's restores, the newest first. It finds them by the id in
+// their values, because their target is a name that may have changed.
+func (x *restore) earlierRestores() (all []sqldb.AuditEntry, err error) {
+	filter := sqldb.AuditFilter{
+		Action: restoreAction, NewPrefix: fmt.Sprintf(`{"account":%q`, x.id), Limit: usualPage, Size: maxPageBytes,
+	}
+	for {
+		page, more, err := x.server.Database.Audit(x.Context(), filter)
+		all = append(all, page...)
+		if err != nil || !more {
+			return all, err
+		}
+		filter.Before = page[len(page)-1].ID
+	}
+}
+
 // warnOfRepetition keeps a ticket that is answered twice from paying twice. Only an object that an earlier restore from
 // the same source has changed counts, so a second run may take what the first one has left out.
 func (x *restore) warnOfRepetition(report *api.Restoration, account *belongings.Row) error {
-	filter := sqldb.AuditFilter{Action: restoreAction, Target: report.Name, Limit: usualPage, Size: maxPageBytes}
-	entries, _, err := x.server.Database.Audit(x.Context(), filter)
+	entries, err := x.earlierRestores()
 	if err != nil {
 		return err
 	}
