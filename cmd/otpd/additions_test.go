@@ -17,6 +17,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/receipt"
 	"github.com/otpd/otpd/internal/sleep"
 	"github.com/otpd/otpd/internal/test/browser"
 	"github.com/otpd/otpd/internal/test/tier"
@@ -175,6 +176,13 @@ func TestAdditionIsNotRepeatedAfterItsReceiptsAreLost(t *testing.T) {
 		return start(t, nil, otpd(t), append([]string{"object", "add", "--data=" + data}, args...)...)
 	}
 	add("Coffer", "Gold=1", "--once=new"+suffix, "--dry-run").succeeds()
+	for _, name := range []string{"ticket-7", receipt.NewName(time.Now().Add(-time.Hour))} {
+		repeated := add(w.cashier.ids[0].String(), "Gold=1", "--once="+name)
+		repeated.wait()
+		require.Contains(t, repeated.errs.String(), suffix)
+	}
+
+	time.Sleep(time.Second) // the time in a name has whole seconds
 	paused := add(w.cashier.ids[0].String(), "Gold=1")
 	paused.wait()
 	require.Contains(t, paused.errs.String(), "additions pause for a minute")

@@ -119,7 +119,7 @@ func (a *addition) claimName() error {
 }
 
 // checkLoss refuses an addition whose receipts the database may have lost, while objects in memory have kept the
-// amounts. The record of its name may be lost, too. So a class needs a name that nobody can have used before.
+// amounts. The record of its name may be lost, too. So it needs a name that nobody can have used before.
 func (a *addition) checkLoss() error {
 	s := a.r.server
 	lost, err := s.Database.LastLoss(a.r.Context())
@@ -128,7 +128,8 @@ func (a *addition) checkLoss() error {
 	}
 
 	suffix := ".after-" + lost.UTC().Format("0102-1504")
-	isNew := strings.HasSuffix(a.name, suffix) || (!a.toMany && a.began.After(lost))
+	madeUpSince := !a.toMany && a.began.After(lost) && receipt.TimeOf(a.name).After(lost)
+	isNew := strings.HasSuffix(a.name, suffix) || madeUpSince
 	if isNew || a.name == "" || s.Director.Now().Sub(lost) > receipt.Life {
 		return nil
 	}

@@ -3,7 +3,6 @@ package operate
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"net/http"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/otpd/otpd/internal/admin"
 	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/receipt"
 	"github.com/otpd/otpd/internal/sleep"
 )
 
@@ -59,7 +59,7 @@ func (c *objectAddCmd) Run() error {
 }
 
 func (c *objectAddCmd) addToOne(asked api.AddRequest) error {
-	asked.Once = cmp.Or(asked.Once, strings.ToLower(rand.Text()[:12]))
+	asked.Once = cmp.Or(asked.Once, receipt.NewName(time.Now()))
 
 	var added api.AddedToOne
 	err := c.With(func(ctx context.Context, daemon *Client) error {

@@ -22,7 +22,11 @@ const amountsInput = (onInput, disabled) => html`<label class="stack">
     disabled=${disabled} onInput=${(/** @type {Event} */ e) => onInput(typed(e))} />
 </label>`
 
-const randomName = () => [...crypto.getRandomValues(new Uint32Array(2))].map(n => n.toString(36)).join('-')
+/** The time in the name tells the daemon that it is unused, even after the database has lost transactions. */
+function randomName() {
+  const random = [...crypto.getRandomValues(new Uint32Array(2))].map(n => n.toString(36)).join('-')
+  return `${random}.at-${Math.floor(Date.now() / 1000)}`
+}
 
 /** @param {{object: T.Object}} props */
 function AddToOne({ object }) {
