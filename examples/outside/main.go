@@ -87,11 +87,13 @@ func (g *game) start(repo *ai.Repository) error {
 		return err
 	}
 
-	return errors.Join(
-		repo.HandleHTTP("POST /hooks/payment", http.HandlerFunc(g.servePayment)),
-		repo.HandleHTTP("GET /leaderboard", http.HandlerFunc(g.serveLeaderboard)),
-		repo.HandleHTTP("GET /me", http.HandlerFunc(g.serveMe)),
-	)
+	if err := repo.HandleHTTP("POST /hooks/payment", http.HandlerFunc(g.servePayment)); err != nil {
+		return err
+	}
+	if err := repo.HandleHTTP("GET /leaderboard", http.HandlerFunc(g.serveLeaderboard)); err != nil {
+		return err
+	}
+	return repo.HandleHTTP("GET /me", http.HandlerFunc(g.serveMe))
 }
 
 func (g *game) restore(ctx context.Context, repo *ai.Repository) error {

@@ -1,9 +1,6 @@
 package main
 
-import (
-	"cmp"
-	"errors"
-)
+import "errors"
 
 // OnSneak hides the hero, or shows it again. Sneaking has the keyword hidden, so from now on only the clients of its
 // party are sent anything of the hero. To its friends it looks offline.
@@ -22,7 +19,11 @@ func (h *HeroAI) unnoticed() bool { return h.Sneaking }
 
 // shareBand gives all members of the hero's party the same number, which is never 0.
 func (h *HeroAI) shareBand() {
-	band := cmp.Or(h.Band, h.game.rand.Uint32()|1)
+	band := h.game.rand.Uint32() | 1
+	if h.Band != 0 {
+		band = h.Band
+	}
+
 	for _, member := range h.party() {
 		member.Band = band
 	}

@@ -111,7 +111,9 @@ func (g *game) update(t *Table) error {
 			return err
 		}
 	}
-	t.Board, t.Since, t.Legal = board.FEN(), g.repo.Now(), nil
+	t.Board = board.FEN()
+	t.Since = g.repo.Now()
+	t.Legal = nil
 	switch {
 	case board.Method() == chess.Checkmate:
 		g.win(t, 1-t.turn(), "by checkmate")
@@ -126,14 +128,16 @@ func (g *game) update(t *Table) error {
 }
 
 func (g *game) win(t *Table, side int, how string) {
-	t.Result, t.Since, t.Legal = t.Seats[side].Name+" wins "+how, g.repo.Now(), nil
+	t.Result = t.Seats[side].Name + " wins " + how
+	t.Since = g.repo.Now()
+	t.Legal = nil
 	if winner := ai.Find[Player](g.repo, t.Seats[side].Player); winner != nil {
 		winner.Wins++
 	}
 }
 
 // referee ends a game when the player to move is out of time or has left, and clears tables away.
-func (g *game) referee(context.Context) (err error) {
+func (g *game) referee(context.Context) error {
 	for _, t := range ai.FindAll[Table](g.repo) {
 		switch running := len(t.Legal) > 0; {
 		case running && t.left(g.repo.Now()) <= 0:
@@ -143,10 +147,12 @@ func (g *game) referee(context.Context) (err error) {
 			g.win(t, 1-t.turn(), "by forfeit")
 		case t.Result != "" && g.repo.Now().Sub(t.Since) > 20*time.Second,
 			t.Result == "" && !running && ai.Find[Player](g.repo, t.Seats[0].Player) == nil:
-			err = errors.Join(err, t.Delete())
+			if err := t.Delete(); err != nil {
+				return err
+			}
 		}
 	}
-	return err
+	return nil
 }
 
 // restore creates the club, unless it is there: objects outlive this process.
