@@ -49,7 +49,7 @@ const (
 	CodeDiskFull       Code = 34 // as CodeReadOnly
 	CodeDBError        Code = 35 // the database failed for this object or table only, and did nothing: retry
 	CodeFull           Code = 36 // a limit field of the new parent allows no more of the class, or the zone is full
-	CodeAsleep         Code = 37 // a zone is not in memory: nothing was done, and it is being woken
+	CodeAsleep         Code = 37 // a zone is not in memory: nothing was done. It wakes only if the caller may wake it
 )
 
 // CodeReason and a Reason are the code with which a game refuses a client that wants to come in.
