@@ -153,8 +153,12 @@ func (k *keeper) carryOut(outputs []registry.Output) error {
 func (k *keeper) declared(rec registry.Record) {
 	var left bool
 	if k.node.locked(func() { left = k.node.gone[rec.Node] }); !left {
-		k.node.log.Warn("node declared dead", "node", rec.Node, "name", rec.Name, "epoch", rec.Epoch)
+		k.node.logDeath(rec)
 	}
+}
+
+func (n *Node) logDeath(rec registry.Record) {
+	n.log.Warn("node declared dead", "node", rec.Node, "name", rec.Name, "epoch", rec.Epoch)
 }
 
 // electing reports whether renewals may be failing only because the leader is gone, and the next one is not elected yet. That is no trouble
@@ -269,6 +273,9 @@ func (k *keeper) seen(rec registry.Record) {
 		n.meet(&rec)
 	case rec.State == registry.Dead && p != nil:
 		n.bury(p, "declared dead")
+		if byDaemon := rec.By == n.id || k.buses[rec.By] != ""; n.serves != nil && !byDaemon {
+			n.logDeath(rec) // operators may not collect the log of the game that was first to notice it
+		}
 	case p != nil:
 		n.noteVitals(p, rec.Vitals)
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -34,4 +36,25 @@ func TestNodeThatSaidGoodbyeIsNotReportedDead(t *testing.T) {
 	k.declared(registry.Record{Node: dropped})
 	k.declared(registry.Record{Node: silent})
 	require.Equal(t, 2, strings.Count(log.String(), "node declared dead"))
+}
+
+func TestDaemonWarnsOfADeathThatAGameHasDeclared(t *testing.T) {
+	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, log.Close()) })
+
+	d, err := New(Config{Log: slog.New(slog.NewTextHandler(log, nil))})
+	require.NoError(t, err)
+	daemon, err := d.Serve(context.Background(), BusConfig{NodeConfig: NodeConfig{Name: "daemon", Lease: time.Minute}})
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, daemon.Close(context.Background())) })
+
+	_, victim := connect(t, daemon, "victim")
+	_, witness := connect(t, daemon, "witness")
+	declareDead(t, daemon, victim, witness.id)
+
+	require.Eventually(t, func() bool {
+		text, err := os.ReadFile(log.Name())
+		return err == nil && strings.Contains(string(text), `level=WARN msg="node declared dead"`)
+	}, 20*time.Second, 10*time.Millisecond)
 }
