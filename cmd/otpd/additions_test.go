@@ -159,6 +159,8 @@ func TestAdditionIsNotRepeatedAfterItsReceiptsAreLost(t *testing.T) {
 
 	s.kill()
 	s = serve(t, data, db)
+	// With its first read, the database role learns how far the primary has got.
+	start(t, nil, otpd(t), "object", "get", "--data="+data, w.cashier.ids[0].String()).succeeds()
 	require.NoError(t, primary.Kill())
 	require.NoError(t, replica.Promote(t.Context()))
 	w.db = replica.URL()
