@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -55,4 +56,29 @@ func TestJournalOfSQLiteIsBounded(t *testing.T) {
 	readers.Wait()
 	require.Empty(t, errs)
 	require.Less(t, largest, int64(journalLimit+10*size), "of %d bytes that were written", size*writes)
+}
+
+func TestWriterGetsConnectionsAheadOfWaitingReads(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const readTime = 50 * time.Millisecond
+		s := &sqliteEngine{readers: make(chan *sqliteConn, sqliteReaders)}
+		for range sqliteReaders {
+			s.release(new(sqliteConn))
+		}
+
+		var reads sync.WaitGroup
+		defer reads.Wait()
+		for range 10 * sqliteReaders {
+			reads.Go(func() {
+				c := <-s.readers
+				time.Sleep(readTime)
+				s.release(c)
+			})
+		}
+		synctest.Wait()
+
+		taken := s.takeReaders(2 * readTime)
+		s.release(taken...)
+		require.Len(t, taken, sqliteReaders)
+	})
 }

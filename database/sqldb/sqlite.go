@@ -102,6 +102,8 @@ type sqliteEngine struct {
 
 	mu     sync.Mutex
 	closed bool // Guarded by mu.
+	// claimed gets the connections for reading while the writer collects them, and is nil otherwise. Guarded by mu.
+	claimed chan *sqliteConn
 }
 
 // close does not wait for reads. Those that are under way close their own connections.
@@ -118,19 +120,43 @@ func (s *sqliteEngine) close() error {
 	return errors.Join(readers, s.hangUp(), s.writer.Close())
 }
 
-// takeReaders takes the connections for reading that are free, or become so in time.
+// takeReaders takes the connections for reading that are free, or become so in time. It gets them ahead of waiting
+// reads, which would otherwise keep them busy for ever. The caller holds the turn.
 func (s *sqliteEngine) takeReaders(patience time.Duration) (taken []*sqliteConn) {
-	for until := time.Now().Add(patience); len(taken) < sqliteReaders; {
+	claimed := make(chan *sqliteConn, sqliteReaders)
+	s.claim(claimed)
+
+	timeout := time.After(patience)
+	for late := false; !late && len(taken) < sqliteReaders; {
 		select {
-		case c := <-s.readers:
+		case c := <-claimed:
 			taken = append(taken, c)
-		case <-time.After(time.Until(until)):
-			if len(s.readers) == 0 {
-				return taken
-			}
+		case <-timeout:
+			late = true
 		}
 	}
+
+	s.claim(nil)
+	for len(claimed) > 0 {
+		taken = append(taken, <-claimed)
+	}
 	return taken
+}
+
+// claim sends the free connections for reading to a channel, and also those that are released later. nil ends that.
+func (s *sqliteEngine) claim(to chan *sqliteConn) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	s.claimed = to
+	for to != nil {
+		select {
+		case c := <-s.readers:
+			to <- c
+		default:
+			return
+		}
+	}
 }
 
 // release gives back connections for reading.
@@ -142,7 +168,11 @@ func (s *sqliteEngine) release(conns ...*sqliteConn) {
 		if s.closed {
 			_ = c.hangUp() // it has written nothing
 		}
-		s.readers <- c
+		if s.claimed != nil {
+			s.claimed <- c
+		} else {
+			s.readers <- c
+		}
 	}
 }
 
@@ -230,7 +260,9 @@ func (s *sqliteEngine) emptyJournal() {
 		return
 	}
 
-	readers := s.takeReaders(emptyPatience * time.Millisecond)
+	// Each attempt waits longer than the last, so that slower reads that overlap cannot fill the disk either.
+	attempt := time.Duration(info.Size() / journalLimit)
+	readers := s.takeReaders(min(attempt*emptyPatience*time.Millisecond, time.Second))
 	defer s.release(readers...)
 	if len(readers) < sqliteReaders {
 		s.kept = info.Size()
