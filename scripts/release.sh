@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Usage: scripts/release.sh [FOLDER]
 #
-# Builds what a release consists of, into FOLDER (by default bin/release): a static program for each system, the npm package, and SHA256SUMS.
+# Builds what a release consists of, into FOLDER (by default bin/release): a static program for each system, the npm package,
+# the licenses, and SHA256SUMS.
 # VERSION names the files; by default it is what git describe says. TARGETS picks systems, such as "linux/amd64".
 set -euo pipefail
 out=${1:-$(dirname "${BASH_SOURCE[0]}")/../bin/release}
@@ -23,7 +24,15 @@ for target in $TARGETS; do
 	CGO_ENABLED=0 GOOS=${target%/*} GOARCH=${target#*/} go build -trimpath -buildvcs=auto -ldflags='-s -w' -o "$out/$name" ./cmd/otpd
 done
 cp LICENSE "$out"
-(cd clients/typescript && npm pack --silent --ignore-scripts --pack-destination "$out")
+bash scripts/licenses.sh "$out"/otpd-* >"$out/THIRD_PARTY_LICENSES"
+
+# Outside of the repository, the links of the package's README need a full address.
+package=$(mktemp -d)
+trap 'rm -rf "$package"' EXIT
+cp -r clients/typescript/{dist,package.json,LICENSE} "$package"
+sed "s,](\.\./\.\./,](https://github.com/otpd/otpd/blob/$(git rev-parse HEAD 2>/dev/null || echo main)/,g" \
+	clients/typescript/README.md >"$package/README.md"
+(cd "$package" && npm pack --silent --ignore-scripts --pack-destination "$out")
 
 cd "$out"
 files=(*)

@@ -267,6 +267,7 @@ stage_release() {
 
 	cd "$out"
 	sha256sum --check SHA256SUMS
+	grep -q '^==> github.com/quic-go/quic-go@' THIRD_PARTY_LICENSES
 	"./otpd-test-${native/\//-}" version
 	npm install --silent --no-audit --no-fund --offline --prefix . ./otpd-client-*.tgz
 	node --input-type=module -e "import { connect } from '@otpd/client'; import '@otpd/client/predict'"
