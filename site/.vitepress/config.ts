@@ -17,6 +17,15 @@ const base = process.env.SITE_BASE || '/'
 const links = new Links(root, 'pages')
 const contents = readContents(readFileSync(join('pages', 'docs/README.md'), 'utf8'))
 
+/**
+ * Weighs a hit of the search, so that newcomers find the tutorial before the pages for maintainers. VitePress sends
+ * this function to the browser as text, so it must not use anything outside of itself.
+ */
+function rank(url: string): number {
+  if (/CHANGELOG|ARCHITECTURE|\/development\//.test(url)) return 0.3
+  return url.includes('/tutorial') ? 3 : 1
+}
+
 export default defineConfig({
   title: 'otpd',
   description,
@@ -38,7 +47,10 @@ export default defineConfig({
   },
 
   themeConfig: {
-    search: { provider: 'local', options: { detailedView: true } },
+    search: {
+      provider: 'local',
+      options: { detailedView: true, miniSearch: { searchOptions: { boostDocument: rank } } },
+    },
     outline: [2, 3],
     nav: [
       { text: 'Tutorial', link: '/docs/games/tutorial' },
