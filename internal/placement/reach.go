@@ -71,7 +71,8 @@ func (c *Core) noteDoubts(passed time.Duration) {
 	r, v := &c.reach, c.view
 	maps.DeleteFunc(r.seen, func(id do.ID, _ doubt) bool { return v.find(id) == nil })
 	for _, d := range v.Daemons {
-		if was, known := r.seen[d.ID]; !known || was.is != d.Doubts || passed >= stallTime {
+		unheard := !d.Connected && !d.Doubts // it may have doubts that it cannot tell
+		if was, known := r.seen[d.ID]; !known || was.is != d.Doubts || unheard || passed >= stallTime {
 			r.seen[d.ID] = doubt{d.Doubts, c.now}
 		}
 	}

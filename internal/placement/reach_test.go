@@ -227,3 +227,15 @@ func TestDaemonThatComesBackIsNoSuccessorAtOnce(t *testing.T) {
 	w.run(4*TickEvery, allBut(0))
 	require.Equal(t, []int{2}, w.starts)
 }
+
+// A daemon stands still while the database is away for all, so it cannot say that it has doubts, too.
+func TestRoleStaysWhenADaemonReturnsFromAStall(t *testing.T) {
+	w := newTrio(t)
+	w.daemons[1].Connected = false
+	w.run(10*time.Second, allBut(0, 2))
+
+	w.daemons[1].Connected = true
+	w.run(10*time.Second, allBut(0, 1, 2))
+	require.Empty(t, w.starts)
+	require.True(t, w.daemons[0].Database)
+}
