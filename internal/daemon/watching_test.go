@@ -385,6 +385,7 @@ func watchAsViewer(w *watched) {
 	_, text = w.ask("POST", "/login", api.Login{Name: "vera", Password: "correct horse battery"})
 	var in api.LoggedIn
 	require.NoError(w.t, json.Unmarshal([]byte(text), &in))
+	require.NotEmpty(w.t, in.Token, "without a token, ask would use the admin key: %s", text)
 	viewer := *w
 	viewer.token = in.Token
 
