@@ -80,7 +80,7 @@ func (cs *causes) causeOf(o *origin) wire.Cause {
 	cause := wire.CauseOf(o.request)
 	switch b := o.request.(type) {
 	case *wire.SetEach:
-		cause.Handler = "tick"
+		cause.Handler = byTick
 	case *wire.DeleteChildren:
 		if b.Context == 0 { // the parent's State has sent it
 			cause.Handler = cmp.Or(cause.Handler, withParent)
@@ -103,6 +103,9 @@ func (cs *causes) causeOf(o *origin) wire.Cause {
 	}
 	return cause
 }
+
+// byTick stands for the handler of the sets in a SetEach, which has no room for their causes.
+const byTick = "tick"
 
 // withParent stands for the handler of a deletion that follows from what happened to the object's parent.
 const withParent = "by way of its parent"

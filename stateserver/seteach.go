@@ -33,6 +33,9 @@ func (s *State) setEach(m *wire.Message, b *wire.SetEach, out *wire.Outbox) {
 		}
 		answer() // answers stay in order
 		alone := set.Alone(m.From)
+		if s.causes.wanted {
+			wire.SetCause(alone.Body, wire.Cause{Handler: byTick})
+		}
 		if s.mine(set.DO) {
 			_ = s.step(&alone, out)
 			s.handles(m.From, b)

@@ -32,9 +32,16 @@ func (a *Activity) Credit(request wire.Body) {
 
 // CreditWrite names the cause in the message of a write, if the ledger may need it.
 func (s *State) CreditWrite(w *Write, message wire.Body) {
-	if s.ClusterSchema.HasLedger() && slices.ContainsFunc(w.Ops, s.mayHaveEntries) {
-		cmp.Or(w.by, w.Run, s.running()).Credit(message)
+	if !s.ClusterSchema.HasLedger() || !slices.ContainsFunc(w.Ops, s.mayHaveEntries) {
+		return
 	}
+
+	a := cmp.Or(w.by, w.Run, s.running())
+	if w.tick != nil && (a == nil || a.tick != w.tick) { // the write was held back until after its tick
+		wire.SetCause(message, wire.Cause{Handler: "tick"})
+		return
+	}
+	a.Credit(message)
 }
 
 // CreatesEntries reports whether an op creates a row that is in the ledger. Only a bundle can name the cause of that.

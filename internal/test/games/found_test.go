@@ -55,6 +55,11 @@ var found = map[string]Game{
 		}},
 		Logout{},
 	}},
+	"a tick's set arrives after a logout": {Seed: 422546101466, Lag: [2]Millis{8, 0}, DatabaseLag: 2, Steps: []Step{
+		Call{},
+		Tick{Do: Instant{Give{From: Me, To: Me}}},
+		Logout{},
+	}},
 	"one side of a transfer between tanks is written": {Lag: [2]Millis{8, 0}, Steps: []Step{
 		Call{Do: Script{Give{From: Me, To: First, FromTank: true, ToTank: true}}},
 		Call{Do: Script{Post{From: Me}}},
