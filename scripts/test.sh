@@ -282,7 +282,7 @@ stage_sim() {
 	go_test -run TestGames -count=1 -v -timeout 0 ./internal/test/games -seed "$SEED" -games "$SEEDS"
 }
 
-# go test fuzzes one target of one package at a time.
+# go test fuzzes one target of one package at a time. By default it may spend a minute on shrinking each new input.
 stage_fuzz() {
 	local format='{{range .TestGoFiles}}{{$.Dir}}/{{.}}{{"\n"}}{{end}}{{range .XTestGoFiles}}{{$.Dir}}/{{.}}{{"\n"}}{{end}}'
 	local files file names target targets=0
@@ -292,7 +292,7 @@ stage_fuzz() {
 		for target in $names; do
 			targets=$((targets + 1))
 			echo "$(dirname "$file") $target"
-			go test -run '^$' -fuzz "^$target\$" -fuzztime "$FUZZTIME" "$(dirname "$file")"
+			go test -run '^$' -fuzz "^$target\$" -fuzztime "$FUZZTIME" -fuzzminimizetime 100x "$(dirname "$file")"
 		done
 	done
 	[ "$targets" -gt 0 ]
