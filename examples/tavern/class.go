@@ -26,7 +26,7 @@ type Avatar struct {
 	Gold    int64  `do:"required,db,ownrecv,min=0,default=10000"`
 	Account do.ID  `do:"required,db,unique"` // whose it is: one each
 	// Say is heard by all who see the avatar.
-	Say do.Event[string] `do:"broadcast,ownsend,airecv,chat,minlen=1,max=200,rate=5"`
+	Say do.Event[string] `do:"broadcast,ownsend,airecv,minlen=1,max=200,rate=5"`
 	// Buy buys a drink: it is paid and served, or neither.
 	Buy do.Call[Order, Receipt] `do:"ownsend,rate=10"`
 	// Work is a shift in the kitchen: it is paid later, and for certain.
