@@ -243,7 +243,21 @@ func (t truth) seesSpy(session do.Channel, id do.ID, covered bool) (sees, open b
 			return false, false
 		}
 	}
-	return true, false
+
+	open = !covered && t.lacksAncestor(id)
+	return !open, open
+}
+
+// lacksAncestor reports whether an object, or one above it, is gone. No watch begins to show what is below that.
+func (t truth) lacksAncestor(id do.ID) bool {
+	for range len(t.objects) + 1 {
+		o, exists := t.objects[id]
+		if !exists {
+			return !id.IsZero() && !id.IsWellKnown()
+		}
+		id = o.Location.Parent
+	}
+	return false
 }
 
 // shownValue returns the value of a field that an actor must have in the end, or nil.
