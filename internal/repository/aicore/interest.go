@@ -165,14 +165,7 @@ func (v *zoneView) open(parent do.ID, zones []do.Zone, refresh bool) {
 	end := v.a.Now() + int64(openingTimeout)
 	p.timer = v.a.Timers.After(openingTimeout/2, func() {
 		v.askMissing(p)
-		p.timer = v.a.Timers.Add(end, 0, func() {
-			v.askMissing(p) // late answers are still shown
-			if p.asked && !p.last && v.holds {
-				v.opened(p, &wire.Error{Code: wire.CodeAsleep})
-				return
-			}
-			v.opened(p, nil)
-		})
+		p.timer = v.a.Timers.Add(end, 0, func() { v.timedOut(p) })
 	})
 	if refresh {
 		v.subscribed(p.context)
@@ -180,6 +173,29 @@ func (v *zoneView) open(parent do.ID, zones []do.Zone, refresh bool) {
 	}
 	v.a.control(&wire.AddChannels{Context: p.context, Channels: channels})
 }
+
+// timedOut handles an opening that is not complete in time. If the parent has not answered, its zones may still be
+// waking, or the daemon may be away. New interests fail then. One that was open before waits for as long as it takes,
+// because nobody would hear of its end.
+func (v *zoneView) timedOut(p *opening) {
+	v.askMissing(p) // late answers are still shown
+	if !p.asked || p.last || !v.holds {
+		v.opened(p, nil)
+		return
+	}
+
+	asleep := &wire.Error{Code: wire.CodeAsleep}
+	if !slices.ContainsFunc(v.watches, func(w *Watch) bool { return w.Completed && p.concerns(w) }) {
+		v.opened(p, asleep)
+		return
+	}
+
+	p.timer = v.a.Timers.After(openingTimeout, func() { v.timedOut(p) })
+	v.closeWatches(func(w *Watch) bool { return !w.Completed && p.concerns(w) }, asleep)
+}
+
+// concerns reports whether an interest covers one of the opening's zones.
+func (p *opening) concerns(w *Watch) bool { return w.Parent == p.parent && overlap(w.Zones, p.zones) }
 
 // subscribed sends the request of an opening whose subscriptions are in place.
 func (v *zoneView) subscribed(context uint32) {
@@ -336,7 +352,7 @@ func (v *zoneView) opened(p *opening, err error) {
 		}
 	}
 	if err != nil {
-		v.closeWatches(func(w *Watch) bool { return w.Parent == p.parent && overlap(w.Zones, p.zones) }, err)
+		v.closeWatches(p.concerns, err)
 	}
 	v.checkWatches()
 }

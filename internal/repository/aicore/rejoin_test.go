@@ -482,3 +482,34 @@ func TestUberDOGAnswersAlthoughTheStateOfItsRoleDiedAsItBegan(t *testing.T) {
 	}
 	require.Equal(t, 1, calls)
 }
+
+// In a game whose zones sleep, an interest fails if its parent does not answer in time. That is only for new ones.
+func TestInterestOutlivesALongOutage(t *testing.T) {
+	x := newIsleTest(t)
+	old, q := x.openPaged(20)
+	x.step(&wire.ZonesObjects{Context: q.Context, Parent: coretest.Street, Last: true})
+	unfinished, _ := x.openPaged(21)
+
+	x.a.Away(x.now)
+	for range 20 {
+		x.tick(coretest.Second)
+	}
+	require.False(t, old.Closed())
+	require.ErrorIs(t, unfinished.Err, wire.CodeAsleep)
+
+	x.a.Rejoin(x.now)
+	x.tick(coretest.Second)
+	require.True(t, slices.ContainsFunc(x.sent(), func(m wire.Message) bool {
+		hold, ok := m.Body.(*wire.HoldZones)
+		return ok && slices.Equal(hold.Zones, []do.Zone{20})
+	}), "its zone is still held")
+}
+
+// openPaged is open for a game in which an interest also holds its zone.
+func (x *aiTest) openPaged(zone do.Zone) (*Watch, *wire.GetZonesObjects) {
+	x.sent()
+	w, err := x.a.AddInterest(coretest.Street, zone)
+	require.NoError(x.t, err)
+	x.step(&wire.ChannelsAdded{Context: body[*wire.AddChannels](x, x.sent()).Context})
+	return w, body[*wire.GetZonesObjects](x, x.sent())
+}

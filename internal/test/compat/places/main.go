@@ -13,10 +13,12 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+	"time"
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/server"
+	"github.com/otpd/otpd/wire"
 )
 
 // The game keeps the near zone awake. The far zone is generated with it, and then goes to sleep.
@@ -116,9 +118,24 @@ func (g *game) restore(ctx context.Context, repo *ai.Repository) error {
 		}
 	}
 
-	if _, err := repo.AddInterest(landID(), near); err != nil {
+	interest, err := repo.AddInterest(landID(), near)
+	if err != nil {
 		return err
 	}
+
+	// An AI of 0.4.0 closes its interests if the daemon is away for 3 s, as it may be on a busy machine.
+	repo.Every(200*time.Millisecond, func(context.Context) error {
+		if _, closed := interest.Done(); !errors.Is(closed, wire.CodeAsleep) {
+			return nil
+		}
+
+		again, err := repo.AddInterest(landID(), near)
+		if err == nil {
+			interest = again
+		}
+		return err
+	})
+
 	fmt.Println("the land stands")
 	return nil
 }
