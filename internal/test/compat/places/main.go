@@ -18,7 +18,6 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/server"
-	"github.com/otpd/otpd/wire"
 )
 
 // The game keeps the near zone awake. The far zone is generated with it, and then goes to sleep.
@@ -125,7 +124,7 @@ func (g *game) restore(ctx context.Context, repo *ai.Repository) error {
 
 	// An AI of 0.4.0 closes its interests if the daemon is away for 3 s, as it may be on a busy machine.
 	repo.Every(200*time.Millisecond, func(context.Context) error {
-		if _, closed := interest.Done(); !errors.Is(closed, wire.CodeAsleep) {
+		if _, closed := interest.Done(); !errors.Is(closed, ai.CodeAsleep) {
 			return nil
 		}
 
