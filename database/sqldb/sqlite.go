@@ -260,7 +260,7 @@ func (s *sqliteEngine) emptyJournal() {
 		return
 	}
 
-	// Each attempt waits longer than the last, so that slower reads that overlap cannot fill the disk either.
+	// Each attempt waits longer than the last, so that it also outlasts overlapping reads of up to a second.
 	attempt := time.Duration(info.Size() / journalLimit)
 	readers := s.takeReaders(min(attempt*emptyPatience*time.Millisecond, time.Second))
 	defer s.release(readers...)

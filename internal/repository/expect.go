@@ -23,9 +23,6 @@ import (
 // expectProtocol is the first bus protocol with wire.Expected.
 const expectProtocol = 4
 
-// maxExpected keeps the deletion of a whole map within wire.MaxFrame. Beyond it, a write names only what was used.
-const maxExpected = wire.MaxExpected
-
 // noteListing notes that the running handler, if there is one, has asked for a list of objects.
 func (s *State) noteListing() {
 	if a := s.running(); a != nil {
@@ -67,7 +64,7 @@ func (ws *writes) expectDeleted(w *Write) {
 
 	onlyUsed := lastRun || !paid
 	x := collectExpectations(w, onlyUsed, !onlyUsed || w.by.listed)
-	if len(x.list) > maxExpected {
+	if len(x.list) > wire.MaxExpected { // as for a whole map. The write then names only what was used
 		x = collectExpectations(w, true, false)
 	}
 
