@@ -2,7 +2,7 @@
 # Usage: scripts/test.sh [--integration | --all | STAGE...]
 #
 # Runs the stages of make test, of make test-integration or of make test-all, or only those named. A stage that fails
-# does not stop the others, and the last line names all that have failed. Each stage is a function stage_NAME below, and
+# does not stop the others, and the last lines name all that have failed. Each stage is a function stage_NAME below, and
 # runs in a shell of its own, under set -e.
 #
 #   TESTFLAGS    is passed to go test, for example -json
@@ -43,7 +43,7 @@ compile() { roomy go list -export -test "$@" >/dev/null; }
 go_test() {
 	local flags
 	read -ra flags <<<"${TESTFLAGS:-}"
-	go test ${flags[@]+"${flags[@]}"} -vet=off "$@"
+	go test ${flags[@]+"${flags[@]}"} -vet=off "$@" | tee -a "${test_log:-/dev/null}"
 }
 
 # read_packages COMMAND... sets the array packages to the lines that a command prints.
@@ -308,20 +308,29 @@ stage_bench() { go run ./internal/test/benchcheck; }
 # What was released keeps working. The old side is built from the git history: see internal/test/compat.
 stage_compat() { go_test -count=1 -timeout 20m ./internal/test/compat; }
 
-# failures has the names of the stages that have failed.
+# failures has the names of the stages that have failed, and failed_tests what went wrong in them.
 failures=
+failed_tests=
+
+# summarize prints the lines of go test's output that say which tests have failed, and where.
+summarize() {
+	grep -aE -m 15 '^(--- FAIL|panic:|FAIL[[:space:]]|[[:space:]]+Error( Trace)?:)' "$1" | cut -c -200 || true
+}
 
 run() {
-	local stage start
+	local stage start log
 	for stage in "$@"; do
 		echo "==> $stage"
 		start=$SECONDS
-		if bash scripts/test.sh --stage "$stage" </dev/null; then
+		log=$(mktemp)
+		if test_log=$log bash scripts/test.sh --stage "$stage" </dev/null; then
 			echo "    $stage: $((SECONDS - start)) s"
 		else
 			echo "    $stage: FAILED after $((SECONDS - start)) s" >&2
 			failures+=" $stage"
+			failed_tests+=$(summarize "$log")$'\n'
 		fi
+		rm -f "$log"
 	done
 }
 
@@ -329,6 +338,7 @@ run() {
 stop_if_failed() {
 	if [ -n "$failures" ]; then
 		echo "==> FAILED after $SECONDS s:$failures" >&2
+		sed '/^$/d; s/^/    /' <<<"$failed_tests" >&2
 		echo "    To repeat only what failed: bash scripts/test.sh$failures" >&2
 		exit 1
 	fi
