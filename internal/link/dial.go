@@ -135,6 +135,11 @@ func announce(conn *quic.Conn) {
 
 // resolve is net.ResolveUDPAddr, which also prefers IPv4, with a context.
 func resolve(ctx context.Context, host, service string) (*net.UDPAddr, error) {
+	// The resolver would ask anyway, and could return its answer instead of the context's error.
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+
 	port, err := net.DefaultResolver.LookupPort(ctx, "udp", service)
 	if err != nil {
 		return nil, err

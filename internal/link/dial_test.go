@@ -100,3 +100,11 @@ func TestResolvePrefersIPv4(t *testing.T) {
 		require.Equal(t, want, addr.String(), "%q", host)
 	}
 }
+
+func TestNothingIsResolvedForACanceledDial(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+
+	_, err := resolve(ctx, "127.0.0.1", "7198")
+	require.ErrorIs(t, err, context.Canceled)
+}
