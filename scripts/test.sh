@@ -16,7 +16,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 quick=(format vet short daemon)
 # make test-integration. Its tests mostly wait for processes and timers, so the linters run beside them.
 linters=(tidy shellcheck python pages typescript golangci staticcheck)
-integration=(csharp godot panda3d deploy systems race)
+integration=(compat csharp godot panda3d deploy systems race)
 # What make test-all adds to both.
 long=(long workers race-processes release sim fuzz mutants)
 
@@ -103,11 +103,15 @@ stage_tools() {
 
 stage_build() { compile ./...; }
 
-# All tests but the long ones, in a random order and never from the cache. They include the stage compat.
+# All tests but the long ones, in a random order and never from the cache. A cluster declares a process dead that gets
+# too little time, so there is only one package for each processor, and compat with its compilers runs apart.
 stage_tests() {
-	read_packages slowest_first
-	RAPID_SEED=${RAPID_SEED:-1} go_test -shuffle=on -p 3 -parallel 4 -timeout 35m "${packages[@]}"
+	read_packages without internal/test/compat slowest_first
+	RAPID_SEED=${RAPID_SEED:-1} go_test -shuffle=on -p "$processors" -parallel 4 -timeout 35m "${packages[@]}"
 }
+
+# What was released keeps working. The old side is built from the git history: see internal/test/compat.
+stage_compat() { go_test -shuffle=on -timeout 20m ./internal/test/compat; }
 
 stage_tidy() { go mod tidy -diff; }
 
@@ -300,13 +304,10 @@ stage_fuzz() {
 
 stage_mutants() { bash scripts/mutants.sh; }
 
-# Stages that run only when they are named.
+# This stage runs only when it is named.
 
 # The hot path's micro-benchmarks against internal/test/benchcheck/baseline.txt. It measures, and needs a quiet machine.
 stage_bench() { go run ./internal/test/benchcheck; }
-
-# What was released keeps working. The old side is built from the git history: see internal/test/compat.
-stage_compat() { go_test -count=1 -timeout 20m ./internal/test/compat; }
 
 # failures has the names of the stages that have failed, and failed_tests what went wrong in them.
 failures=
