@@ -135,15 +135,22 @@ func TestLatestValueWithAnOlderSerialReplacesNothing(t *testing.T) {
 }
 
 func TestLatestValuesThatWaitDoNotPileUp(t *testing.T) {
-	s, _ := fanned(t, 1)
-	next := movement(s, true)
-	var out wire.Outbox
-	require.Zero(t, testing.AllocsPerRun(1, func() {
-		for range 2000 {
-			_ = s.Step(next(), &out)
-		}
-	}))
-	require.Len(t, flushedFrames(t, s), 1)
+	allocations := func() float64 {
+		s, _ := fanned(t, 1)
+		next := movement(s, true)
+		var out wire.Outbox
+		n := testing.AllocsPerRun(1, func() {
+			for range 2000 {
+				_ = s.Step(next(), &out)
+			}
+		})
+		require.Len(t, flushedFrames(t, s), 1)
+		return n
+	}
+
+	// The count is of the whole process, in which a timer of the NATS server's package allocates once a second. What
+	// the agent allocates is in every count. An average would round the few allocations of a growing slice down to 0.
+	require.Zero(t, min(allocations(), allocations(), allocations()))
 }
 
 func TestFieldsThatAreLargerThanAFrameComeInParts(t *testing.T) {
