@@ -38,7 +38,7 @@ export interface Entry {
     owned?: boolean;
     told?: boolean;
     entered?: boolean;
-    /** Serials of latest values that were heard. */
+    /** The serial that a latest value has to be newer than, and the fields that have heard a newer one. */
     serial: number;
     heard: Map<Field, number>;
     /** Own writes in flight, and what the value is without them. `heard`: the server has sent that since its last answer. */
@@ -57,5 +57,7 @@ export interface Entry {
 }
 /** Whether a serial of 16 bits is newer than another. */
 export declare const newer: (a: number, b: number) => boolean;
+/** Gives all fields a serial, except those that have heard one of the next `ahead`. */
+export declare function countFrom(e: Entry, serial: number, ahead?: number): void;
 /** Whether a latest value with that serial is newer than what was heard; it counts as heard then. */
 export declare function fresh(e: Entry, f: Field, serial: number): boolean;

@@ -44,7 +44,10 @@ export declare class View {
     private name;
     /** An object comes into view, or into this client's hands, or is told once more. */
     private enter;
-    /** Takes in the present values. A field that is left out has no value, if the frame would have had it. `owner`: it is an EnterOwner. */
+    /**
+     * Takes in the present values, except where a datagram has brought a newer one. A field that is left out has no value, if the frame
+     * would have had it. `owner`: it is an EnterOwner.
+     */
     private replace;
     private wake;
     private leave;

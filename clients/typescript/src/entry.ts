@@ -44,7 +44,7 @@ export interface Entry {
   owned?: boolean
   told?: boolean
   entered?: boolean
-  /** Serials of latest values that were heard. */
+  /** The serial that a latest value has to be newer than, and the fields that have heard a newer one. */
   serial: number
   heard: Map<Field, number>
   /** Own writes in flight, and what the value is without them. `heard`: the server has sent that since its last answer. */
@@ -61,9 +61,29 @@ export interface Entry {
 /** Whether a serial of 16 bits is newer than another. */
 export const newer = (a: number, b: number) => ((a - b) << 16) >> 16 > 0
 
+/** By how many serials a value may be late: a quarter of all. */
+const mostLate = 2 ** 14
+
+/** By how many serials a datagram may be ahead of the stream. More is taken for a serial from before the counter wrapped around. */
+const mostEarly = 2 ** 10
+
+/** How far the counter goes from one serial to another. */
+const distance = (from: number, to: number) => (to - from) & 0xffff
+
+/** Gives all fields a serial, except those that have heard one of the next `ahead`. */
+export function countFrom(e: Entry, serial: number, ahead = mostEarly): void {
+  e.serial = serial & 0xffff
+  for (const [f, heard] of e.heard) {
+    if (heard === e.serial || distance(e.serial, heard) > ahead) e.heard.delete(f)
+  }
+}
+
 /** Whether a latest value with that serial is newer than what was heard; it counts as heard then. */
 export function fresh(e: Entry, f: Field, serial: number): boolean {
   if (!newer(serial, e.heard.get(f) ?? e.serial)) return false
   e.heard.set(f, serial)
+
+  // The serials of fields that stand still follow the counter. Half a round behind, they would count as newer.
+  if (distance(e.serial, serial) > mostLate + 256) countFrom(e, serial - mostLate, mostLate) // in steps, which is cheaper
   return true
 }

@@ -3,7 +3,7 @@
 import type { Classes } from './classes.js'
 import { Reader } from './codec.js'
 import { changes, hasEntries } from './entries.js'
-import { fresh, type Entry, type Place, type Kind } from './entry.js'
+import { countFrom, fresh, type Entry, type Place, type Kind } from './entry.js'
 import { field, fields, has, place, zero } from './fields.js'
 import { F } from './frames.js'
 import type { Listeners } from './handlers.js'
@@ -149,7 +149,7 @@ export class View {
       case F.Values: {
         const e = about()
         if (!e) return
-        e.serial = r.int()
+        countFrom(e, r.int())
         return this.replace(e, r, false)
       }
       case F.Latest: {
@@ -204,6 +204,7 @@ export class View {
     for (const f of e.kind.fields) {
       if (!f.hidden && (e.kind.served.get(f.n)?.hidden !== 'others' || has(e, f, 'party'))) continue
       e.pending.delete(f)
+      e.heard.delete(f)
       e.o[f.name] = f.hidden ? undefined : zero(f)
     }
   }
@@ -236,8 +237,8 @@ export class View {
     }
     e = this.name(e ?? this.entry(id, kind, alias), alias)
     e.life = life
-    e.serial = serial
-    e.heard.clear()
+    if (!e.entered) e.heard.clear()
+    countFrom(e, serial)
     if (!owner) e.seen = true
     e.owned ||= owned
     e.o.owned = e.owned
@@ -253,14 +254,18 @@ export class View {
     if (owned) this.wake()
   }
 
-  /** Takes in the present values. A field that is left out has no value, if the frame would have had it. `owner`: it is an EnterOwner. */
+  /**
+   * Takes in the present values, except where a datagram has brought a newer one. A field that is left out has no value, if the frame
+   * would have had it. `owner`: it is an EnterOwner.
+   */
   private replace(e: Entry, r: Reader, owner: boolean): void {
     const unset = new Set(e.entered ? e.kind.fields : [])
     fields(e, r, (f, v) => {
       unset.delete(f)
-      this.heard(e, f, v, false)
+      if (!e.heard.has(f)) this.heard(e, f, v, false)
     }, true)
     for (const f of unset) {
+      if (e.heard.has(f)) continue
       if (!f.kind && (has(e, f, 'broadcast') || has(e, f, 'clrecv') || (owner && has(e, f, 'ownrecv')))) this.heard(e, f, zero(f), false)
     }
   }

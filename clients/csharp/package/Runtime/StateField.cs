@@ -15,6 +15,9 @@ namespace Otpd
         /// <summary>The server patches no shorter value.</summary>
         private const int LeastBase = 64;
 
+        /// <summary>By how many serials a latest value may be late: a quarter of all.</summary>
+        private const int MostLate = 1 << 14;
+
         private Encoded shown; // empty: the default
         private Encoded truth; // while writes are pending: the value without them
         private Encoded patchBase;
@@ -42,8 +45,19 @@ namespace Otpd
         internal bool Fresh(ushort serial)
         {
             if (!Latest.Newer(serial, Serial)) return false;
+            if (serial >> 8 != Serial >> 8) MoveSerialsAlong(serial); // once in 256 values is often enough
             Serial = serial;
             return true;
+        }
+
+        /// <summary>The serials of fields that stand still follow the counter. Half a round behind, they would count as newer.</summary>
+        private void MoveSerialsAlong(ushort newest)
+        {
+            ushort oldest = (ushort)(newest - MostLate);
+            foreach (var field in Object.Fields)
+            {
+                if (field is StateField f && Latest.Newer(oldest, f.Serial)) f.Serial = oldest;
+            }
         }
 
         /// <summary>Takes a map or list from the stream, where a patch may stand for it. Returns it whole, and keeps it for the next patch.</summary>

@@ -16,6 +16,8 @@ class Pending:
 
 ## The key of the location in [member pending].
 const LOCATION = &""
+## By how many serials a latest value may be late: a quarter of all.
+const MOST_LATE = 1 << 14
 
 ## Null once it has left.
 var object: OtpdObject
@@ -40,7 +42,7 @@ var pending: Dictionary[StringName, Pending]
 var bases: Dictionary[int, Variant]
 ## By field number, the last small values.
 var small_bases: Dictionary[int, Base]
-## The server's counter of latest values when it entered, and the serials that were heard since, by field number.
+## The serial that a latest value has to be newer than, and the newer ones that were heard, by field number.
 var serial := 0
 var serials: Dictionary[int, int]
 
@@ -51,4 +53,14 @@ func fresh(field: int, new_serial: int) -> bool:
 	if (new_serial - last - 1) & 0xffff >= 0x7fff:
 		return false
 	serials[field] = new_serial
+	if (new_serial - serial) & 0xffff > MOST_LATE + 256: # once in 256 values is often enough
+		_move_serials_along(new_serial)
 	return true
+
+
+## The serials of fields that stand still follow the counter. Half a round behind, they would count as newer.
+func _move_serials_along(newest: int) -> void:
+	serial = (newest - MOST_LATE) & 0xffff
+	for field: int in serials.keys():
+		if (serials[field] - serial) & 0xffff > MOST_LATE:
+			serials.erase(field)

@@ -256,6 +256,7 @@ func _on_values(r: Reader) -> void:
 	var e: Entry = aliases.get(r.integer())
 	if e:
 		e.serial = r.integer()
+		e.serials.clear()
 		_replace(e, r, false)
 
 
