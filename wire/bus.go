@@ -28,9 +28,9 @@ type PacketType uint16
 const (
 	// BusProtocol is the version of the packets, and of the messages that AI processes send or receive. These only grow, and an
 	// addition is sent only to a process that is known to understand it: see AskShard.
-	BusProtocol = 4
+	BusProtocol = 5
 	// DaemonProtocol is the version of the messages that only daemons exchange.
-	DaemonProtocol = 3
+	DaemonProtocol = 4
 )
 
 // packet returns the spec of a struct.
