@@ -54,6 +54,7 @@ type campaign struct {
 	kinds []*kind
 	first uint64 // seed
 	all   bool   // go on after a failure
+	hash  bool   // print the hash of each run
 	opts  sim.Options
 	out   io.Writer
 }
@@ -92,6 +93,7 @@ func parse(args []string) (*campaign, error) {
 	flags.Uint64Var(&towns.count, "towns", 0, "how many towns, which check that players play on")
 	flags.Uint64Var(&forests.count, "forests", 0, "how many towns with persistent objects in zones that sleep")
 	flags.BoolVar(&c.all, "all", false, "go on after a failure, and only print what did not hold")
+	flags.BoolVar(&c.hash, "hashes", false, "print the hash of each run, to show that a change keeps all behavior")
 	c.opts.Flags(flags)
 	if err := flags.Parse(args); err != nil {
 		return nil, err
@@ -129,6 +131,10 @@ func (c *campaign) runKind(t *testing.T, k *kind) (failed int, err error) {
 			failed++
 			c.printf("%v\n", err)
 			continue
+		}
+
+		if c.hash {
+			c.printf("hash of -%s 1 -seed %d: %x\n", k.name, seed, r.Hash)
 		}
 
 		steps += r.Steps
