@@ -113,10 +113,10 @@ func (o *Object) UpdateMolecular(f *do.Field, value []byte, from Caller, want fu
 		}
 	})
 	if news && o.Behaviour != nil && o.Behaviour.Handles(f.Number) {
-		o.runHandler(&Activity{Object: o, Field: f, Arg: bytes.Clone(value), From: from})
+		o.runHandler(&Handler{Object: o, Field: f, Arg: bytes.Clone(value), From: from})
 	}
 	if v := o.OwnerView; news && v != nil && f.Keywords.Audience().Any(fields.Owns) && v.behaviour.Handles(f.Number) {
-		o.s.Spawn(&Activity{Object: o, OwnerView: v, Field: f, Arg: bytes.Clone(value), From: from})
+		o.s.Spawn(&Handler{Object: o, OwnerView: v, Field: f, Arg: bytes.Clone(value), From: from})
 	}
 	return news
 }
@@ -139,7 +139,7 @@ func (o *Object) Event(f *do.Field, arg []byte, from Caller) {
 		o.runHandler(a)
 	}
 	if owned {
-		o.s.Spawn(&Activity{Object: o, OwnerView: o.OwnerView, Field: f, Arg: bytes.Clone(arg), From: from})
+		o.s.Spawn(&Handler{Object: o, OwnerView: o.OwnerView, Field: f, Arg: bytes.Clone(arg), From: from})
 	}
 }
 
@@ -332,7 +332,7 @@ func (o *Object) runLifeHandler(l Life) (runs bool) {
 	if !ok {
 		return false
 	}
-	a := &Activity{What: lifeNames[l], Object: o, Task: func(ctx context.Context) error { return run(o.Behaviour, ctx, o.Instance) }}
+	a := &Handler{What: lifeNames[l], Object: o, Task: func(ctx context.Context) error { return run(o.Behaviour, ctx, o.Instance) }}
 	a.cause = o.causeOfLife(l)
 	if o.Gone {
 		a.deadline = o.s.now + int64(LastTime)
@@ -430,7 +430,7 @@ func (s *State) CompleteTarget(b *do.Behaviour, in *do.Instance) error {
 
 // entriesHandler returns the run of a method like OnItemsEntry for a change of a field from old to now, either of which is nil if the
 // field is unset. It keeps both values, since the field may change again before the handler runs.
-func (o *Object) entriesHandler(b *do.Behaviour, in *do.Instance, f *do.Field, old, now []byte, n news) *Activity {
+func (o *Object) entriesHandler(b *do.Behaviour, in *do.Instance, f *do.Field, old, now []byte, n news) *Handler {
 	own := func(value []byte) []byte {
 		if value == nil {
 			return f.Initial()
@@ -438,7 +438,7 @@ func (o *Object) entriesHandler(b *do.Behaviour, in *do.Instance, f *do.Field, o
 		return bytes.Clone(value)
 	}
 	old, now = own(old), own(now)
-	return &Activity{
+	return &Handler{
 		What: "On" + f.Name + "Entry", Object: o, missed: n == missed,
 		Task: func(ctx context.Context) error { return b.HandleEntries(ctx, in, f.Number, old, now) },
 	}
@@ -450,7 +450,7 @@ func (o *Object) entriesHandler(b *do.Behaviour, in *do.Instance, f *do.Field, o
 
 // passOn gives the handler's event to the object's present AI, if that is another one by now and nothing that the handler did has left.
 // It reports whether it has.
-func (a *Activity) passOn() bool {
+func (a *Handler) passOn() bool {
 	o := a.Object
 	if !a.forAI || a.sent || o.Runs || o.RanAtEnd || !a.s.Shards.Known(o.ID) || a.s.Scheduler.Closed.Load() {
 		return false

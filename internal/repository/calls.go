@@ -78,8 +78,8 @@ func (m Middleware) Around(o *Object, f *do.Field) do.Around {
 	}
 }
 
-// around returns what runs around the activity's On method, or nil.
-func (a *Activity) around() do.Around {
+// around returns what runs around the handler's On method, or nil.
+func (a *Handler) around() do.Around {
 	if a.s.middleware == nil || a.Field.Kind != do.FieldCall && a.Field.Kind != do.FieldEvent {
 		return nil
 	}
@@ -132,7 +132,7 @@ func (s *State) TooLate(deadline, now, waited, before int64) bool {
 const contended = "changes of the same objects wait for each other, as those of handlers that insert rows do"
 
 // shedsWrite reports whether the handler is refused if its write has to be queued.
-func (a *Activity) shedsWrite() bool {
+func (a *Handler) shedsWrite() bool {
 	o := &a.s.overload
 	return a.Call != nil && a.runs == 0 && !a.sent && a.s.now < o.until && a.s.now-cmp.Or(o.oldest, a.s.now) >= shedAfter
 }
@@ -149,13 +149,13 @@ type Observer interface {
 
 // Observe gives the rest of the run of the handler with this context to an observer.
 func Observe(ctx context.Context, o Observer) {
-	if a, _ := ctx.Value(activityKey{}).(*Activity); a != nil {
+	if a, _ := ctx.Value(handlerKey{}).(*Handler); a != nil {
 		a.endObserver(errStale) // of the run before this one
 		a.observer = o
 	}
 }
 
-func (a *Activity) endObserver(err error) {
+func (a *Handler) endObserver(err error) {
 	if o := a.observer; o != nil {
 		a.observer = nil
 		o.Ended(err)
@@ -164,7 +164,7 @@ func (a *Activity) endObserver(err error) {
 
 // CallOf returns the call that the handler with this context answers, nil if it answers none.
 func CallOf(ctx context.Context) *Incoming {
-	if a, _ := ctx.Value(activityKey{}).(*Activity); a != nil {
+	if a, _ := ctx.Value(handlerKey{}).(*Handler); a != nil {
 		return a.Call
 	}
 	return nil
@@ -173,7 +173,7 @@ func CallOf(ctx context.Context) *Incoming {
 // commitTracer is the port of an AI: clients do not commit.
 type commitTracer interface{ TraceCommit(*wire.TraceCommit) }
 
-func (a *Activity) observeCommit(id do.ID) {
+func (a *Handler) observeCommit(id do.ID) {
 	if a.observer == nil {
 		return
 	}

@@ -15,11 +15,11 @@ type coroutine struct {
 	next  func() (struct{}, bool)
 	stop  func()
 	yield func(struct{}) bool
-	Run   *Activity // nil: idle
-	gid   uint64    // its goroutine
-	piece uint64    // in which it ran last
-	again bool      // its handler has failed, and runs again at once
-	dead  bool      // stopped: waiting fails at once
+	Run   *Handler // nil: idle
+	gid   uint64   // its goroutine
+	piece uint64   // in which it ran last
+	again bool     // its handler has failed, and runs again at once
+	dead  bool     // stopped: waiting fails at once
 
 	suspended bool
 	waiter    *Waiter // nil: it does not wait, or only for its turn
@@ -55,7 +55,7 @@ type scheduler struct {
 
 // Runnable is one of: a handler to start, a coroutine to resume, a step of the loop itself.
 type Runnable struct {
-	start  *Activity
+	start  *Handler
 	resume *coroutine
 	Step   func()
 }
@@ -182,7 +182,7 @@ func (d *scheduler) suspend(c *coroutine) bool {
 }
 
 // Waits reports whether a handler is suspended of which is reports true.
-func (d *scheduler) Waits(is func(*Activity) bool) bool {
+func (d *scheduler) Waits(is func(*Handler) bool) bool {
 	return slices.ContainsFunc(d.order, func(c *coroutine) bool { return c.suspended && is(c.Run) })
 }
 

@@ -121,7 +121,7 @@ func (s *State) Advise(text string) {
 // change, but needs other advice.
 
 // strayError describes the change of an object that the handler did not use.
-func (a *Activity) strayError(o *Object, changed *do.Field) error {
+func (a *Handler) strayError(o *Object, changed *do.Field) error {
 	if other, f := a.sharesWith(o, changed); other != nil {
 		return fmt.Errorf("repository: %s has changed %s of %s, too, which shares a map, slice or pointer with %s of %s: give each object its own copy, with maps.Clone or slices.Clone",
 			a.name(), changed.Name, o, f.Name, other)
@@ -131,7 +131,7 @@ func (a *Activity) strayError(o *Object, changed *do.Field) error {
 }
 
 // sharesWith returns an object of the handler, and its field, that shares memory with a field of o. It returns nil if there is none.
-func (a *Activity) sharesWith(o *Object, changed *do.Field) (*Object, *do.Field) {
+func (a *Handler) sharesWith(o *Object, changed *do.Field) (*Object, *do.Field) {
 	own := map[uintptr]bool{}
 	eachReference(o.goValue(changed), func(address uintptr) { own[address] = true })
 	if len(own) == 0 {

@@ -89,7 +89,7 @@ var errInherited = clusterError{&wire.Error{
 
 // checkInherited refuses a handler that has found an object which the role's previous process may yet change. The
 // handler runs again when the object's values are known. If it cannot, it fails only for what it is about to do.
-func (a *Activity) checkInherited() error {
+func (a *Handler) checkInherited() error {
 	if a.tick != nil || a.deadline != 0 || (len(a.ops) == 0 && !a.repeatable()) {
 		return nil
 	}
@@ -103,7 +103,7 @@ func (a *Activity) checkInherited() error {
 }
 
 // objectInDoubt returns an object in doubt that the handler uses, or nil.
-func (a *Activity) objectInDoubt() *Object {
+func (a *Handler) objectInDoubt() *Object {
 	for o := range a.involved() {
 		if o.Doubt != nil {
 			return o
@@ -144,10 +144,10 @@ func (s *State) HoldBack(r Runnable) bool {
 }
 
 // ofLife reports whether the handler is OnGenerate, OnDisable or OnDelete. These are never refused.
-func (a *Activity) ofLife() bool { return a.Field == nil && a.Refused == nil }
+func (a *Handler) ofLife() bool { return a.Field == nil && a.Refused == nil }
 
 // reject ends a handler that did not begin. If nobody waits for its answer, the error is reported.
-func (a *Activity) reject(err error) {
+func (a *Handler) reject(err error) {
 	if a.Call != nil || a.Refused != nil {
 		a.refuse(err)
 	} else {
@@ -238,7 +238,7 @@ func (d *doubt) end() {
 }
 
 // AwaitDoubts waits until no object of the handler is in doubt.
-func (a *Activity) AwaitDoubts() error {
+func (a *Handler) AwaitDoubts() error {
 	for o := a.objectInDoubt(); o != nil; o = a.objectInDoubt() {
 		o.Doubt.queue = append(o.Doubt.queue, Runnable{resume: a.co})
 		if !a.s.Scheduler.suspend(a.co) {

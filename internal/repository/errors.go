@@ -80,8 +80,8 @@ func LogAttrs(err error) []any {
 	return []any{"handler", h.Handler, "class", h.Class, "do", h.DO, "err", h.Err}
 }
 
-// failed makes the HandlerError of an activity.
-func (a *Activity) failed(err error) *HandlerError {
+// failed makes the HandlerError of a handler.
+func (a *Handler) failed(err error) *HandlerError {
 	e := &HandlerError{Handler: a.handlerName(), Err: err}
 	if a.Object != nil {
 		e.Class, e.DO = a.Object.Class.Name(), a.Object.ID
@@ -89,7 +89,7 @@ func (a *Activity) failed(err error) *HandlerError {
 	return e
 }
 
-func (a *Activity) handlerName() string {
+func (a *Handler) handlerName() string {
 	switch {
 	case a.Field != nil:
 		return "On" + a.Field.Name
@@ -102,7 +102,7 @@ func (a *Activity) handlerName() string {
 func funcName(fn any) string { return runtime.FuncForPC(reflect.ValueOf(fn).Pointer()).Name() }
 
 // name names the handler and its object.
-func (a *Activity) name() string {
+func (a *Handler) name() string {
 	if a.Object == nil {
 		return a.handlerName()
 	}

@@ -32,7 +32,7 @@ func (s *State) noteListing() {
 
 // expectations collects what a write expects.
 type expectations struct {
-	run      *Activity
+	run      *Handler
 	onlyUsed bool // the objects that the handler has not used may differ
 	children bool // the write names all children that this side has
 
@@ -94,7 +94,7 @@ func (w *Write) erases() bool {
 }
 
 // usesWhatStays reports whether the handler has used an object that it does not delete, and may have paid to.
-func (a *Activity) usesWhatStays() bool {
+func (a *Handler) usesWhatStays() bool {
 	for o := range a.involved() {
 		if !o.Gone && !o.isDeleting() {
 			return true

@@ -128,7 +128,7 @@ func (o *Object) GenerateNow() {
 }
 
 // runHandler runs a handler of the object, after OnGenerate if that is deferred.
-func (o *Object) runHandler(a *Activity) {
+func (o *Object) runHandler(a *Handler) {
 	if !o.Deferred {
 		o.s.Spawn(a)
 		return

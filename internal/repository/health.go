@@ -53,7 +53,7 @@ func (h *health) run(c *coroutine) {
 	began := stopwatch()
 	c.next()
 	if took := stopwatch() - began; took >= slowRun {
-		h.wasSlow((&Activity{What: what, Object: o, Field: f, Task: task}).failed(nil), took)
+		h.wasSlow((&Handler{What: what, Object: o, Field: f, Task: task}).failed(nil), took)
 	}
 }
 

@@ -158,7 +158,7 @@ func (s *State) unheld(parent do.ID, zones []do.Zone) (list []do.Zone) {
 
 // keepNeighbors keeps the zones awake that an object in a held zone looks into. Otherwise a machine at a border would
 // have them unloaded and loaded again all day.
-func (a *Activity) keepNeighbors(parent do.ID, zones []do.Zone, subject *Object) {
+func (a *Handler) keepNeighbors(parent do.ID, zones []do.Zone, subject *Object) {
 	c := a.origin()
 	if c.kind == byLoop {
 		c.object = subject

@@ -33,7 +33,7 @@ const (
 )
 
 // origin returns the cause of the handler.
-func (a *Activity) origin() cause {
+func (a *Handler) origin() cause {
 	fromAI := a.Call != nil && a.Call.Caller.Kind == do.KindAI
 	switch {
 	case a.cause.kind != byGame:
@@ -63,7 +63,7 @@ func (o *Object) causeOfLife(l Life) cause {
 }
 
 // causeOf returns on whose behalf the handler needs some zones. That is never byLoop.
-func (a *Activity) causeOf(need *asleepError) cause {
+func (a *Handler) causeOf(need *asleepError) cause {
 	c := a.origin()
 	switch {
 	case c.kind != byLoop:
@@ -165,7 +165,7 @@ func (o *Object) travelsWithHolder() bool {
 }
 
 // reasonFor returns the reason with which the handler wakes zones for a cause, or 0 if it may not.
-func (a *Activity) reasonFor(c cause) wire.WakeReasons {
+func (a *Handler) reasonFor(c cause) wire.WakeReasons {
 	s, home := a.s, c.zone()
 	switch {
 	case !s.Shards.reasons:
@@ -185,7 +185,7 @@ func (a *Activity) reasonFor(c cause) wire.WakeReasons {
 }
 
 // reasonToWake is reasonFor with the exception for persistent objects that walk, whose zones it counts.
-func (a *Activity) reasonToWake(need *asleepError) wire.WakeReasons {
+func (a *Handler) reasonToWake(need *asleepError) wire.WakeReasons {
 	if !a.s.pages(need.parent) { // its children are being loaded anyway
 		return wire.ForGame
 	}
@@ -203,20 +203,20 @@ func (a *Activity) reasonToWake(need *asleepError) wire.WakeReasons {
 
 // needsOnlyItsOwnZone reports whether the handler only has to wait for the rest of the zone that has just loaded its
 // object. That wakes nothing.
-func (a *Activity) needsOnlyItsOwnZone(need *asleepError) bool {
+func (a *Handler) needsOnlyItsOwnZone(need *asleepError) bool {
 	at := need.first()
 	return len(need.zones) == 1 && at == a.Object.home() && a.s.zones[at.Parent].phases[at.Zone] < wire.ZoneAwake
 }
 
 // walks reports whether a move by the handler is the step of a persistent object, rather than that of goods which
 // are put down somewhere.
-func (a *Activity) walks(o *Object, from, to do.Location) bool {
+func (a *Handler) walks(o *Object, from, to do.Location) bool {
 	return o.Class.Traits().Persistent && (from.Parent == to.Parent || o == a.origin().object)
 }
 
 // findWalker notes which persistent object has walked in the handler's run, before that is undone. A caravan that
 // looks where it goes could not arrive if only its step woke a zone.
-func (a *Activity) findWalker(need *asleepError) {
+func (a *Handler) findWalker(need *asleepError) {
 	for i := range a.ops {
 		if p := &a.ops[i]; p.Kind == OpMove && a.walks(p.Object, p.from, p.To) {
 			need.walker = p.Object
@@ -263,7 +263,7 @@ func (s *State) Caused(ctx context.Context) context.Context {
 }
 
 // OfHandler reports whether a context is that of a handler, or derived from one.
-func OfHandler(ctx context.Context) bool { return ctx.Value(activityKey{}) != nil }
+func OfHandler(ctx context.Context) bool { return ctx.Value(handlerKey{}) != nil }
 
 // inheritedCause returns what Caused has put into a context.
 func (s *State) inheritedCause(ctx context.Context) cause {

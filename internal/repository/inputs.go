@@ -192,7 +192,7 @@ func (o *Object) newInputRun() (r *inputRun) {
 		r.a.After = r.ended
 	}
 
-	*r = inputRun{o: o, a: Activity{What: o.inputs.handler, Object: o, Task: r.a.Task, After: r.a.After, steps: true}}
+	*r = inputRun{o: o, a: Handler{What: o.inputs.handler, Object: o, Task: r.a.Task, After: r.a.After, steps: true}}
 	return r
 }
 
@@ -207,7 +207,7 @@ func (o *Object) scheduleInputAt(at int64) {
 
 // inputRun is one run of the handler of an input field. It takes whichever input is next when it starts.
 type inputRun struct {
-	a       Activity
+	a       Handler
 	o       *Object
 	started bool
 	took    bool

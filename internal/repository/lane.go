@@ -43,7 +43,7 @@ type laneSet struct {
 
 	// One of the two.
 	tick *ticker
-	step *Activity // the handler of an input, which ends with the answer
+	step *Handler // the handler of an input, which ends with the answer
 }
 
 const (
@@ -63,7 +63,7 @@ type laneSender interface {
 
 // sendInLane sends the ops of a tick or a step, if they are one set that the lane can carry, and reports whether it
 // has. It then takes over their memory.
-func (ws *writes) sendInLane(a *Activity, ops []Op) bool {
+func (ws *writes) sendInLane(a *Handler, ops []Op) bool {
 	ws.bookOverdue()
 	if len(ops) != 1 || !ops[0].fitsLane() || ws.lanePort == nil {
 		return false
@@ -125,7 +125,7 @@ func (p *Op) fitsLane() bool {
 
 // onlySteps reports whether the handler of an input has set nothing but the predicted field, has used no other object,
 // and follows no handler that has read its own.
-func (a *Activity) onlySteps(p *Op) bool {
+func (a *Handler) onlySteps(p *Op) bool {
 	o := a.Object
 	if p.Object != o || len(a.used)+len(a.builtOn) > 0 || (o.open != nil && len(o.open.readers) > 0) {
 		return false

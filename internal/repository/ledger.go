@@ -9,7 +9,7 @@ import (
 )
 
 // Credit names the handler as the cause of a request, if the cluster has a ledger. The handler may be nil.
-func (a *Activity) Credit(request wire.Body) {
+func (a *Handler) Credit(request wire.Body) {
 	if a == nil || !a.s.ClusterSchema.HasLedger() {
 		return
 	}

@@ -73,7 +73,7 @@ type Object struct {
 	Unconfirmed      bool                // it went while its State had not answered after a lost link
 	RowVersion       uint32              // of its row, if it ended because it is only in the database any more
 	Generated        bool                // OnGenerate has run, or is queued
-	DeferredHandlers []*Activity         // wait for the OnGenerate that is Deferred
+	DeferredHandlers []*Handler          // wait for the OnGenerate that is Deferred
 	held             *Write              // what ticks have changed and not sent yet; nil: nothing
 	timers           map[*Timer]struct{} // that end with it
 	Doubt            *doubt              // nil: its present values are known, but for open writes

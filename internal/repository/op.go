@@ -406,7 +406,7 @@ func plain(p Op) bool {
 	return true
 }
 
-// EmitReply sends a reply to a call that is not the end of its handler, after ops: see activity.send.
+// EmitReply sends a reply to a call that is not the end of its handler, after ops: see Handler.send.
 func (ws *writes) EmitReply(ops []Op, in *Incoming, reply wire.CallReply, o *Object) {
 	if o != nil && !o.UberDOG && ws.s.port.Bundles() {
 		ws.Emit(ops, &Write{Call: in, Reply: &reply, Owner: o})
@@ -490,7 +490,7 @@ func (d deletions) setsFirst(ops []Op) []Op {
 }
 
 // gatherDeleted appends the changes of the objects that a tick may have deleted. It reports refused values itself.
-func (a *Activity) gatherDeleted() {
+func (a *Handler) gatherDeleted() {
 	d := deletionsOf(a.ops)
 	if d == nil {
 		return
@@ -505,7 +505,7 @@ func (a *Activity) gatherDeleted() {
 
 // touched is involved without those for which a quick look shows that takeChanges has nothing to do. Each Atomic asks that twice of all
 // that its tick has found. On a first look, or with a few objects, it would mostly compare changed ones twice.
-func (a *Activity) touched(yield func(*Object) bool) {
+func (a *Handler) touched(yield func(*Object) bool) {
 	if a.Object != nil && !yield(a.Object) {
 		return
 	}

@@ -37,12 +37,12 @@ type openWrites struct {
 
 // order is the place of a write among the others.
 type order struct {
-	by      *Activity // the handler that built it on the objects that it used; nil: it only keeps its place, whatever was refused
-	repeats bool      // that handler can run again
-	sends   bool      // messages to others follow it
-	about   *Object   // a request about this object follows it; nil: none
-	reads   *Reading  // a request about these rows follows it; nil: none
-	probes  bool      // it only asks a State whether earlier writes were applied
+	by      *Handler // the handler that built it on the objects that it used; nil: it only keeps its place, whatever was refused
+	repeats bool     // that handler can run again
+	sends   bool     // messages to others follow it
+	about   *Object  // a request about this object follows it; nil: none
+	reads   *Reading // a request about these rows follows it; nil: none
+	probes  bool     // it only asks a State whether earlier writes were applied
 
 	restarts   bool  // a refusal runs the handler again. Unlike repeats, that holds after a query, too
 	expires    int64 // the deadline of the call that it is all of; 0: none

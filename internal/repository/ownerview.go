@@ -99,7 +99,7 @@ func (v *ownerView) apply(f *do.Field, value []byte, n news) {
 		s.Spawn(a)
 	}
 	if n != Snapshot && v.behaviour.Handles(f.Number) {
-		s.Spawn(&Activity{Object: v.o, OwnerView: v, Field: f, Arg: old, missed: n == missed})
+		s.Spawn(&Handler{Object: v.o, OwnerView: v, Field: f, Arg: old, missed: n == missed})
 	}
 }
 
@@ -116,7 +116,7 @@ func (v *ownerView) runLifeHandler(l Life) {
 	run := [...]func(context.Context, *do.Instance) error{
 		Generate: v.behaviour.Generate, Disable: v.behaviour.Disable, Delete: v.behaviour.Delete,
 	}[l]
-	v.o.s.Spawn(&Activity{What: lifeNames[l], Object: v.o, OwnerView: v, Task: func(ctx context.Context) error { return run(ctx, v.inst) }})
+	v.o.s.Spawn(&Handler{What: lifeNames[l], Object: v.o, OwnerView: v, Task: func(ctx context.Context) error { return run(ctx, v.inst) }})
 }
 
 // checkUnchanged is the error of a handler that set fields of an owner view, which are never sent.

@@ -24,7 +24,7 @@ import (
 
 // parking is the wait of one handler.
 type parking struct {
-	a    *Activity
+	a    *Handler
 	by   cause
 	need *asleepError
 	keys []any   // in parkedHandlers
@@ -46,7 +46,7 @@ var errNotHeld = fmt.Errorf("nobody holds the object's own zone, so it wakes no 
 	&wire.Error{Code: wire.CodeAsleep})
 
 // newParking begins the wait of the handler. It returns nil if that cannot be parked.
-func (a *Activity) newParking(need *asleepError) *parking {
+func (a *Handler) newParking(need *asleepError) *parking {
 	s, p := a.s, &parking{a: a, by: a.causeOf(need), need: need}
 	p.by.home = p.by.zone()
 	tooMany := a.cause.recurs && len(s.parked[tasksOf{p.by.object}]) >= maxParkedTasks
@@ -61,7 +61,7 @@ func (a *Activity) newParking(need *asleepError) *parking {
 }
 
 // park parks a handler that is undone, and reports whether it could.
-func (a *Activity) park(need *asleepError) bool {
+func (a *Handler) park(need *asleepError) bool {
 	if a.newParking(need) == nil {
 		need.refused = true
 		return false
@@ -78,7 +78,7 @@ func (a *Activity) park(need *asleepError) bool {
 }
 
 // parkInCall suspends the running handler until its refused call is worth repeating.
-func (a *Activity) parkInCall(ctx context.Context, need *asleepError) error {
+func (a *Handler) parkInCall(ctx context.Context, need *asleepError) error {
 	p := a.newParking(need)
 	if p == nil {
 		return errNotHeld
@@ -103,7 +103,7 @@ func (a *Activity) parkInCall(ctx context.Context, need *asleepError) error {
 }
 
 // isOnGenerate reports whether the handler is OnGenerate.
-func (a *Activity) isOnGenerate() bool { return a.Object != nil && a.What == lifeNames[Generate] }
+func (a *Handler) isOnGenerate() bool { return a.Object != nil && a.What == lifeNames[Generate] }
 
 // missing returns a zone that the handler needs and that is not awake, or the zero Location.
 func (p *parking) missing() do.Location {
@@ -219,7 +219,7 @@ func (p *parking) resume() {
 }
 
 // urgedBy reports whether another handler of the same object is for somebody who may wake zones.
-func (p *parking) urgedBy(other *Activity) bool {
+func (p *parking) urgedBy(other *Handler) bool {
 	kind := other.origin().kind
 	ofTimer := other.busy // a handler has no timer while it waits for its turn
 	return other != p.a && !ofTimer && (kind == byGame || kind == byHeld)
@@ -233,7 +233,7 @@ func (p *parking) urge() {
 
 // meetParked is called before a handler runs. It lets the parked handlers of its object go on if it may wake
 // zones. It refuses a call that may not, and that would have to wait behind one.
-func (a *Activity) meetParked() error {
+func (a *Handler) meetParked() error {
 	set := a.s.parked[a.Object]
 	if set == nil {
 		return nil
@@ -286,7 +286,7 @@ func (e refusedCall) Unwrap() []error {
 }
 
 // unlessRefused returns the error with which a handler ends that does not run again.
-func (a *Activity) unlessRefused(err error) error {
+func (a *Handler) unlessRefused(err error) error {
 	need, _ := errors.AsType[*asleepError](err)
 	switch {
 	case need == nil || !need.refused:
@@ -298,7 +298,7 @@ func (a *Activity) unlessRefused(err error) error {
 }
 
 // callMark returns the bits by which the context of a call tells its handler what it may wake.
-func (a *Activity) callMark(callee *Object) uint32 {
+func (a *Handler) callMark(callee *Object) uint32 {
 	switch a.reasonFor(a.causeOf(&asleepError{subject: callee})) {
 	case 0:
 		return wire.ContextUnheld

@@ -14,7 +14,7 @@ type Reach struct {
 }
 
 // TrackReach returns a Reach that grows with what the handler does from now on.
-func (a *Activity) TrackReach() *Reach {
+func (a *Handler) TrackReach() *Reach {
 	a.reach = new(Reach)
 	return a.reach
 }
@@ -27,7 +27,7 @@ func (s *State) noteCall(o *Object) {
 }
 
 // NoteRequest adds a request to the handler's reach.
-func (a *Activity) NoteRequest(request wire.Body) {
+func (a *Handler) NoteRequest(request wire.Body) {
 	if a.reach == nil {
 		return
 	}

@@ -17,7 +17,7 @@ type savedField struct {
 }
 
 // NoteSaved records, in dev mode, that a change of a field by the handler was applied.
-func (a *Activity) NoteSaved(id do.ID, n fields.Number) {
+func (a *Handler) NoteSaved(id do.ID, n fields.Number) {
 	if !a.s.Config.Dev {
 		return
 	}
@@ -29,7 +29,7 @@ func (a *Activity) NoteSaved(id do.ID, n fields.Number) {
 }
 
 // savedBy returns, in dev mode, the fields that some ops change.
-func (a *Activity) savedBy(ops []Op) (list []savedField) {
+func (a *Handler) savedBy(ops []Op) (list []savedField) {
 	for i := 0; i < len(ops) && a.s.Config.Dev; i++ {
 		for _, old := range ops[i].Old {
 			list = append(list, savedField{ops[i].Object.ID, old.Field.Number})
@@ -40,7 +40,7 @@ func (a *Activity) savedBy(ops []Op) (list []savedField) {
 
 // adviseOfRefunds gives advice if ops that are about to be undone, or unsaved changes, set a field of which the handler
 // has sent an earlier change.
-func (a *Activity) adviseOfRefunds(undone []Op) {
+func (a *Handler) adviseOfRefunds(undone []Op) {
 	if len(a.saved) == 0 {
 		return
 	}

@@ -50,7 +50,7 @@ func (s *State) Inserts(id do.ID) bool {
 	return a != nil && a.hasRow(id) && a.ops[a.rows[id]].Kind == OpInsert
 }
 
-func (a *Activity) hasRow(id do.ID) bool {
+func (a *Handler) hasRow(id do.ID) bool {
 	i, named := a.rows[id]
 	return named && i < len(a.ops) && a.ops[i].isRow() && a.ops[i].Object.ID == id
 }
@@ -121,7 +121,7 @@ type TakenRows struct {
 
 // TakeRows runs the function of a transaction, and takes the rows that it inserts and removes away from the handler,
 // also if it fails or panics.
-func (a *Activity) TakeRows(fn func() error) (rows TakenRows, err error) {
+func (a *Handler) TakeRows(fn func() error) (rows TakenRows, err error) {
 	before := len(a.ops)
 	defer func() {
 		rows.Ops = slices.Clone(a.ops[before:])
@@ -142,10 +142,10 @@ func (a *Activity) TakeRows(fn func() error) (rows TakenRows, err error) {
 }
 
 // WatchCopies has the inserted objects of a committed transaction compared when the handler ends, like any others.
-func (a *Activity) WatchCopies(rows TakenRows) { a.copies = append(a.copies, rows.copies...) }
+func (a *Handler) WatchCopies(rows TakenRows) { a.copies = append(a.copies, rows.copies...) }
 
 // AdviseOfRows gives advice if the handler has inserted or removed a row that a Transact is about to send on its own.
-func (a *Activity) AdviseOfRows() {
+func (a *Handler) AdviseOfRows() {
 	i := slices.IndexFunc(a.ops, Op.isRow)
 	if i < 0 || !a.s.Config.Dev {
 		return
@@ -162,7 +162,7 @@ func (a *Activity) AdviseOfRows() {
 
 // AdviseOfLatest gives advice if a field that Transact changes is latest. Sets of such a field are not compared with
 // its present value, so one that is under way overwrites the transaction. For a position that is what games want.
-func (a *Activity) AdviseOfLatest(f *do.Field) {
+func (a *Handler) AdviseOfLatest(f *do.Field) {
 	if !a.s.Config.Dev || !f.Keywords.Has(fields.Latest) || f.Keywords.Has(fields.Position) {
 		return
 	}
@@ -325,7 +325,7 @@ func (s *State) ForgetCopy(in *do.Instance) {
 
 // OnlyChanging runs the function of a transaction. If that changes one of the handler's copies that is not listed, it undoes the change
 // and returns an error. The change of an unlisted object is not lost, so games may rely on it, and it only gets advice.
-func (a *Activity) OnlyChanging(listed func(*do.Object) bool, fn func() error) error {
+func (a *Handler) OnlyChanging(listed func(*do.Object) bool, fn func() error) error {
 	var others []handlerCopy
 	for _, c := range a.copies {
 		if !listed(c.in.Object()) {
@@ -362,7 +362,7 @@ func (a *Activity) OnlyChanging(listed func(*do.Object) bool, fn func() error) e
 
 // reportChangedCopy reports the first changed copy of a handler. It is only advice if the handler has changed nothing else, since that may
 // well use a copy as scratch space.
-func (a *Activity) reportChangedCopy() {
+func (a *Handler) reportChangedCopy() {
 	for _, c := range a.copies {
 		changed := c.changed(a.s)
 		if len(changed) == 0 {
@@ -394,7 +394,7 @@ type lastWriter interface {
 // gatherLast writes what the handler changed on an object that is gone. It fails where nobody would write that: the AI did not run the
 // object, its last handler has ended, so that the next life may have begun, or the handler answers a call, whose caller was told that
 // the object is gone.
-func (a *Activity) gatherLast(o *Object) error {
+func (a *Handler) gatherLast(o *Object) error {
 	all := func(fields.Number) bool { return true }
 	writes := a.s.LastWriter != nil && o.RanAtEnd
 	late := a.Call != nil || o.LastHandlerDone
@@ -412,7 +412,7 @@ func (a *Activity) gatherLast(o *Object) error {
 
 // commitLast waits until the database has what the handler changed on an object that is gone: somebody hears how the handler ended, and a
 // last write may be refused. An object without a row has nothing to write.
-func (a *Activity) commitLast() error {
+func (a *Handler) commitLast() error {
 	for o := range a.involved() {
 		if !o.Gone || a.s.LastWriter == nil {
 			continue
@@ -426,7 +426,7 @@ func (a *Activity) commitLast() error {
 
 // checkWhole refuses what could only be done in part: what changes on an object that is gone is written by itself, so nothing else may
 // change with it. Last handlers may do so all the same, since they have no later chance, unless they insert or remove rows.
-func (a *Activity) checkWhole() error {
+func (a *Handler) checkWhole() error {
 	if a.deadline != 0 {
 		a.adviseSplit()
 	}

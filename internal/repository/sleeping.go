@@ -161,8 +161,8 @@ func (s *State) ZoneChanged(b *wire.ZoneState, refused func()) {
 }
 
 // zoneHook returns the handler of a hook. Its answer leaves with what it does, so it counts once, whichever process runs it.
-func (s *State) zoneHook(parent *Object, z *parentZones, b wire.ZoneState, refused func()) *Activity {
-	a := &Activity{Object: parent, What: "OnZoneWake", zone: &b}
+func (s *State) zoneHook(parent *Object, z *parentZones, b wire.ZoneState, refused func()) *Handler {
+	a := &Handler{Object: parent, What: "OnZoneWake", zone: &b}
 	answer := Op{Kind: OpZone, Object: &Object{s: s, profile: profile{ID: b.DO, Class: parent.Class}}, Row: uint64(b.Turn), To: b.At, Class: wire.AnyClass}
 	switch b.Phase {
 	case wire.ZoneGenerating:
@@ -203,7 +203,7 @@ func (s *State) zoneStill(b *wire.ZoneState) bool { return b.Phase != wire.ZoneA
 var errGenerateWaits = errors.New("OnZoneGenerate cannot wait: all that it creates is one transaction")
 
 // mayWait returns why a handler cannot wait, apart from being a tick.
-func (a *Activity) mayWait() error {
+func (a *Handler) mayWait() error {
 	if a.zone != nil && a.zone.Phase == wire.ZoneGenerating {
 		return errGenerateWaits
 	}
@@ -304,7 +304,7 @@ func (s *State) look(parent do.ID, zones []do.Zone, subject *Object) {
 }
 
 // wakeIfAllowed wakes the zones that the handler needs without waiting for them, and reports whether it may.
-func (a *Activity) wakeIfAllowed(need *asleepError) bool {
+func (a *Handler) wakeIfAllowed(need *asleepError) bool {
 	why := a.reasonToWake(need)
 	if why != 0 {
 		a.s.renew(need.parent, need.zones, why)
@@ -313,7 +313,7 @@ func (a *Activity) wakeIfAllowed(need *asleepError) bool {
 }
 
 // forMove completes the need of a zone into which the handler brings an object. o is nil for a new one.
-func (a *Activity) forMove(need *asleepError, o *Object) *asleepError {
+func (a *Handler) forMove(need *asleepError, o *Object) *asleepError {
 	need.subject = o
 	if o != nil && a.walks(o, o.At, need.first()) {
 		need.walker = o
@@ -323,7 +323,7 @@ func (a *Activity) forMove(need *asleepError, o *Object) *asleepError {
 
 // checkStep refuses a step into a sleeping zone that the handler may not wake. It is for steps that do not wait for the
 // zone, which their arrival wakes.
-func (a *Activity) checkStep(o *Object, to do.Location) error {
+func (a *Handler) checkStep(o *Object, to do.Location) error {
 	need := a.s.asleep(to.Parent, []do.Zone{to.Zone})
 	if need == nil || a.zone != nil || o.Owner.Kind == do.KindSession {
 		return nil
@@ -392,7 +392,7 @@ func (s *State) awaitZones(e *asleepError, why wire.WakeReasons, until int64) *W
 }
 
 // waitsForZones lets the next run of a handler wait for the zones that it needs. It reports false if there is to be none.
-func (a *Activity) waitsForZones(e *asleepError) bool {
+func (a *Handler) waitsForZones(e *asleepError) bool {
 	a.wakeUntil = cmp.Or(a.wakeUntil, a.s.now+int64(wakePatience))
 	if e.unknown {
 		return a.park(e)

@@ -14,7 +14,7 @@ import (
 type spills map[string]map[string]bool
 
 // spillClass returns the key of the handler in spills. It is empty for what the hook of a zone has started.
-func (a *Activity) spillClass() string {
+func (a *Handler) spillClass() string {
 	if o := cmp.Or(a.origin().object, a.Object); o != nil {
 		return o.Class.Name()
 	}
@@ -22,7 +22,7 @@ func (a *Activity) spillClass() string {
 }
 
 // noteSpill is told that a handler which cannot run again puts an object into a sleeping zone.
-func (a *Activity) noteSpill() {
+func (a *Handler) noteSpill() {
 	if a.reasonFor(a.origin()) != 0 {
 		return
 	}
@@ -36,7 +36,7 @@ func (a *Activity) noteSpill() {
 
 // checkSpill returns the error that parks a handler before it starts, if it might spill. Objects that travel go on,
 // since nothing that they wake does.
-func (a *Activity) checkSpill() error {
+func (a *Handler) checkSpill() error {
 	if len(a.s.spills) == 0 || a.zone != nil || !a.repeatable() {
 		return nil
 	}

@@ -83,7 +83,7 @@ func (sp *spread) due() int64 {
 func (sp *spread) schedule() {
 	s := sp.s
 	t := s.Timers.Add(max(sp.due(), s.now+1), 0, func() {
-		a := &Activity{What: sp.name, tick: sp.ticker, sent: true}
+		a := &Handler{What: sp.name, tick: sp.ticker, sent: true}
 		a.Task = func(ctx context.Context) error { sp.run(ctx, a); return nil }
 		s.Spawn(a)
 	})
@@ -91,7 +91,7 @@ func (sp *spread) schedule() {
 }
 
 // run runs the parts that are due, up to the end of the period.
-func (sp *spread) run(ctx context.Context, a *Activity) {
+func (sp *spread) run(ctx context.Context, a *Handler) {
 	s := sp.s
 	if sp.next == 0 {
 		if sp.loops = slices.DeleteFunc(sp.loops, func(l *loop) bool { return l.timer.game.stopped }); len(sp.loops) == 0 {
@@ -119,7 +119,7 @@ func (sp *spread) run(ctx context.Context, a *Activity) {
 	sp.schedule()
 }
 
-func (sp *spread) runPart(ctx context.Context, a *Activity, l *loop) {
+func (sp *spread) runPart(ctx context.Context, a *Handler, l *loop) {
 	s, list, n := sp.s, l.parts[sp.next], 0
 	a.tick = l.ticker
 	paused := l.timer.game.object.inTransit() != nil
@@ -229,7 +229,7 @@ func (sp *spread) balance(parts int) {
 // objects compares these first, and undoes a change.
 
 // skims reports whether the handler is such a tick, and outside of Atomic. a may be nil.
-func (a *Activity) skims() bool { return a.inTick() && a.tick.skims }
+func (a *Handler) skims() bool { return a.inTick() && a.tick.skims }
 
 // skim is checkedChanges for such a tick. It returns false unless all changes are ordinary.
 func (o *Object) skim() (m fields.Map, ok bool) {

@@ -85,7 +85,7 @@ type State struct {
 	// Handlers.
 	Scheduler     scheduler
 	middleware    Middleware  // nil: there is none
-	Spare         []*Activity // to be used again
+	Spare         []*Handler  // to be used again
 	spareInputs   []*inputRun // the same
 	handlers      uint64      // number of handlers that began
 	attached      uint64      // number of Go objects so far
@@ -146,7 +146,7 @@ func (s *State) Setup(cfg Config, p port) {
 	s.Config, s.port, s.cache.size = cfg, p, cfg.Cache
 	s.Objects, s.zones = make(map[do.ID]*Object), make(map[do.ID]*parentZones)
 	s.byType, s.byZone, s.EverOwned = make(index[reflect.Type]), make(index[do.Location]), make(objectSet)
-	s.Writes.held, s.Writes.rows, s.Writes.turns.lines = make(objectSet), make(map[do.ID]*Object), make(map[line][]*Activity)
+	s.Writes.held, s.Writes.rows, s.Writes.turns.lines = make(objectSet), make(map[do.ID]*Object), make(map[line][]*Handler)
 	s.places, s.found = make(places), make(map[reflect.Type][]*Object)
 	s.listings, s.advised = make(map[listing]bool), make(map[string]bool)
 	s.spills = make(spills)
@@ -202,12 +202,12 @@ func (s *State) Do(parent context.Context, fn func(ctx context.Context) error, d
 		}
 		return
 	}
-	s.Spawn(&Activity{What: taskName, Task: fn, parent: parent, After: done, cause: s.inheritedCause(parent)})
+	s.Spawn(&Handler{What: taskName, Task: fn, parent: parent, After: done, cause: s.inheritedCause(parent)})
 	s.Scheduler.Drain()
 }
 
 // Spawn queues a handler.
-func (s *State) Spawn(a *Activity) {
+func (s *State) Spawn(a *Handler) {
 	s.handlers++
 	a.s, a.number = s, s.handlers
 	s.Scheduler.Enqueue(Runnable{start: a})
@@ -332,7 +332,7 @@ func (s *State) Len() int { return len(s.Objects) }
 
 // Quiet reports whether no write is open, no object is in doubt, and no handler waits.
 func (s *State) Quiet() bool {
-	return s.Writes.AllAnswered() && s.Doubts == 0 && !s.Scheduler.Waits(func(*Activity) bool { return true })
+	return s.Writes.AllAnswered() && s.Doubts == 0 && !s.Scheduler.Waits(func(*Handler) bool { return true })
 }
 
 // Runs reports whether this side is the AI of an object. For a tick it is not while the object is in transit.

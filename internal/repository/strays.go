@@ -220,7 +220,7 @@ func (o *Object) checkNamed(found bool) {
 }
 
 // undoSuspects is called when the handler starts or continues. Its objects have no changes of its own then.
-func (a *Activity) undoSuspects() {
+func (a *Handler) undoSuspects() {
 	a.s.strays.checkSoon()
 	if a.failures == a.s.strays.failures && a.skimmed == a.s.strays.skimmed {
 		return
@@ -233,7 +233,7 @@ func (a *Activity) undoSuspects() {
 
 // undoStrays is called when the handler has failed and its own objects are undone. It undoes the changes of eager objects, and
 // leaves the others suspect.
-func (a *Activity) undoStrays() {
+func (a *Handler) undoStrays() {
 	x := &a.s.strays
 	x.failures++
 	for o := range a.involved() {
@@ -259,7 +259,7 @@ func (x *strays) undo(q *strayQueue) {
 
 // findStrays adds changed objects to those of a successful handler that it did not name: for a client's task, and for an AI's
 // handler in dev mode, which is also reported.
-func (a *Activity) findStrays() {
+func (a *Handler) findStrays() {
 	s := a.s
 	ai := s.port.Bundles()
 	if ai && !s.Config.Dev || !ai && a.Task == nil {

@@ -154,7 +154,7 @@ type halfSeen struct {
 }
 
 // sawHalf notes the look of a tick.
-func (a *Activity) sawHalf(need *asleepError) {
+func (a *Handler) sawHalf(need *asleepError) {
 	h := &a.s.halfSeen
 	if h.number != a.number {
 		*h = halfSeen{number: a.number}
@@ -175,7 +175,7 @@ func (a *Activity) sawHalf(need *asleepError) {
 
 // checkSeen refuses a tick's Atomic after a look into a sleeping zone, and wakes that zone if the tick may. A look
 // before the Atomic counts if it was for the tick's own object, or around one that the Atomic changes.
-func (a *Activity) checkSeen() error {
+func (a *Handler) checkSeen() error {
 	h := &a.s.halfSeen
 	if h.number != a.number {
 		return nil

@@ -14,26 +14,26 @@ import (
 // leave memory again, and only their rows are inserted. So generating a zone neither wakes nor generates another one.
 
 // generates reports whether the handler is an OnZoneGenerate whose daemon takes such rows, and the id of a mark.
-func (a *Activity) generates() bool {
+func (a *Handler) generates() bool {
 	return a.zone != nil && a.zone.Phase == wire.ZoneGenerating && a.s.Shards.Since(4)
 }
 
 // mayGenerateAsleep reports whether the running handler may put an object into a sleeping zone as a row. o is nil for
 // an object that it is about to create.
-func (a *Activity) mayGenerateAsleep(o *Object) bool {
+func (a *Handler) mayGenerateAsleep(o *Object) bool {
 	return a.generates() && (o == nil || a.s.Does(OpCreate, o.ID))
 }
 
 // terrain is what one run of OnZoneGenerate has created.
 type terrain struct {
-	a       *Activity
+	a       *Handler
 	objects []*Object // in the order of their creation
 	byID    map[do.ID]*Object
 }
 
 // finishTerrain is called when all ops of an OnZoneGenerate have been gathered. It chooses the zone's mark, and turns
 // the objects in sleeping zones into rows.
-func (a *Activity) finishTerrain() error {
+func (a *Handler) finishTerrain() error {
 	answer := slices.IndexFunc(a.ops, func(p Op) bool { return p.Kind == OpZone })
 	if answer < 0 {
 		return nil

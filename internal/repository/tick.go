@@ -14,7 +14,7 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// A tick is one run of a game loop. It is an Activity that never waits and is never undone or repeated. Its changes leave as one
+// A tick is one run of a game loop. It is a Handler that never waits and is never undone or repeated. Its changes leave as one
 // write for each object, so that a refusal concerns that object alone. It may therefore not change what the database keeps, except
 // inside Atomic.
 
@@ -78,7 +78,7 @@ func (s *State) StartTicks(period time.Duration, fn func(ctx context.Context, dt
 		}
 		return nil
 	}
-	x := s.gameTimer(t.period, t.period, func() *Activity { return &Activity{What: t.name, Task: task, tick: t, sent: true} })
+	x := s.gameTimer(t.period, t.period, func() *Handler { return &Handler{What: t.name, Task: task, tick: t, sent: true} })
 	x.keepsPhase, x.yields, x.patience = true, s.Config.Writing, maxYield*t.period
 	return x
 }
@@ -174,10 +174,10 @@ func (t *ticker) refused(w *Write, r Refusal) {
 }
 
 // inTick reports whether the handler is a tick, and outside of Atomic. a may be nil.
-func (a *Activity) inTick() bool { return a != nil && a.tick != nil && a.atomics == 0 }
+func (a *Handler) inTick() bool { return a != nil && a.tick != nil && a.atomics == 0 }
 
 // running returns the running handler, or nil.
-func (s *State) running() *Activity {
+func (s *State) running() *Handler {
 	if c := s.Scheduler.current; c != nil {
 		return c.Run
 	}
@@ -243,7 +243,7 @@ func (t *ticker) refuseChanges(o *Object, f *do.Field, err error) error {
 }
 
 // finishTick sends what a tick did, even if it has failed.
-func (a *Activity) finishTick(err error) {
+func (a *Handler) finishTick(err error) {
 	if a.s.Scheduler.Closed.Load() {
 		return
 	}
@@ -264,7 +264,7 @@ func (t *ticker) failed(o *Object, err error) {
 }
 
 // sendTick sends what the tick has done so far.
-func (a *Activity) sendTick() {
+func (a *Handler) sendTick() {
 	ws := &a.s.Writes
 	var messages []Op
 	send := func(ops []Op) {
@@ -373,7 +373,7 @@ func Atomic(ctx context.Context, fn func(ctx context.Context) error) error {
 
 // allOrNothing runs fn, gathers its changes and checks them. After an error or a panic it undoes what fn did since it began, or since
 // it last waited. The objects must have no unsaved changes before.
-func (a *Activity) allOrNothing(fn, check func() error) error {
+func (a *Handler) allOrNothing(fn, check func() error) error {
 	before, takes, done := len(a.ops), a.takes, false
 	a.atomics++
 	defer func() {
@@ -399,7 +399,7 @@ func (a *Activity) allOrNothing(fn, check func() error) error {
 }
 
 // checkInTick completes and checks what Atomic has done in a tick.
-func (a *Activity) checkInTick() error {
+func (a *Handler) checkInTick() error {
 	if err := a.checkSeen(); err != nil {
 		return err
 	}
@@ -410,7 +410,7 @@ func (a *Activity) checkInTick() error {
 }
 
 // checkDecided refuses changes of objects in doubt, for which a handler would have waited.
-func (a *Activity) checkDecided() error {
+func (a *Handler) checkDecided() error {
 	for i := range a.ops {
 		if o := a.ops[i].Object; o != nil && o.Doubt != nil {
 			return fmt.Errorf("repository: atomic: %s: %w", o, clusterError{&wire.Error{
@@ -424,7 +424,7 @@ func (a *Activity) checkDecided() error {
 // A request other than a query keeps its handler from running again, because it may have changed something. Transact knows better.
 
 // Query runs fn, whose requests change nothing, so that the handler can still run again.
-func (a *Activity) Query(fn func()) {
+func (a *Handler) Query(fn func()) {
 	sent, tentative := a.sent, a.sendsTentatively()
 	fn()
 	a.tentative = tentative
@@ -432,7 +432,7 @@ func (a *Activity) Query(fn func()) {
 }
 
 // Attempt runs fn, whose requests change nothing if it fails with CodeConflict. A handler that returns that error can run again.
-func (a *Activity) Attempt(fn func() error) error {
+func (a *Handler) Attempt(fn func() error) error {
 	sent, tentative := a.sent, a.sendsTentatively()
 	err := fn()
 	a.tentative = tentative
@@ -444,22 +444,22 @@ func (a *Activity) Attempt(fn func() error) error {
 }
 
 // Repeatable reports whether the handler has sent nothing that would keep it from running again.
-func (a *Activity) Repeatable() bool { return a.repeatable() }
+func (a *Handler) Repeatable() bool { return a.repeatable() }
 
 // Outdated notes that the handler has read values that had been replaced, and returns the conflict. It will run again whatever it
 // returns, if it still can by then.
-func (a *Activity) Outdated(what string) error {
+func (a *Handler) Outdated(what string) error {
 	a.outdated = fmt.Errorf("repository: %w", staleness(clusterError{&wire.Error{Code: wire.CodeConflict, Text: what + " was changed by another process"}}))
 	return a.outdated
 }
 
 // hasRunsLeft reports whether a conflict would make the handler run again.
-func (a *Activity) hasRunsLeft() bool {
+func (a *Handler) hasRunsLeft() bool {
 	return a.repeatable() && a.runs-a.spared-a.blameless+1 < maxRuns
 }
 
 // HasChanges reports whether one of the handler's objects has changes that a wait would send.
-func (a *Activity) HasChanges() bool {
+func (a *Handler) HasChanges() bool {
 	for o := range a.involved() {
 		if o.changedField() != nil {
 			return true

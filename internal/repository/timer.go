@@ -111,15 +111,15 @@ type timerOfGame struct {
 
 // After runs fn as a handler once, d from now.
 func (s *State) After(d time.Duration, fn func(ctx context.Context) error) *Timer {
-	return s.gameTimer(int64(d), 0, func() *Activity { return &Activity{What: taskName, Task: fn} })
+	return s.gameTimer(int64(d), 0, func() *Handler { return &Handler{What: taskName, Task: fn} })
 }
 
 // Every runs fn as a handler each d. Missed runs are not repeated, and a run is left out while the one before waits for its turn.
 func (s *State) Every(d time.Duration, fn func(ctx context.Context) error) *Timer {
-	return s.gameTimer(int64(d), int64(max(d, time.Millisecond)), func() *Activity { return &Activity{What: taskName, Task: fn} })
+	return s.gameTimer(int64(d), int64(max(d, time.Millisecond)), func() *Handler { return &Handler{What: taskName, Task: fn} })
 }
 
-func (s *State) gameTimer(after, every int64, run func() *Activity) *Timer {
+func (s *State) gameTimer(after, every int64, run func() *Handler) *Timer {
 	t := s.Timers.Add(later(s.now, time.Duration(after)), every, nil)
 	g := &timerOfGame{s: s}
 	t.game, t.fire = g, func() {
@@ -188,7 +188,7 @@ func (g *timerOfGame) orphaned() bool {
 }
 
 // setBusy notes whether the run of a timer keeps the next one from starting.
-func (a *Activity) setBusy(busy bool) {
+func (a *Handler) setBusy(busy bool) {
 	if a.timer == nil || a.busy == busy {
 		return
 	}

@@ -11,8 +11,8 @@ import "slices"
 
 // timerOrigin says which run of a handler has started a timer.
 type timerOrigin struct {
-	by     *Activity
-	run    int // Activity.runs at that time
+	by     *Handler
+	run    int // Handler.runs at that time
 	at     int64
 	stack  callStack
 	missed bool // the timer was due, and has not fired
@@ -29,11 +29,11 @@ func (s *State) noteTimer(t *Timer) {
 }
 
 // mayRunAgain reports whether a refusal or a conflict could still repeat the handler, once its present wait is over.
-func (a *Activity) mayRunAgain() bool { return !a.sent || a.tentative }
+func (a *Handler) mayRunAgain() bool { return !a.sent || a.tentative }
 
 // sendsTentatively notes that the handler is about to send something that will not count as sent if it is refused. The
 // caller puts the result back into tentative afterwards.
-func (a *Activity) sendsTentatively() (before bool) {
+func (a *Handler) sendsTentatively() (before bool) {
 	before = a.tentative
 	a.tentative = a.mayRunAgain()
 	return before
@@ -69,7 +69,7 @@ func (t *Timer) fireMissed(from *timerOrigin) {
 }
 
 // replaceTimers is called when a run returns or begins to wait, by when it has tied its timers to their objects.
-func (a *Activity) replaceTimers() {
+func (a *Handler) replaceTimers() {
 	if len(a.timers) == 0 {
 		return
 	}
@@ -104,7 +104,7 @@ func (a *Activity) replaceTimers() {
 }
 
 // releaseTimers is called when the handler will not run again.
-func (a *Activity) releaseTimers() {
+func (a *Handler) releaseTimers() {
 	for _, t := range a.timers {
 		from := t.game.origin
 		t.game.origin = nil

@@ -13,7 +13,7 @@ import (
 // change, or a handler would get its goods without paying.
 
 // tear notes that the present transaction of a handler has lost a change, so that it can only be undone. a may be nil.
-func (a *Activity) tear(err error) {
+func (a *Handler) tear(err error) {
 	if a != nil && a.s.port.Bundles() && !a.inTick() && a.torn == nil {
 		a.torn = err
 	}
@@ -21,7 +21,7 @@ func (a *Activity) tear(err error) {
 
 // gatherBeforeWait is gatherToSend for a handler that goes on after an error. It then undoes all changes since the last
 // wait, as the refusal of a State does.
-func (a *Activity) gatherBeforeWait() error {
+func (a *Handler) gatherBeforeWait() error {
 	err := a.gatherToSend()
 	if err != nil && a.s.port.Bundles() {
 		a.undo()
@@ -32,7 +32,7 @@ func (a *Activity) gatherBeforeWait() error {
 }
 
 // adviseSplit warns of a last handler that changes the row of its object together with other rows.
-func (a *Activity) adviseSplit() {
+func (a *Handler) adviseSplit() {
 	own := a.Object
 	if !a.s.Config.Dev || own == nil || !own.Gone || !own.ChangedAfterEnd(own.InDatabase) {
 		return

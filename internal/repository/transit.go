@@ -260,7 +260,7 @@ func (o *Object) wentToAnotherAI() bool { return o.RanBefore && !o.Runs && !o.Ra
 
 // followsObject reports whether the handler is one that only the AI of its object runs, and that the next AI gets too,
 // or starts for itself. Any other would be lost if it waited for a transit.
-func (a *Activity) followsObject() bool {
+func (a *Handler) followsObject() bool {
 	switch {
 	case a.Object == nil || a.Object.UberDOG:
 		return false
@@ -277,7 +277,7 @@ func (a *Activity) followsObject() bool {
 
 // awaitStart is awaitTurn, which also waits for the transit of the handler's object. It fails if the handler is for
 // the AI of an object that has another one by now.
-func (a *Activity) awaitStart() (waited bool, err error) {
+func (a *Handler) awaitStart() (waited bool, err error) {
 	o := a.Object
 	a.ranObject = o != nil && o.Runs
 	a.movedAway = false
@@ -333,7 +333,7 @@ func isTransit(err error) bool {
 }
 
 // waitsForTransit lets the next run of a handler wait for a transit. It reports false if there is to be none.
-func (a *Activity) waitsForTransit(e *transitError) bool {
+func (a *Handler) waitsForTransit(e *transitError) bool {
 	if e.until == nil {
 		return false
 	}
@@ -386,7 +386,7 @@ func (s *State) missParent(id do.ID) {
 }
 
 // usedTransit returns the transit of one of the handler's objects that has a certain parent, or nil.
-func (a *Activity) usedTransit(parent do.ID) *transit {
+func (a *Handler) usedTransit(parent do.ID) *transit {
 	var first *Object
 	for o := range a.s.transits[parent] {
 		if a.uses(o) && (first == nil || o.ID.Compare(first.ID) < 0) {
@@ -400,7 +400,7 @@ func (a *Activity) usedTransit(parent do.ID) *transit {
 }
 
 // failForTransit undoes the running handler, whatever it returns.
-func (a *Activity) failForTransit(until *transit) {
+func (a *Handler) failForTransit(until *transit) {
 	if a.stale == nil {
 		a.stale = fmt.Errorf("repository: %w", &transitError{until: until, cause: errHandedOver})
 	}
@@ -410,7 +410,7 @@ func (a *Activity) failForTransit(until *transit) {
 // in transit. The set would arrive behind the change of AI, and States do not tell an AI of latest values. So the new
 // AI would go on with the old value, which the handler may have paid out. A lone set pays nothing, and is let through
 // if the handler would otherwise fail.
-func (a *Activity) checkLatestInTransit() error {
+func (a *Handler) checkLatestInTransit() error {
 	if len(a.s.transits) == 0 {
 		return nil
 	}
@@ -471,7 +471,7 @@ func isStoredLatest(x OldValue) bool {
 }
 
 // sendsAway reports whether the handler's present transaction moves or creates an object.
-func (a *Activity) sendsAway(o *Object) bool {
+func (a *Handler) sendsAway(o *Object) bool {
 	return slices.ContainsFunc(a.ops, func(p Op) bool {
 		return p.Object == o && (p.Kind == OpMove || p.Kind == OpCreate)
 	})

@@ -106,7 +106,7 @@ func went(err error) bool { return errors.Is(err, wire.CodeNoObject) || errors.I
 
 // runAgain repeats a handler that failed because of old values, unless something that it did has left. It first waits for
 // objects in doubt. If another AI runs the object now, the call is that AI's to answer.
-func (a *Activity) runAgain(err error) bool {
+func (a *Handler) runAgain(err error) bool {
 	asleep, _ := errors.AsType[*asleepError](err)
 	if asleep == nil && !errors.Is(err, errStale) || !a.repeatable() {
 		return false
@@ -161,7 +161,7 @@ func (a *Activity) runAgain(err error) bool {
 const maxSpared = 16
 
 // usedWhatWent reports whether an object of the handler is gone, or about to go.
-func (a *Activity) usedWhatWent() bool {
+func (a *Handler) usedWhatWent() bool {
 	for o := range a.involved() {
 		if o.Gone || o.isDeleting() {
 			return true
@@ -171,10 +171,10 @@ func (a *Activity) usedWhatWent() bool {
 }
 
 // repeatable reports whether the handler could be undone and run again now.
-func (a *Activity) repeatable() bool { return !a.sent && a.wanted() }
+func (a *Handler) repeatable() bool { return !a.sent && a.wanted() }
 
 // wanted reports whether there is still a reason and a way to run the handler here.
-func (a *Activity) wanted() bool {
+func (a *Handler) wanted() bool {
 	if a.Object != nil && a.Object.Gone || a.isReplaced() {
 		return false
 	}
@@ -201,10 +201,10 @@ func (o *Object) hidden() bool {
 }
 
 // BuildOn makes the handler's writes and requests follow the writes of an object that it does not change.
-func (a *Activity) BuildOn(o *Object) { a.builtOn = append(a.builtOn, o) }
+func (a *Handler) BuildOn(o *Object) { a.builtOn = append(a.builtOn, o) }
 
 // involve adds an object to those that are compared when the handler ends.
-func (a *Activity) involve(o *Object) {
+func (a *Handler) involve(o *Object) {
 	if a.uses(o) {
 		return
 	}
@@ -217,7 +217,7 @@ func (a *Activity) involve(o *Object) {
 }
 
 // uses reports whether an object is among those of the handler. Once it has waited, other handlers may have replaced its mark.
-func (a *Activity) uses(o *Object) bool {
+func (a *Handler) uses(o *Object) bool {
 	if o == a.Object || o.usedBy == a.number {
 		return true
 	}

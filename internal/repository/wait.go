@@ -63,7 +63,7 @@ func (s *State) due(ctx context.Context) (at int64, ok bool) {
 	t, ok := ctx.Deadline()
 	if monotonic := t != t.Round(0); monotonic && s.Config.Now != nil {
 		at = later(s.Config.Now(), time.Until(t))
-		if a, _ := ctx.Value(activityKey{}).(*Activity); a != nil && a.s == s {
+		if a, _ := ctx.Value(handlerKey{}).(*Handler); a != nil && a.s == s {
 			at = a.bound(ctx, t, at)
 		}
 		return at, ok
@@ -71,8 +71,8 @@ func (s *State) due(ctx context.Context) (at int64, ok bool) {
 	return later(s.now, t.Sub(time.Unix(0, s.now))), ok
 }
 
-// activityKey finds the handler from whose context another is derived.
-type activityKey struct{}
+// handlerKey finds the handler from whose context another is derived.
+type handlerKey struct{}
 
 // timeout is the deadline of a context that a handler has derived, by the wall clock and by the repository's.
 type timeout struct {
@@ -85,7 +85,7 @@ const maxTimeouts = 8
 
 // bound corrects the deadline at of a context that the handler has derived, for a Host, whose clock is not the wall clock. There package
 // context takes any timeout for earlier than the handler's own deadline, and the wall clock hardly moves between two waits.
-func (a *Activity) bound(ctx context.Context, wall time.Time, at int64) int64 {
+func (a *Handler) bound(ctx context.Context, wall time.Time, at int64) int64 {
 	if i := slices.IndexFunc(a.timeouts, func(t timeout) bool { return t.wall == wall }); i >= 0 {
 		return a.timeouts[i].at
 	}
@@ -100,7 +100,7 @@ func (a *Activity) bound(ctx context.Context, wall time.Time, at int64) int64 {
 }
 
 // Handler returns the running handler, or ErrNoHandler.
-func (d *scheduler) Handler() (*Activity, error) {
+func (d *scheduler) Handler() (*Handler, error) {
 	c := d.current
 	if c == nil || c.Run == nil {
 		return nil, ErrNoHandler
@@ -281,7 +281,7 @@ func (s *State) RunAll(ctx context.Context, what string, tasks []func(context.Co
 	var failed error
 	open := len(tasks)
 	for _, task := range tasks {
-		s.Spawn(&Activity{What: what, Task: task, After: func(err error) {
+		s.Spawn(&Handler{What: what, Task: task, After: func(err error) {
 			if failed, open = cmp.Or(failed, err), open-1; open == 0 {
 				waiting.Wake(s)
 			}

@@ -76,7 +76,7 @@ func (s *State) WalkOn(x *do.Object, gridOf func(parent do.ID) (do.Grid, bool)) 
 
 // passesOver reports whether a refused step only leaves its object standing at the border. That is so in a tick that
 // loops over objects, where the refusal may last: a loop that returned it would never get to the others. a may be nil.
-func (a *Activity) passesOver(o *Object, refusal error) bool {
+func (a *Handler) passesOver(o *Object, refusal error) bool {
 	_, lasts := errors.AsType[staysAsleepError](refusal)
 	return lasts && a.inTick() && a.Object != o
 }
@@ -120,7 +120,7 @@ func (p *Op) replaces(f *do.Field) (old []byte, ok bool) {
 }
 
 // gatherToSend is gatherAll for ops that leave next.
-func (a *Activity) gatherToSend() error {
+func (a *Handler) gatherToSend() error {
 	if err := a.gatherAll(); err != nil {
 		return err
 	}
@@ -128,7 +128,7 @@ func (a *Activity) gatherToSend() error {
 }
 
 // followPositions adds a move for each object whose position the ops have taken out of its cell, unless the handler has moved it itself.
-func (a *Activity) followPositions() error {
+func (a *Handler) followPositions() error {
 	if !a.s.port.Bundles() {
 		return nil
 	}
@@ -200,7 +200,7 @@ func (o *Object) checkFirstPosition(f *do.Field, values fields.Map) error {
 func same(a, b float64) bool { return a == b || math.IsNaN(a) && math.IsNaN(b) }
 
 // movedByGame returns the objects that the ops move to a location which the game has named.
-func (a *Activity) movedByGame() objectSet {
+func (a *Handler) movedByGame() objectSet {
 	moved := objectSet{}
 	for i := range a.ops {
 		if p := &a.ops[i]; p.Kind == OpMove && !p.walked {
@@ -222,7 +222,7 @@ func (o *Object) walkTo(to do.Location) Op {
 // move along.
 func (o *Object) FollowPosition() {
 	at := o.At
-	o.s.Spawn(&Activity{What: "walk", Object: o, Task: func(context.Context) error {
+	o.s.Spawn(&Handler{What: "walk", Object: o, Task: func(context.Context) error {
 		if o.Gone || o.At != at || o.isDeleting() {
 			return nil
 		}

@@ -268,7 +268,7 @@ func (ws *writes) dropExpired(w *Write) bool {
 
 // turns has the handlers that wait to start.
 type turns struct {
-	lines   map[line][]*Activity // in the order of their arrival
+	lines   map[line][]*Handler // in the order of their arrival
 	waiting int
 }
 
@@ -286,7 +286,7 @@ type turn struct {
 }
 
 // line returns the line of the handler.
-func (a *Activity) line() line {
+func (a *Handler) line() line {
 	o := a.Object
 	if o == nil || o.UberDOG || o.Gone {
 		return line{}
@@ -298,13 +298,13 @@ func (a *Activity) line() line {
 }
 
 // handlesInput reports whether the handler is that of its object's input field.
-func (a *Activity) handlesInput() bool {
+func (a *Handler) handlesInput() bool {
 	input, _ := a.Object.Class.Inputs()
 	return input != nil && a.What == "On"+input.Name
 }
 
 // putOff lets the handler's next run wait until a write is answered.
-func (a *Activity) putOff(stuck *Write) {
+func (a *Handler) putOff(stuck *Write) {
 	t, d := a.joinLine(), &a.s.Scheduler
 	t.blocked, stuck.putsOff = true, true
 	stuck.Done = append(stuck.Done, func(err error) {
@@ -322,9 +322,9 @@ func (t *turn) wake(d *scheduler) {
 	}
 }
 
-func byArrival(a, b *Activity) int { return cmp.Compare(a.arrival, b.arrival) }
+func byArrival(a, b *Handler) int { return cmp.Compare(a.arrival, b.arrival) }
 
-func (a *Activity) joinLine() *turn {
+func (a *Handler) joinLine() *turn {
 	if a.turn != nil {
 		return a.turn
 	}
@@ -338,7 +338,7 @@ func (a *Activity) joinLine() *turn {
 }
 
 // leaveLine ends the handler's turn, if it has one.
-func (a *Activity) leaveLine() {
+func (a *Handler) leaveLine() {
 	if a.turn == nil {
 		return
 	}
@@ -360,7 +360,7 @@ func (a *Activity) leaveLine() {
 }
 
 // awaitTurn waits until the handler may start, and reports whether it had to. After an error it does not start. It is still in its line.
-func (a *Activity) awaitTurn() (waited bool, err error) {
+func (a *Handler) awaitTurn() (waited bool, err error) {
 	ts := &a.s.Writes.turns
 	if a.turn == nil && (len(ts.lines) == 0 || ts.lines[a.line()] == nil) && a.Object.inTransit() == nil {
 		return false, nil

@@ -23,7 +23,7 @@ type writes struct {
 	queued  int       // writes that wait for earlier ones
 	walks   uint64    // see upwards
 	scratch []earlier // see predecessorsOf
-	taken   [1]Op     // see Activity.gather
+	taken   [1]Op     // see Handler.gather
 	emitted [1]*Write // see Emit
 	spare   []Op      // see takeChanges
 	free    [][]Op    // see keepOps
@@ -40,7 +40,7 @@ type Write struct {
 	number   uint64 // increasing; a State applies the writes of one object in this order
 	Ops      []Op
 	Expect   []wire.Expected // what its handler has seen of the objects that it deletes: see expect.go
-	Run      *Activity       // the handler that ends with it; nil: the handler has ended, or continues
+	Run      *Handler        // the handler that ends with it; nil: the handler has ended, or continues
 	Commit   *Object         // the database must have this object's changes; nil: no commit
 	Call     *Incoming       // the call that its last op replies to
 	Reply    *wire.CallReply

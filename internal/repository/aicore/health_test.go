@@ -48,7 +48,7 @@ func TestHealthForgetsTheHandlerThatWasNotSlowForLongest(t *testing.T) {
 	x, takes := timedAI(t)
 	*takes = time.Second
 	run := func(n int) {
-		x.a.Spawn(&repository.Activity{What: fmt.Sprint(n), Task: func(context.Context) error { return nil }})
+		x.a.Spawn(&repository.Handler{What: fmt.Sprint(n), Task: func(context.Context) error { return nil }})
 		x.tick(1)
 	}
 	for n := range 64 {

@@ -372,7 +372,7 @@ func (l *reloads) withdraw(lost func(*repository.Write) bool) {
 // objects: their answers come behind their updates.
 
 // prepare runs fn on current values. Unless it fails, t has the changes afterwards, and its objects are in doubt.
-func (ts *transactions) prepare(ctx context.Context, h *repository.Activity, t *transaction, fn func() error) error {
+func (ts *transactions) prepare(ctx context.Context, h *repository.Handler, t *transaction, fn func() error) error {
 	refused := ts.collect(h, t, fn)
 	// A wait would send what fn has changed of objects that are not in the transaction.
 	if ts.a.Shards.Answered() && !h.HasChanges() {
@@ -396,7 +396,7 @@ func (ts *transactions) prepare(ctx context.Context, h *repository.Activity, t *
 }
 
 // awaitDoubts returns err when no object of the handler is in doubt. The game may compare fn's error with ==.
-func awaitDoubts(h *repository.Activity, err error) error {
+func awaitDoubts(h *repository.Handler, err error) error {
 	if closed := h.AwaitDoubts(); closed != nil {
 		return errors.Join(err, closed)
 	}
@@ -405,7 +405,7 @@ func awaitDoubts(h *repository.Activity, err error) error {
 
 // collectAgain runs fn on the values that have arrived. If it changes one of them, the handler may have checked the old value before it
 // called Transact. So that is a conflict, after which the handler runs again if it can.
-func (ts *transactions) collectAgain(h *repository.Activity, t *transaction, fn func() error) error {
+func (ts *transactions) collectAgain(h *repository.Handler, t *transaction, fn func() error) error {
 	for i := range t.parts {
 		p := &t.parts[i]
 		*p = transactionPart{in: p.in, id: p.id, where: wire.DBPart{DO: p.id}, news: p.news}
@@ -425,7 +425,7 @@ func (ts *transactions) collectAgain(h *repository.Activity, t *transaction, fn 
 
 // catchUp waits until the objects of this process have all changes that were answered. If fn has refused, the database will not compare
 // the loaded rows, so that is done here.
-func (ts *transactions) catchUp(ctx context.Context, h *repository.Activity, t *transaction, refused bool) (err error) {
+func (ts *transactions) catchUp(ctx context.Context, h *repository.Handler, t *transaction, refused bool) (err error) {
 	a := ts.a
 	asked, again := map[do.Partition]bool{}, refused && h.Repeatable()
 	h.AwaitsTransaction = true
@@ -452,7 +452,7 @@ func (ts *transactions) catchUp(ctx context.Context, h *repository.Activity, t *
 
 // checkRow makes the handler run again if a row that it has loaded lacks changes of the active object. These are written first. After an
 // error the refusal of fn stands.
-func (ts *transactions) checkRow(ctx context.Context, h *repository.Activity, p *transactionPart) {
+func (ts *transactions) checkRow(ctx context.Context, h *repository.Handler, p *transactionPart) {
 	what, to := "transact "+p.id.String(), do.ObjectChannel(p.id)
 	b, _ := ts.a.Request(ctx, what, to, func(c uint32) wire.Body { return &wire.GetAll{Context: c, DO: p.id} })
 	all, ok := b.(*wire.GetAllResp)

@@ -57,7 +57,7 @@ func (a *AI) receiveReview(m wire.Message, b *wire.ReviewFields) {
 			a.answerReview(o, in, set, err)
 		}
 	}
-	run := &repository.Activity{What: "review", Object: o, From: repository.Caller{Channel: m.From}}
+	run := &repository.Handler{What: "review", Object: o, From: repository.Caller{Channel: m.From}}
 	run.Refused = func(err error) {
 		in.Acted = run.HasActed(err)
 		answer(nil, err)
@@ -86,7 +86,7 @@ func (a *AI) answerReview(o *repository.Object, in *repository.Incoming, set fie
 	var ops []repository.Op
 	reply := wire.CallReply{Context: in.Context, DO: in.ID}
 	if err != nil {
-		reply, _ = repository.PublicReply(in, err) // the review's activity reports err
+		reply, _ = repository.PublicReply(in, err) // the review's handler reports err
 	} else {
 		p := repository.Op{Kind: repository.OpSet, Object: o, Fields: set}
 		o.EachValue(set, func(f *do.Field, value []byte) {

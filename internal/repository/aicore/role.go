@@ -314,6 +314,6 @@ func (r *role) Left() bool {
 	if !r.silent || a.Doubts > 0 || !a.Writes.AllAnswered() {
 		return false
 	}
-	called := func(run *repository.Activity) bool { return run.From != (repository.Caller{}) } // or was sent an event
+	called := func(run *repository.Handler) bool { return run.From != (repository.Caller{}) } // or was sent an event
 	return !a.Scheduler.Waits(called)
 }

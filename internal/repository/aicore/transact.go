@@ -77,7 +77,7 @@ func (ts *transactions) Transact(ctx context.Context, fn func() error, objects [
 	h.AwaitsTransaction = false
 	if errors.Is(err, wire.CodeUnknown) {
 		if !errors.Is(err, repository.ErrClosed) {
-			a.Spawn(&repository.Activity{What: "outcome", Task: func(ctx context.Context) error { return ts.findOut(ctx, t) }})
+			a.Spawn(&repository.Handler{What: "outcome", Task: func(ctx context.Context) error { return ts.findOut(ctx, t) }})
 		}
 		return err
 	}
@@ -191,7 +191,7 @@ func (ts *transactions) checkDaemon(ctx context.Context, t *transaction) error {
 }
 
 // begin sends what the handler and the objects have not sent yet, so that fn's changes stand alone.
-func (ts *transactions) begin(h *repository.Activity, t *transaction, objects []*do.Object) error {
+func (ts *transactions) begin(h *repository.Handler, t *transaction, objects []*do.Object) error {
 	// The changes of rows are dropped, but only behind the save point. An object that is gone counts as a row, and its
 	// changes belong to the handler's earlier transaction, which must not leave without them.
 	var rows []*do.Instance
@@ -228,7 +228,7 @@ func (ts *transactions) begin(h *repository.Activity, t *transaction, objects []
 }
 
 // collect runs fn and takes what it changed. The objects are afterwards as they were, whatever happens.
-func (ts *transactions) collect(h *repository.Activity, t *transaction, fn func() error) error {
+func (ts *transactions) collect(h *repository.Handler, t *transaction, fn func() error) error {
 	ts.a.InTransaction = true
 	defer func() {
 		ts.a.InTransaction = false
@@ -327,7 +327,7 @@ func (p *transactionPart) showsAndMoves() bool {
 }
 
 // noteSaved tells the handler of a committed transaction which fields that has changed.
-func (t *transaction) noteSaved(h *repository.Activity) {
+func (t *transaction) noteSaved(h *repository.Handler) {
 	for i := range t.parts {
 		for _, set := range t.parts[i].sets {
 			h.NoteSaved(t.parts[i].id, set.Number)

@@ -117,7 +117,7 @@ func (a *AI) routeCall(m wire.Message, b *wire.Call) bool {
 		}
 		return nil, err
 	})
-	a.Spawn(&repository.Activity{
+	a.Spawn(&repository.Handler{
 		What: "route of " + f.Name, From: repository.Caller{Channel: b.Caller, Account: b.Account},
 		Task: func(ctx context.Context) error {
 			if _, err := o.Behaviour.HandleThrough(ctx, o.Instance, f.Number, call.Args, choose.Around(o, f)); !errors.Is(err, errChosen) {

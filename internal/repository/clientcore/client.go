@@ -57,7 +57,7 @@ type Client struct {
 	lastWords bool // see LastWords
 
 	beforeLogin beforeLogin
-	loginRun    *repository.Activity // of this session's Login, whose own requests do not wait
+	loginRun    *repository.Handler // of this session's Login, whose own requests do not wait
 	failover
 
 	firstLoginUntil int64 // when the first Login is no longer repeated; 0: no outage has failed it
@@ -484,7 +484,7 @@ func (c *Client) receiveCalled(f *wire.ClientCalled) {
 	o.GenerateNow()
 	o.Tell(repository.Called, o.Class.Field(f.Field), nil, f.Args)
 	in.ID = o.ID
-	c.Spawn(&repository.Activity{Object: o, OwnerView: o.Answering(f.Field), Field: o.Class.Field(f.Field), Arg: bytes.Clone(f.Args), Call: in})
+	c.Spawn(&repository.Handler{Object: o, OwnerView: o.Answering(f.Field), Field: o.Class.Field(f.Field), Arg: bytes.Clone(f.Args), Call: in})
 }
 
 // AnswerCall answers a call. After the end of the session the agent does that, and in a later one the number means another call.

@@ -222,7 +222,7 @@ func (c *Client) tellConnected(connected bool) {
 		return
 	}
 	if c.connected = connected; c.cc.Connected != nil {
-		c.Spawn(&repository.Activity{What: "connected", Task: func(ctx context.Context) error { return c.cc.Connected(ctx, connected) }})
+		c.Spawn(&repository.Handler{What: "connected", Task: func(ctx context.Context) error { return c.cc.Connected(ctx, connected) }})
 	}
 }
 
@@ -332,7 +332,7 @@ func (c *Client) tryLogin(tries int) {
 		return
 	}
 	l := c.link
-	c.loginRun = &repository.Activity{What: "login", Task: c.cc.Login, After: func(err error) {
+	c.loginRun = &repository.Handler{What: "login", Task: c.cc.Login, After: func(err error) {
 		if c.link != l || c.failure != nil { // that session is over
 			return
 		}

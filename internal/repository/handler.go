@@ -17,10 +17,10 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// Activity is one run of one handler. What it does is kept in ops until it returns nil, together with what it changed on the
+// Handler is one run of one handler. What it does is kept in ops until it returns nil, together with what it changed on the
 // objects that it used; then all of it leaves as one bundle. An error drops the ops and undoes the changes. A wait inside
 // the handler is a save point: what it did before is sent, and an error undoes only what came after.
-type Activity struct {
+type Handler struct {
 	s         *State
 	number    uint64
 	co        *coroutine
@@ -102,15 +102,15 @@ type Activity struct {
 
 // changeHandler returns the run of the On method of a state field that has changed, or of an event. Such runs come with every
 // value and input of every moving object, so those whose method takes no context, and cannot keep one, are reused.
-func (o *Object) changeHandler(f *do.Field, before []byte, n news) *Activity {
+func (o *Object) changeHandler(f *do.Field, before []byte, n news) *Handler {
 	if o.Behaviour.TakesContext(f.Number) {
-		return &Activity{Object: o, Field: f, Arg: bytes.Clone(before), missed: n == missed}
+		return &Handler{Object: o, Field: f, Arg: bytes.Clone(before), missed: n == missed}
 	}
-	var a *Activity
+	var a *Handler
 	if n := len(o.s.Spare); n > 0 {
 		a, o.s.Spare = o.s.Spare[n-1], o.s.Spare[:n-1]
 	} else {
-		a = new(Activity)
+		a = new(Handler)
 	}
 	a.Object, a.Field, a.Arg, a.reusable = o, f, append(a.Arg, before...), true
 	return a
@@ -120,14 +120,14 @@ func (o *Object) changeHandler(f *do.Field, before []byte, n news) *Activity {
 const maxSpare = 256
 
 // recycle keeps a run for reuse.
-func (a *Activity) recycle() {
+func (a *Handler) recycle() {
 	s := a.s
 	if a.isOnGenerate() {
 		a.Object.ungenerated = false
 	}
 	a.releaseTimers()
 	if a.leaveLine(); a.reusable && len(s.Spare) < maxSpare {
-		*a = Activity{Arg: a.Arg[:0]}
+		*a = Handler{Arg: a.Arg[:0]}
 		s.Spare = append(s.Spare, a)
 	}
 }
@@ -153,7 +153,7 @@ type Incoming struct {
 // handlerContext is the context of a handler. Its deadline is that of the call that the handler answers. Only handlers that
 // were started by Do can be cancelled. Every wait ends at the deadline, and when the repository closes. Other goroutines
 // that were given the context, or one derived from it, learn of the deadline and of the handler's end.
-type handlerContext struct{ a *Activity }
+type handlerContext struct{ a *Handler }
 
 type callerKey struct{}
 
@@ -242,7 +242,7 @@ func (c handlerContext) Err() error {
 
 func (c handlerContext) Value(key any) any {
 	switch key.(type) {
-	case activityKey:
+	case handlerKey:
 		return c.a
 	case missedKey:
 		return c.a.missed
@@ -260,7 +260,7 @@ func (c handlerContext) Value(key any) any {
 }
 
 // perform runs the handler on the current coroutine.
-func (a *Activity) perform() {
+func (a *Handler) perform() {
 	a.co = a.s.Scheduler.current
 	if a.runs == 0 {
 		a.arrival = a.number
@@ -322,13 +322,13 @@ func (a *Activity) perform() {
 }
 
 // expired reports whether the handler answers a call that nobody waits for any more. To run it would keep a full process full.
-func (a *Activity) expired() bool {
+func (a *Handler) expired() bool {
 	return a.Call != nil && a.Call.Deadline != 0 && a.Call.Deadline <= a.s.now
 }
 
 // invoke calls the game's code. If Config.Recover is set, a panic is the handler's error. Otherwise it ends the process,
 // with the stack of the coroutine, which the loop's stack does not show.
-func (a *Activity) invoke() (reply []byte, err error) {
+func (a *Handler) invoke() (reply []byte, err error) {
 	defer func() {
 		p := recover()
 		if p != nil && !a.s.Config.Recover {
@@ -363,7 +363,7 @@ func (s *State) guarded(fn func() error) (err error) {
 }
 
 // finish sends what the handler did, or undoes it.
-func (a *Activity) finish(reply []byte, err error) {
+func (a *Handler) finish(reply []byte, err error) {
 	if err == nil {
 		err = a.gatherToSend()
 	}
@@ -392,7 +392,7 @@ func (a *Activity) finish(reply []byte, err error) {
 }
 
 // checkQueue refuses changes that would follow queued writes while there are too many of those, or they wait for too long.
-func (a *Activity) checkQueue() error {
+func (a *Handler) checkQueue() error {
 	full := a.s.Writes.queued >= maxQueued
 	switch {
 	case len(a.ops) == 0 || !full && !a.shedsWrite():
@@ -407,7 +407,7 @@ func (a *Activity) checkQueue() error {
 
 // newWrite returns a write that builds on what the handler has used. One that cannot run again and has nothing left to do builds on
 // nothing: an error would only deny what it has done. The same goes for one that has queried: it is repeated only where it would fail.
-func (a *Activity) newWrite(does bool) *Write {
+func (a *Handler) newWrite(does bool) *Write {
 	w, repeatable := &Write{}, a.repeatable()
 	if w.repeats = repeatable && !a.queried; w.repeats || does {
 		w.by, w.restarts = a, repeatable && a.tick == nil
@@ -419,19 +419,19 @@ func (a *Activity) newWrite(does bool) *Write {
 }
 
 // lastWrite is newWrite for a handler that has returned.
-func (a *Activity) lastWrite(does bool) *Write {
+func (a *Handler) lastWrite(does bool) *Write {
 	w := a.newWrite(does)
 	w.last = true
 	return w
 }
 
 // answersByState reports whether the handler's reply goes through its object's State.
-func (a *Activity) answersByState() bool {
+func (a *Handler) answersByState() bool {
 	return a.Call != nil && a.s.port.Bundles() && a.Object != nil && !a.Object.UberDOG
 }
 
 // fail ends a handler with an error. If it may have drawn that from a write that is then refused, it runs again instead.
-func (a *Activity) fail(err error) {
+func (a *Handler) fail(err error) {
 	w := a.newWrite(false)
 	internal := a.parent == nil && (a.After != nil || a.Refused != nil) // the library acts on the error at once
 	if !w.repeats || internal || a.Object != nil && a.Object.Creating != nil || errors.Is(err, errStale) || errors.Is(err, ErrPanic) || isShed(err) || errors.Is(err, wire.CodeAsleep) ||
@@ -453,7 +453,7 @@ func (a *Activity) fail(err error) {
 
 // awaitDoomed lets the last handler of an object wait for the writes that changed it together with others. They are likely to be
 // refused, and the handler could not run again if it built on them.
-func (a *Activity) awaitDoomed() {
+func (a *Handler) awaitDoomed() {
 	if a.deadline == 0 || a.Object == nil || !a.Object.Gone || !a.s.port.Bundles() {
 		return
 	}
@@ -473,7 +473,7 @@ func (a *Activity) awaitDoomed() {
 
 // ended is called when the changes of the handler were applied or undone. It answers the caller of the handler, or runs the
 // handler again if that had used old values.
-func (a *Activity) ended(err error) {
+func (a *Handler) ended(err error) {
 	a.endObserver(err)
 	if (errors.Is(err, errStale) || errors.Is(err, ErrNoObject)) && a.passOn() {
 		a.leaveLine()
@@ -507,7 +507,7 @@ func (a *Activity) ended(err error) {
 }
 
 // gatherAll appends what changed on the objects that the handler used.
-func (a *Activity) gatherAll() error {
+func (a *Handler) gatherAll() error {
 	if a.stale != nil {
 		return a.stale
 	}
@@ -538,7 +538,7 @@ func (a *Activity) gatherAll() error {
 }
 
 // gather appends what changed on o since its last save.
-func (a *Activity) gather(o *Object) error {
+func (a *Handler) gather(o *Object) error {
 	if o.Gone {
 		return a.gatherLast(o)
 	}
@@ -561,7 +561,7 @@ func (a *Activity) gather(o *Object) error {
 // send sends the ops with the reply. The reply of an AI's object goes through the object's State, in one bundle with the
 // effects, so that it cannot overtake them. UberDOGs have no State, and clients cannot use it this way: they reply when
 // their writes are settled.
-func (a *Activity) send(reply []byte) {
+func (a *Handler) send(reply []byte) {
 	ops := a.take()
 	if a.steps {
 		if sent := a.s.Writes.sendInLane(a, ops); sent {
@@ -589,7 +589,7 @@ func (a *Activity) send(reply []byte) {
 }
 
 // answer ends a handler whose reply does not go through a State. err is that of its last write.
-func (a *Activity) answer(reply []byte, err error) {
+func (a *Handler) answer(reply []byte, err error) {
 	if err == nil && a.Call != nil {
 		a.s.port.AnswerCall(a.Call, a.Call.reply(reply))
 	}
@@ -628,7 +628,7 @@ func whenSettled(writes []*Write, done func(err error)) {
 }
 
 // refuse answers the caller of the handler with an error. It reports whether details were concealed from it.
-func (a *Activity) refuse(err error) (concealed bool) {
+func (a *Handler) refuse(err error) (concealed bool) {
 	switch {
 	case a.Call != nil:
 		if a.isReplaced() && (errors.Is(err, errStale) || errors.Is(err, ErrNoObject)) {
@@ -655,11 +655,11 @@ func (a *Activity) refuse(err error) (concealed bool) {
 }
 
 // HasActed reports whether a handler that ends with err may have had an effect that cannot be undone.
-func (a *Activity) HasActed(err error) bool { return a.sent || errors.Is(err, wire.CodeUnknown) }
+func (a *Handler) HasActed(err error) bool { return a.sent || errors.Is(err, wire.CodeUnknown) }
 
 // isReplaced reports whether the handler answers a call to an object's AI, has done nothing yet, and this side is not the AI
 // any more.
-func (a *Activity) isReplaced() bool {
+func (a *Handler) isReplaced() bool {
 	return a.Call != nil && !a.sent && a.s.port.Bundles() && a.Object != nil && !a.Object.Runs && !a.Object.UberDOG && a.Field != nil && !a.Field.OwnerAnswers()
 }
 
@@ -667,7 +667,7 @@ var errHandedOver = &wire.Error{Code: wire.CodeConflict, Text: "an object of the
 
 // lostToAnotherAI reports whether the handler has failed because another AI runs one of its objects now. If it has done something, it
 // must not answer with a code for which the State would have the new AI do that again.
-func (a *Activity) lostToAnotherAI(err error) bool {
+func (a *Handler) lostToAnotherAI(err error) bool {
 	if !errors.Is(err, ErrNoObject) && !(a.sent && (went(err) || errors.Is(err, wire.CodeNoAI))) || errors.Is(err, wire.CodeUnknown) {
 		return false
 	}
@@ -697,7 +697,7 @@ func errorReply(in *Incoming, err error) wire.CallReply {
 }
 
 // take returns the ops in the order in which they leave, and removes them.
-func (a *Activity) take() []Op {
+func (a *Handler) take() []Op {
 	if a.zone != nil {
 		a.s.zoneClasses.noteSpawned(a.ops)
 	}
@@ -708,10 +708,10 @@ func (a *Activity) take() []Op {
 }
 
 // SavePoint sends what the handler did so far, and waits until that is applied, since what follows may depend on it.
-func (a *Activity) SavePoint() error { return a.savePoint(false, do.Channel{}) }
+func (a *Handler) SavePoint() error { return a.savePoint(false, do.Channel{}) }
 
 // savePoint is SavePoint. Before a request to a channel it also waits for the writes that the request must not overtake.
-func (a *Activity) savePoint(request bool, to do.Channel) error {
+func (a *Handler) savePoint(request bool, to do.Channel) error {
 	if a.tick != nil {
 		return fmt.Errorf("repository: wait: %w", errTickWaits)
 	}
@@ -744,7 +744,7 @@ func (a *Activity) savePoint(request bool, to do.Channel) error {
 
 // sendAndWait sends ops as the write w and waits until it is applied. If it is refused because of old values, the handler
 // may still run again.
-func (a *Activity) sendAndWait(ops []Op, w *Write, wait *Waiter) error {
+func (a *Handler) sendAndWait(ops []Op, w *Write, wait *Waiter) error {
 	before, saved := a.sent, a.savedBy(ops)
 	tentative := a.sendsTentatively()
 	a.sent, a.wrote = before || len(ops) > 0 || w.Commit != nil, a.wrote || len(ops) > 0
@@ -769,10 +769,10 @@ func (a *Activity) sendAndWait(ops []Op, w *Write, wait *Waiter) error {
 }
 
 // undo reverts everything that was not sent.
-func (a *Activity) undo() { a.undoAfter(0) }
+func (a *Handler) undo() { a.undoAfter(0) }
 
 // undoAfter reverts everything that was not sent, except for the first n ops.
-func (a *Activity) undoAfter(n int) {
+func (a *Handler) undoAfter(n int) {
 	a.adviseOfRefunds(a.ops[n:])
 	for i := len(a.ops) - 1; i >= n; i-- {
 		a.ops[i].undo()
@@ -790,7 +790,7 @@ func (a *Activity) undoAfter(n int) {
 }
 
 // involved returns the objects that the handler used.
-func (a *Activity) involved() iter.Seq[*Object] {
+func (a *Handler) involved() iter.Seq[*Object] {
 	return func(yield func(*Object) bool) {
 		if a.Object != nil && !yield(a.Object) {
 			return
@@ -804,7 +804,7 @@ func (a *Activity) involved() iter.Seq[*Object] {
 }
 
 // Used returns the ids of the objects that the handler has used.
-func (a *Activity) Used() (ids []do.ID) {
+func (a *Handler) Used() (ids []do.ID) {
 	for o := range a.involved() {
 		if !o.UberDOG {
 			ids = append(ids, o.ID)
