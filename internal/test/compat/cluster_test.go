@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/internal/testpg"
+	"github.com/otpd/otpd/wire"
 )
 
 // The step of the CHANGELOG: stop all daemons of a released cluster, and start today's. The two never run on one database.
@@ -25,12 +26,15 @@ func clusterOn(url string) []string {
 
 // refusals returns what today's daemon says beside a cluster of the release, and what the release's daemon says beside
 // today's. Either the format of the database keeps them apart, or their protocol.
-func (r *release) refusals() (ofToday, ofRelease string) {
-	if r.hasPlaces() {
-		return "speaks version 2 of the daemon protocol, this process version 3: stop all daemons",
-			"refuses this one: they are of different releases"
+func (r *release) refusals(t *testing.T) (ofToday, ofRelease string) {
+	if !r.hasPlaces() {
+		return "daemons of an older release are running", "database has a newer format: 6, and this release knows up to"
 	}
-	return "daemons of an older release are running", "database has a newer format: 6, and this release knows up to"
+
+	const speaks = "speaks version %d of the daemon protocol, this process version %d"
+	released := versionOf("DaemonProtocol", protocolOf(t, must(t, r.source)))
+	ofToday = fmt.Sprintf(speaks+": stop all daemons", released, wire.DaemonProtocol)
+	return ofToday, fmt.Sprintf(speaks, wire.DaemonProtocol, released)
 }
 
 func upgradedByStopping(t *testing.T, r *release) {
@@ -39,7 +43,7 @@ func upgradedByStopping(t *testing.T, r *release) {
 	refused := func(s side) string {
 		return refusal(t, s.program("otpd"), []string{"run", "--db-wait=0"}, onLoopback(t.TempDir()), args)
 	}
-	ofToday, ofRelease := r.refusals()
+	ofToday, ofRelease := r.refusals(t)
 	before := open(t, old, t.TempDir(), args)
 	require.Contains(t, before.play(old, "flippy"), "paid 3 has 17\n")
 
@@ -106,7 +110,7 @@ func TestDemoShowsThatReleasesDoNotMix(t *testing.T) {
 	old, now := must(t, latest().built), must(t, checkout)
 	_, err := run(".", now.program("otpd"), "demo", "--cluster=2", "--bots=0", "--for=20s", "--replace=1s", "--from="+old.program("otpd"),
 		"--db="+testpg.URL(t), "--data="+t.TempDir())
-	ofToday, _ := latest().refusals()
+	ofToday, _ := latest().refusals(t)
 	require.ErrorContains(t, err, ofToday)
 }
 

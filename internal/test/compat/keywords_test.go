@@ -29,16 +29,15 @@ const needsTrial = "needs an otpd that knows the keywords: trial"
 // useKeyword makes package places a game with that keyword.
 const useKeyword = "-next=keyword"
 
-// eachWithoutKeyword runs a subtest for the latest release, which cannot know of guarded keywords, and for today's.
+// eachWithoutKeyword runs a subtest for today's programs, and for each release since 0.4.0, which knew nothing of
+// guarded keywords.
 func eachWithoutKeyword(t *testing.T, test func(t *testing.T, old, next side)) {
-	tier.Integration(t)
 	t.Parallel()
-	for name, built := range map[string]func() (side, error){latest().String(): latest().built, "today": checkout} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			test(t, must(t, built), must(t, withKeyword))
-		})
-	}
+	eachWithPlaces(t, func(t *testing.T, r *release) { test(t, must(t, r.built), must(t, withKeyword)) })
+	t.Run("today", func(t *testing.T) {
+		t.Parallel()
+		test(t, must(t, checkout), must(t, withKeyword))
+	})
 }
 
 // However the schema comes to a daemon that does not know one of its keywords, that daemon does not serve it.

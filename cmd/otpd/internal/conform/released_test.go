@@ -17,8 +17,15 @@ func TestReleasedClients(t *testing.T) {
 	t.Parallel()
 	list, err := os.ReadFile(checkout + "internal/test/compat/released.txt")
 	require.NoError(t, err)
-	for _, commit := range strings.Fields(string(list))[2:] { // the first two had no suite
-		t.Run(commit[:8], func(t *testing.T) { releasedClients(t, commit) })
+
+	commits := strings.Fields(string(list))[2:] // the first two had no suite
+	for i, commit := range commits {
+		t.Run(commit[:8], func(t *testing.T) {
+			if i < len(commits)-2 { // players keep a client for longer than operators keep a daemon
+				tier.Long(t)
+			}
+			releasedClients(t, commit)
+		})
 	}
 }
 
