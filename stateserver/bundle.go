@@ -45,7 +45,7 @@ func (bs *bundles) handle(m *wire.Message, b *wire.Bundle, out *wire.Outbox) err
 	if refusal == nil && d.review && m.From.Kind == do.KindSession {
 		refusal = refused(wire.CodeDenied, "a field with review is set by itself")
 	}
-	if refusal == nil && (d.elsewhere || len(b.Rows) > 0 || d.takesOut()) {
+	if refusal == nil && (d.elsewhere || len(b.Rows) > 0 || d.takesOut() || d.storesBesidesUnique()) {
 		return s.coordinator.begin(&asked, out)
 	}
 	if refusal == nil && len(d.grids) > 0 {
@@ -93,9 +93,6 @@ func (bs *bundles) apply(m *wire.Message, b *wire.Bundle, written *object, out *
 		}
 	}
 	s.sets.leaving = nil
-	if written != nil { // the database has a part of the bundle already, so the rest cannot wait
-		s.rows.catchUpAll(writers)
-	}
 	writers = s.rows.tieAll(writers)
 	s.rows.bind(writers, postponements)
 	bs.writers = writers

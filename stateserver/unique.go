@@ -1,6 +1,8 @@
 package stateserver
 
 import (
+	"slices"
+
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/wire"
@@ -12,7 +14,8 @@ type uniques struct {
 	state *State // applies the held messages
 }
 
-// held is a set or bundle with a unique value. All of it is applied after the database has accepted the value.
+// held is a set or bundle with a unique value. All of it is applied after the database has accepted the value. All that
+// it stores is in the write of that value: see storesBesidesUnique.
 type held struct {
 	message wire.Message
 	object  *object
@@ -20,7 +23,20 @@ type held struct {
 	dropped bool       // it was answered because the object is gone
 	late    bool       // it creates an object whose AI is gone
 	unsure  bool       // an unanswered attempt may have written it
-	origin  origin     // for the ledger: the rest of a bundle is written later, and belongs to the same transaction
+	origin  origin     // of the message, for the ledger
+}
+
+// storesBesidesUnique reports whether a bundle sets a unique value, and also changes rows in a way that the write of
+// that value would not carry. Such a bundle takes the two-phase commit, or a crash could keep half of it.
+func (d *draft) storesBesidesUnique() bool {
+	if d.unique == nil {
+		return false
+	}
+
+	rest := slices.DeleteFunc(slices.Clone(d.ops), func(op wire.Op) bool {
+		return op.Kind == wire.OpSet && op.DO == d.unique.id
+	})
+	return len(d.state.participant.writes(&wire.Bundle{Ops: rest})) > 0
 }
 
 // hold makes m and all later messages for its objects wait for the database.

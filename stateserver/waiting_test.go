@@ -219,7 +219,7 @@ func (c *crowd) hurry() {
 	a := &errand{context: c.context, from: testerAI, ids: []do.ID{o.id, other.id}}
 	both := fields.Merge(c.set(o, false), c.text("Avatar", "Handle", "flap"))
 	a.body = &wire.Bundle{Context: a.context, DO: o.id, Ops: []wire.Op{
-		{Kind: wire.OpSet, DO: o.id, Fields: both}, {Kind: wire.OpSet, DO: other.id, Fields: c.set(other, false)},
+		{Kind: wire.OpSet, DO: o.id, Fields: both}, {Kind: wire.OpSet, DO: other.id, Fields: c.unstored(other)},
 	}}
 	c.give(a)
 }
@@ -366,6 +366,15 @@ func (c *crowd) set(o *plain, unique bool) fields.Map {
 	return m
 }
 
+// unstored is a set that changes no row. A bundle with a unique value that changed a second row would be a transaction
+// which this State leads, and the model knows only those that others lead.
+func (c *crowd) unstored(o *plain) fields.Map {
+	if o.class == "Place" {
+		return c.set(o, false)
+	}
+	return fieldsOf(o.field("Hat"), strconv.FormatInt(c.tag%100, 10))
+}
+
 // bundle sets and moves one to three objects, and may answer a call.
 func (c *crowd) bundle(a *errand, o *plain) {
 	b := &wire.Bundle{Context: a.context, DO: o.id}
@@ -376,11 +385,19 @@ func (c *crowd) bundle(a *errand, o *plain) {
 			a.ids = append(a.ids, other.id)
 		}
 	}
+	unique := false
 	for i, p := range on {
-		if rapid.IntRange(0, 4).Draw(c.t, "step") > 0 {
-			b.Ops = append(b.Ops, wire.Op{Kind: wire.OpSet, DO: p.id, Fields: c.set(p, i == 0)})
-		} else {
+		switch {
+		case rapid.IntRange(0, 4).Draw(c.t, "step") == 0:
 			b.Ops = append(b.Ops, wire.Op{Kind: wire.OpMove, DO: p.id, Location: c.place()})
+		case unique:
+			b.Ops = append(b.Ops, wire.Op{Kind: wire.OpSet, DO: p.id, Fields: c.unstored(p)})
+		default:
+			set := c.set(p, i == 0)
+			b.Ops = append(b.Ops, wire.Op{Kind: wire.OpSet, DO: p.id, Fields: set})
+			if p.class == "Avatar" {
+				_, unique = set.Get(p.field("Handle").Number)
+			}
 		}
 	}
 	if len(c.calls) > 0 && rapid.Bool().Draw(c.t, "reply") {

@@ -93,7 +93,7 @@ func (c *coffers) tax(a *process) {
 	})
 }
 
-// pay pays from one of the coffers to two others, or from one to another while a third gets a new seal.
+// pay pays from one of the coffers to two others. The payer may get a new seal with that.
 func (c *coffers) pay(a *process) {
 	w := a.w
 	from, to, third := pick(w, c.ids), pick(w, c.ids), pick(w, c.ids)
@@ -116,9 +116,6 @@ func (c *coffers) pay(a *process) {
 		at[0].Label = label
 		if seal != "" {
 			at[0].Seal = seal
-			at[1].Gold += amount
-			at[2].Gold -= amount
-			return nil
 		}
 		at[0].Gold -= 2 * amount
 		at[1].Gold += amount
