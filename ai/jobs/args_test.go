@@ -176,7 +176,7 @@ func TestArgumentsWithoutARecordOfTheirNames(t *testing.T) {
 	requireRead(t, json.RawMessage(`{"Coins":500}`), withCoins{500})
 	requireRead(t, json.RawMessage(`{"Coins":500,"Gold":3}`), withNameReused{Coins: 500, Gold: 3})
 	requireRead(t, json.RawMessage(`{"Money":2,"Coins":1}`), withShifted{Money: 2, Coins: 1})
-	requireRefused[withCoins](t, json.RawMessage(`{"Coins":500,"otpd_was":1}`), wasKey)
+	requireRefused[withCoins](t, json.RawMessage(`{"Coins":500,"otpd_was":1}`), "otpd_was")
 }
 
 func TestOnlyRenamesAreRecorded(t *testing.T) {

@@ -1,4 +1,4 @@
-package jobs
+package storedargs
 
 import (
 	"cmp"
@@ -13,6 +13,7 @@ import (
 // pairing finds the stored value of each member of a struct. It follows the rules of migrations as far as it can
 // without the history of the schema, and refuses what only that could decide.
 type pairing struct {
+	Reader
 	stored  object
 	was     map[string]string // by stored key: the earlier name that the writer knew
 	members []member
@@ -23,8 +24,9 @@ type pairing struct {
 
 // pair returns the stored key that has the value of each member, by the key of the member, and the warning of
 // checkLeftovers.
-func pair(stored object, was map[string]string, members []member) (map[string]string, string, error) {
-	p := &pairing{stored: stored, was: was, members: members, sources: map[string]string{}, taken: map[string]bool{}}
+func (r Reader) pair(stored object, was map[string]string, members []member) (map[string]string, string, error) {
+	p := &pairing{Reader: r, stored: stored, was: was, members: members}
+	p.sources, p.taken = make(map[string]string), make(map[string]bool)
 	if err := p.undoRenames(); err != nil {
 		return nil, "", err
 	}
@@ -61,7 +63,7 @@ func (p *pairing) hasValue(m member) bool {
 	return ok
 }
 
-// writerKnew reports whether the program that has added the job had the rename of a member, too.
+// writerKnew reports whether the program that has stored the arguments had the rename of a member, too.
 func (p *pairing) writerKnew(m member) bool { return p.was[m.key] == m.was }
 
 // find returns the first member that meets a condition.
@@ -100,8 +102,8 @@ func (p *pairing) undoRenames() error {
 	for _, key := range slices.Sorted(maps.Keys(p.was)) {
 		earlier, ok := p.earlierMember(key)
 		if ok && !p.hasValue(earlier) && p.was[earlier.key] != "" && earlier.was != p.was[earlier.key] {
-			return fmt.Errorf("the job was added by a release in which %s has was=%s, and this one has both names "+
-				"without that tag: retry it with a release that has the tag", key, p.was[key])
+			return fmt.Errorf("the %s was added by a release in which %s has was=%s, and this one has both names "+
+				"without that tag: retry it with a release that has the tag", p.Of, key, p.was[key])
 		}
 	}
 	return nil
@@ -148,12 +150,16 @@ func (p *pairing) checkLeftovers() (warning string, err error) {
 			if !p.lacksValue(m) || !m.couldHaveHad(p.stored[key]) {
 				continue
 			}
-			text := fmt.Sprintf("the job has a value for %[1]s, which is no member, and none for %[2]s: if that is "+
-				"its new name, add was=%[1]s to its do tag", key, m.name)
-			if m.was != "" {
-				return "", fmt.Errorf("%s; if not, keep %s while such jobs wait", text, key)
+			text := fmt.Sprintf("the %[3]s has a value for %[1]s, which is no member, and none for %[2]s: if that is "+
+				"its new name, add was=%[1]s to its do tag", key, m.name, p.Of)
+			if m.was != "" || p.Strict {
+				return "", fmt.Errorf("%s; if not, keep %s while such %ss wait", text, key, p.Of)
 			}
 			warning = cmp.Or(warning, text)
+		}
+		if p.Strict {
+			return "", fmt.Errorf("the %[1]s has a value for %[2]s, which is no member: keep %[2]s while such %[1]ss "+
+				"wait", p.Of, key)
 		}
 	}
 	return warning, nil
