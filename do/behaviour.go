@@ -9,6 +9,7 @@ import (
 	"unsafe"
 
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/messagekind"
 )
 
 // Side says in which process a behaviour is used. This decides what its handlers can receive.
@@ -50,6 +51,7 @@ type Behaviour struct {
 	away     *handler // of the owner's client
 	back     *handler
 	zones    [len(zoneHooks)]*handler
+	messages []messagekind.Method
 }
 
 // handler is one method. Its argument and its reply are passed by pointers, which codecs decode to and encode from.

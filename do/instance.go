@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do/internal/shadow"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/messagekind"
 )
 
 // Instance, for otpd's own packages, is an Object as its repository sees it: what the cluster knows of it, and where its Go values are. It is
@@ -33,6 +34,7 @@ type Instance struct {
 	owner     Channel
 	version   Version
 	link      Link
+	sender    messagekind.Sender // nil: no messages can be sent through it
 }
 
 // slot is the state of a state field besides its Go value.
@@ -93,6 +95,7 @@ func (p *plan) bind(target any, base unsafe.Pointer) *Instance {
 			}
 		}
 	}
+	in.bindMessages()
 	return in
 }
 

@@ -61,6 +61,9 @@ func (b *Behaviour) match(method reflect.Method) error {
 	}
 	f := b.plan.class.byName[name]
 	if f == nil && verb == "On" {
+		if ok, err := b.matchMessage(method, name); ok {
+			return err
+		}
 		if ok, err := b.matchEntries(method, name); ok {
 			return err
 		}

@@ -21,6 +21,8 @@ type plan struct {
 	layers  []layer   // rt, the behaviours that it embeds, and the class, in this order
 	members []member  // in the order of their fields' numbers
 
+	messages []*messageMember
+
 	groups []group      // of the state fields
 	copies reflect.Type // see instance.go
 
@@ -109,6 +111,9 @@ func makePlan(rt, subclass reflect.Type) (*plan, error) {
 	if err := w.findBases(); err != nil {
 		return nil, err
 	}
+	if err := w.plan.checkMessageNames(); err != nil {
+		return nil, err
+	}
 	return w.plan, w.compile()
 }
 
@@ -145,6 +150,9 @@ func sentOf(rt reflect.Type) (sent, bool) {
 func declares(rt reflect.Type) bool {
 	for i := range rt.NumField() {
 		f := rt.Field(i)
+		if messageArgOf(f.Type) != nil {
+			return true
+		}
 		_, tagged := f.Tag.Lookup("do")
 		if _, is := sentOf(f.Type); tagged || is || f.Type == goneType || f.Type == molecularType || f.Type == objectType {
 			return true

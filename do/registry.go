@@ -3,6 +3,7 @@ package do
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -21,6 +22,8 @@ type Registry struct {
 	clients    atomic.Bool // use it, too
 	step       int
 	steps      any
+
+	hasMessages bool // a class declares a Message
 }
 
 type behaviourKey struct {
@@ -40,7 +43,12 @@ func NewRegistry() *Registry {
 
 // build makes the schema of what is registered.
 func (r *Registry) build() *Schema {
-	s, err := NewSchema(r.decls, r.draft.uberdogs)
+	decls := r.decls
+	if r.hasMessages {
+		decls = append(slices.Clip(decls), messageRowDecl())
+	}
+
+	s, err := NewSchema(decls, r.draft.uberdogs)
 	if err != nil {
 		panic(err) // the draft has accepted the same declarations
 	}
@@ -94,6 +102,9 @@ func (r *Registry) class(rt reflect.Type, bindings ...Binding) error {
 	if p.types[p.class.name] != rt {
 		return fmt.Errorf("do: class %s: %w: it declares nothing: embed do.Object first if it is a class, and use Behave if it is a behaviour of %s", rt.Name(), ErrSchema, p.class)
 	}
+	if err := r.checkMessageRowName(p); err != nil {
+		return err
+	}
 	var decls []ClassDecl
 	var added []*Behaviour
 	for _, d := range p.decls {
@@ -120,6 +131,7 @@ func (r *Registry) class(rt reflect.Type, bindings ...Binding) error {
 		return err
 	}
 	r.decls, r.schema = append(r.decls, decls...), sync.OnceValue(r.build)
+	r.hasMessages = r.hasMessages || len(p.messages) > 0
 	for _, b := range added {
 		r.types[b.Class().name] = b.plan.rt
 		r.behaviours[behaviourKey{b.Class().name, SideAny}] = b
@@ -142,6 +154,7 @@ func (r *Registry) class(rt reflect.Type, bindings ...Binding) error {
 //	OnHP      of a state field        func([ctx,] old int16) [error]
 //	OnSay     of an event             func([ctx,] text string) [error]
 //	OnBuy     of a call               func([ctx,] req BuyRequest) (Receipt, error)
+//	OnPay     of a Message            func([ctx,] gold int64) [error]: of AIs
 //	OnStick   of an Input             func([ctx,] in Stick) [error]: of AIs, once for each input
 //	OnWalk    of a molecular          func([ctx]) [error]
 //	CleanName, ValidateName           func(string) (string, error), func(string) error: of fields with review

@@ -63,6 +63,12 @@ func (w *walker) class(rt reflect.Type, base uintptr) error {
 			continue
 		}
 		own = f.Name
+		if messageArgOf(f.Type) != nil {
+			if err := w.message(&d, f, base); err != nil {
+				return fmt.Errorf("do: class %s: message %s: %w", rt.Name(), f.Name, err)
+			}
+			continue
+		}
 		decl, err := w.member(rt, f, base)
 		if err != nil {
 			return fmt.Errorf("do: class %s: field %s: %w", rt.Name(), f.Name, err)
@@ -115,7 +121,7 @@ func (w *walker) embedded(d *ClassDecl, f reflect.StructField, base uintptr, fai
 	case f.Type.Kind() != reflect.Struct:
 		return fail("it embeds %s, which is no class", f.Name)
 	}
-	if _, is := sentOf(f.Type); is {
+	if _, is := sentOf(f.Type); is || messageArgOf(f.Type) != nil {
 		return fail("it embeds %s: give the member a name", f.Name)
 	}
 	d.Parents = append(d.Parents, f.Type.Name())

@@ -254,6 +254,8 @@ var messages = specs[Type, Body]{
 	of[Routes](),
 	of[HTTPRequest](),
 	of[HTTPResponse](),
+	of[Dispatching](),
+	of[MessagesDue](),
 	of[SetBudget](),
 	of[Mute](),
 	of[Maintenance](),

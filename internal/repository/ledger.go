@@ -13,7 +13,11 @@ func (a *Handler) Credit(request wire.Body) {
 	if a == nil || !a.s.ClusterSchema.HasLedger() {
 		return
 	}
+	wire.SetCause(request, a.AsCause())
+}
 
+// AsCause names the handler and its caller.
+func (a *Handler) AsCause() wire.Cause {
 	name := a.handlerName()
 	if a.Field != nil {
 		name = a.Field.Name // as a State names the calls that older AIs answer
@@ -27,7 +31,7 @@ func (a *Handler) Credit(request wire.Body) {
 	if caller == (Caller{}) && a.parent != nil {
 		caller = CallerOf(a.parent)
 	}
-	wire.SetCause(request, wire.Cause{Handler: name, Caller: caller.Channel, Account: caller.Account})
+	return wire.Cause{Handler: name, Caller: caller.Channel, Account: caller.Account}
 }
 
 // CreditWrite names the cause in the message of a write, if the ledger may need it.

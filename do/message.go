@@ -1,0 +1,222 @@
+package do
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+	"time"
+	"unsafe"
+
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/messagekind"
+)
+
+// Message is a member of a class that AIs send to a stored object, wherever that is: in any process, in a sleeping
+// zone, offline, or only a row. It is kept in the database until it is delivered, and takes effect exactly once.
+//
+//	type Hero struct {
+//		do.Object
+//		Gold int64 `do:"required,db"`
+//		Pay  do.Message[int64]
+//	}
+//
+//	func (h *HeroAI) OnPay(gold int64) { h.Gold += gold }
+//
+// A message exists if the transaction that sends it does, and it is removed in the transaction of its On method. Send
+// it through the object, through a row that a query has returned, or through the result of ai.To.
+//
+// T is any type that a field can have. A tag is optional: it may have limits for the argument, secret and was=.
+// Clients know nothing of messages, and they take no field numbers. See docs/games/messages.md.
+type Message[T any] struct{ messageHandle }
+
+// Send sends the message with the rest of the running handler's transaction. It does not wait.
+func (m *Message[T]) Send(arg T) error {
+	_, err := m.SendAt(time.Time{}, arg)
+	return err
+}
+
+// SendAt is Send for a message that is delivered at a time, or as soon as possible after it. It returns an id, with
+// which ai.Cancel takes the message back. A handler that runs again gets another id.
+func (m *Message[T]) SendAt(at time.Time, arg T) (ID, error) {
+	if m.in == nil {
+		return ID{}, fmt.Errorf("do: send a message: %w: it was not made by New", ErrDetached)
+	}
+	kind := m.member.kind
+	if m.in.sender == nil {
+		return ID{}, fmt.Errorf("do: send %s: %w: only AIs send messages, through an object, a row that was read, "+
+			"or ai.To", kind, ErrDetached)
+	}
+
+	if err := m.member.limits.Check(m.member.codec.Append(nil, unsafe.Pointer(&arg))); err != nil {
+		return ID{}, fmt.Errorf("do: send %s to %s: %w", kind, m.in.id, err)
+	}
+	return m.in.sender.SendMessage(m.in.id, kind, arg, at)
+}
+
+func (*Message[T]) argument() reflect.Type { return reflect.TypeFor[T]() }
+
+// messageHandle is all that a Message contains: it says which member of which object it is.
+type messageHandle struct {
+	in     *Instance
+	member *messageMember
+}
+
+// messageMember is a Message and its place in the Go type. It is no field of the class.
+type messageMember struct {
+	kind   *messagekind.Kind
+	offset uintptr
+	limits *fields.Type
+	codec  *fields.Codec
+}
+
+// messageArgOf returns the T of a Message[T], or nil for any other type.
+func messageArgOf(rt reflect.Type) reflect.Type {
+	// A struct that embeds a Message has its methods, too.
+	if rt.Kind() != reflect.Struct || rt.PkgPath() != objectType.PkgPath() {
+		return nil
+	}
+	if m, ok := reflect.New(rt).Interface().(interface{ argument() reflect.Type }); ok {
+		return m.argument()
+	}
+	return nil
+}
+
+// message reads a member of a class that is a Message. base is the offset of the class in the plan's type.
+func (w *walker) message(class *ClassDecl, f reflect.StructField, base uintptr) error {
+	if err := checkMember(f, true); err != nil {
+		return err
+	}
+	if err := checkName(f.Name); err != nil {
+		return err
+	}
+	tag, err := fields.ParseTag(f.Tag.Get("do"))
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrSchema, err)
+	}
+	if hasFieldWords(tag) {
+		return fmt.Errorf("%w: the tag of a message has only limits for its argument, secret and was=", ErrSchema)
+	}
+
+	m := &messageMember{offset: base + f.Offset, kind: &messagekind.Kind{
+		Class: class.Name, ClassWas: class.Was, Name: f.Name, Was: tag.Was,
+		Secret: tag.Secret, Arg: messageArgOf(f.Type),
+	}}
+	m.limits, err = fields.TypeOf(m.kind.Arg, tag)
+	if err == nil {
+		m.codec, err = fields.CodecOf(m.kind.Arg, m.limits.Bare())
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrSchema, err)
+	}
+
+	w.plan.messages = append(w.plan.messages, m)
+	return nil
+}
+
+// hasFieldWords reports whether a tag has words that make no sense on a message.
+func hasFieldWords(t fields.Tag) bool {
+	return t.Keywords != 0 || t.Words != 0 || t.HasDefault || t.Rate != 0 || t.Of != nil || t.ThenBy != nil ||
+		t.Timeout != 0 || t.Save != 0 || t.Redefines || t.Idle
+}
+
+// checkMessageNames refuses a name that would stand for two members. A stored message has nothing else to tell them
+// apart, so that includes earlier names.
+func (p *plan) checkMessageNames() error {
+	taken := make(map[string]bool)
+	for _, m := range p.messages {
+		if p.class.byName[m.kind.Name] != nil {
+			return fmt.Errorf("do: class %s: message %s: %w: a field has that name, too", p.class, m.kind, ErrSchema)
+		}
+
+		for _, name := range []string{m.kind.Name, m.kind.Was} {
+			if name != "" && taken[name] {
+				return fmt.Errorf("do: class %s: message %s: %w: %s is, or was, the name of another message",
+					p.class, m.kind, ErrSchema, name)
+			}
+			taken[name] = true
+		}
+	}
+	return nil
+}
+
+// bindMessages connects the messages of a Go object with its instance.
+func (in *Instance) bindMessages() {
+	for _, m := range in.plan.messages {
+		*(*messageHandle)(unsafe.Add(in.base, m.offset)) = messageHandle{in: in, member: m}
+	}
+}
+
+// SetSender lets messages be sent through the object. They still can be after Detach.
+func (in *Instance) SetSender(s messagekind.Sender) { in.sender = s }
+
+// Assign gives a state field the Go value of an encoding that it has had, as an assignment by the game would.
+func (in *Instance) Assign(n fields.Number, value []byte) { in.decode(in.plan.find(n), value) }
+
+// matchMessage takes a method if it is the On method of a message.
+func (b *Behaviour) matchMessage(method reflect.Method, name string) (ok bool, err error) {
+	i := slices.IndexFunc(b.plan.messages, func(m *messageMember) bool { return m.kind.Name == name })
+	if i < 0 {
+		return false, nil
+	}
+	kind := b.plan.messages[i].kind
+	if b.side != SideAI && b.side != SideAny {
+		return true, fmt.Errorf("%w: only AIs get the message %s, and this is a %s behaviour", ErrSchema, kind, b.side)
+	}
+
+	h, err := newHandler(method, kind.Arg, nil, false)
+	if err != nil {
+		return true, err
+	}
+	call := func(ctx context.Context, target any, arg reflect.Value) error {
+		_, err := h.invoke(ctx, &Instance{target: target}, arg.UnsafePointer())
+		return err
+	}
+	b.messages = append(b.messages, messagekind.Method{Kind: kind, Reads: h.ctx, Call: call})
+	return true, nil
+}
+
+// Messages returns the On methods of messages. The caller must not change the list.
+func (b *Behaviour) Messages() []messagekind.Method { return b.messages }
+
+// messageRowDecl declares the class of stored messages. Package messagerow says what its fields mean. Programs of
+// several releases share it, so it may only grow at its end.
+func messageRowDecl() ClassDecl {
+	class := ClassDecl{Name: messagekind.RowClass}
+	add := func(name string, rt reflect.Type, text string) {
+		// All tags and types are below, and a test registers them.
+		tag, _ := fields.ParseTag("required,db" + text)
+		t, _ := fields.TypeOf(rt, tag)
+		class.Fields = append(class.Fields, FieldDecl{
+			Name: name, Keywords: tag.Keywords, Type: t, Secret: tag.Secret, Indexes: Indexes{ThenBy: tag.ThenBy},
+		})
+	}
+
+	id, text, moment := reflect.TypeFor[ID](), reflect.TypeFor[string](), reflect.TypeFor[time.Time]()
+	name := fmt.Sprintf(",maxlen=%d", maxName)
+	args, long := fmt.Sprintf(",maxlen=%d", messagekind.MaxArgs), fmt.Sprintf(",maxlen=%d", messagekind.MaxText)
+	add("Target", id, ",index,thenby=Next")
+	add("TargetClass", text, ",index,thenby=Next"+name)
+	add("Kind", text, name)
+	add("Args", text, args)
+	add("SecretArgs", text, ",secret"+args)
+	add("Due", moment, "")
+	add("Next", moment, ",index")
+	add("State", text, ",index"+name)
+	add("Tries", reflect.TypeFor[uint32](), "")
+	add("Error", text, long)
+	add("Sender", id, "")
+	add("SenderHandler", text, long)
+	add("SenderAccount", id, "")
+	return class
+}
+
+// checkMessageRowName refuses a game's class with the name of the class of stored messages, if the game has messages.
+func (r *Registry) checkMessageRowName(p *plan) error {
+	named := r.types[messagekind.RowClass] != nil || p.types[messagekind.RowClass] != nil
+	if named && (r.hasMessages || len(p.messages) > 0) {
+		return fmt.Errorf("do: class %s: %w: otpd needs that name for messages: rename the class",
+			messagekind.RowClass, ErrSchema)
+	}
+	return nil
+}
