@@ -66,6 +66,9 @@ func joined(a, b *FieldDecl) (f FieldDecl, ok bool) {
 	}
 	f.Keywords, f.Indexes = a.Keywords|b.Keywords, joinedIndexes(a, b)
 	f.Words = a.Words | b.Words
+	if delaysWhatRowsDecide(&f) { // one has save=, and the other is awake
+		f.Save = 0
+	}
 	if f.Default == nil {
 		f.Default = b.Default
 	}

@@ -180,9 +180,8 @@ var keywordRules = []keywordRule{
 	{inState, both(fields.Predicted, clients), "only AIs set a predicted field: clients send inputs"},
 	{inState, func(f *FieldDecl) bool { return f.Keywords.Has(fields.Predicted) && !f.Keywords.Has(predictedWords) }, "predicted needs ownrecv and latest"},
 	{inState, func(f *FieldDecl) bool { return f.Keywords.Has(fields.Predicted) && !isPredictable(f.Type) }, "predicted needs a struct with the member Input uint32, for the number of the last input that was used"},
-	{inState | inEvent | inCall, func(f *FieldDecl) bool {
-		return f.Save != 0 && (!f.Keywords.Has(fields.DB|fields.Latest) || checkPeriod("save", f.Save) != nil)
-	}, "save needs db and latest, and a time from 1s to 1h"},
+	{inState | inEvent | inCall, wrongSave, "save needs db, required or ram, and a time from 1s to 1h"},
+	{inState, delaysWhatRowsDecide, "save cannot be with unique or awake: the database needs those values at once"},
 	{inState | inEvent, func(f *FieldDecl) bool { return f.Timeout != 0 }, "only calls have a timeout"},
 	{inCall, func(f *FieldDecl) bool {
 		return f.Timeout < 0 || f.Timeout > time.Hour || f.Timeout%time.Millisecond != 0

@@ -3,6 +3,7 @@ package do
 import (
 	"bytes"
 	"crypto/sha256"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -33,6 +34,9 @@ func (s *Schema) Guarded() (w fields.Words) {
 		w |= fields.Words(c.ownTraits.guarded())
 		for i := range c.own {
 			w |= c.own[i].allWords()
+			if c.own[i].savesWithoutLatest() {
+				w |= fields.SaveWithoutLatest
+			}
 		}
 	}
 	return w.Guarded()
@@ -79,8 +83,9 @@ func guardedComments(w fields.Words) (comments []string) {
 // guarded keywords of the schema: without the newest one, without the two newest, and so on.
 func (s *Schema) SkippingFingerprints() (sums [][32]byte) {
 	text := schemaText(s, false)
-	for _, comment := range slices.Backward(guardedComments(s.Guarded())) {
-		text = bytes.ReplaceAll(text, []byte(comment), nil)
+	for _, word := range slices.Backward(strings.Fields(s.Guarded().String())) {
+		comment := regexp.QuoteMeta(" "+lex.GuardedOpen+word) + `(="[^"]*")? ` + regexp.QuoteMeta(laterClose)
+		text = regexp.MustCompile(comment).ReplaceAll(text, nil)
 		sums = append(sums, sha256.Sum256(text))
 	}
 	return sums

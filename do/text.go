@@ -164,11 +164,12 @@ func fieldText(b *strings.Builder, f *FieldDecl, marks bool) {
 	b.WriteString(comment(thirdOpen, third))
 	b.WriteString(f.Indexes.text())
 	fourth := strings.Fields((f.Keywords & fourthWords &^ fields.Guarded).String())
-	if f.Save != 0 {
+	if f.Save != 0 && !f.savesWithoutLatest() {
 		fourth = append(fourth, "save="+strconv.Quote(f.Save.String()))
 	}
 	b.WriteString(comment(fourthOpen, fourth))
 	b.WriteString(strings.Join(guardedComments(f.allWords()), ""))
+	b.WriteString(f.guardedSave())
 	if marks {
 		b.WriteString(wasText(f.Was))
 	}

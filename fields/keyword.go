@@ -210,10 +210,11 @@ const Hearers = Broadcast | ClRecv | OwnRecv | AIRecv | Party
 func (r Relation) Any(o Relation) bool { return r&o != 0 }
 
 // Audience returns the relations that are told when a field with these keywords is set. An AI is told of all that is
-// kept in memory and not latest, and of predicted fields, airecv or not: it sets those fields, too, and must know what there is.
+// kept in memory, airecv or not: it sets those fields, too, and must know what there is. The exception is a latest
+// field that is neither db nor predicted.
 func (k Keyword) Audience() Relation {
 	r := k.Handlers()
-	if k.Any(Required|RAM) && !k.Has(Latest) || k.Has(Predicted) {
+	if (k.Any(Required|RAM) && k&(Latest|DB) != Latest) || k.Has(Predicted) {
 		r |= Runs
 	}
 	if k.Has(PartyID) {

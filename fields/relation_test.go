@@ -26,6 +26,7 @@ func TestKeywordsSayWhoHearsSeesAndSets(t *testing.T) {
 		{"ram", "runs", "", "runs", ""},
 		{"db", "", "", "runs", ""},
 		{"ram latest", "", "", "runs", ""},
+		{"ram db latest", "runs", "", "runs", ""},
 		{"ram latest airecv", "runs", "runs", "runs", ""},
 		{"ram broadcast", "views runs", "views", "views owns runs", ""},
 		{"ram clrecv", "runs", "", "views owns runs", ""},

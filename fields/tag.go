@@ -26,7 +26,7 @@ import (
 //	default=             the value of a required field that nobody set, as Type.ParseText reads it
 //	rate=                how many updates per second one client may send
 //	timeout=             how long a call may take, such as 30s; the default is 10s
-//	save=                of a db and latest field: a change of it alone is written at most that often, such as 10s
+//	save=                of a db field: a change of it alone is written at most that often, such as 10s
 //	of=X|Y|Z             the parts of a molecular field
 //	thenby=X|Y           an index over this field and X, and one over it and Y; all of them are index or unique
 //	redefines            the field takes the place of the one of that name that an ancestor has
@@ -148,7 +148,7 @@ func cutWord(s string) (word, value string, hasValue bool, rest string, more boo
 
 // set applies one word to t.
 func (t *Tag) set(word, value string, hasValue bool, depth int) error {
-	if w := WordOf(word); w != 0 {
+	if w := WordOf(word); w != 0 && w != SaveWithoutLatest {
 		if hasValue {
 			return fmt.Errorf("%w: the keyword %q takes no value", ErrTag, word)
 		}
@@ -170,7 +170,7 @@ func (t *Tag) set(word, value string, hasValue bool, depth int) error {
 	}
 	if !slices.Contains(strings.Fields(tagWords), word+"=") {
 		return fmt.Errorf("%w: unknown word %q: allowed are %s idle secret redefines, and %s",
-			ErrTag, word, KnownWords()&^Words(OnMap), tagWords)
+			ErrTag, word, KnownWords()&^(Words(OnMap)|SaveWithoutLatest), tagWords)
 	}
 	if !hasValue {
 		return fmt.Errorf("%w: %q stands without a value: write %s= and one", ErrTag, word, word)

@@ -28,10 +28,14 @@ const (
 
 	// Detail, for otpd's own packages, marks the field that says how often the far cells of a grid are sent.
 	Detail
+
+	// SaveWithoutLatest, for otpd's own packages, is what a schema's text calls the save= of a field that is not
+	// latest. Earlier releases could not read such a field with save=. It is no word of a tag, and in no field's Words.
+	SaveWithoutLatest
 )
 
 // laterKeywords has their names, in the order of their bits. A new keyword is appended here.
-var laterKeywords = []string{"seehidden", "seewatched", "ledger", "chat", "detail"}
+var laterKeywords = []string{"seehidden", "seewatched", "ledger", "chat", "detail", "save_without_latest"}
 
 // KnownWords, for otpd's own packages, returns all keywords that this release has.
 func KnownWords() Words {

@@ -25,11 +25,16 @@ const (
 	minRowNotes  = 8
 )
 
+// maxPostponedNotes is the number of notes at which a row is written although save= would let it wait.
+const maxPostponedNotes = 32
+
 // rowNotes are the notes of a row that the database may lack.
 type rowNotes struct {
 	list   []wire.Note // oldest first
 	flying int         // how many of them are in the batch that is in flight
 	bytes  int
+
+	dueSince int64 // when save= stopped delaying the oldest note; 0 if it never did
 }
 
 // noteSet notes a set of an object with a row, before it is stored.
@@ -111,8 +116,18 @@ func (rs *rows) crowded(n *rowNotes) bool {
 	}
 
 	full := len(n.list) >= maxRowNotes || n.bytes >= maxRowNoteBytes
-	late := rs.now-n.list[0].Time >= notePatience
+	late := rs.now-max(n.list[0].Time, n.dueSince) >= notePatience
 	return (full && late) || rs.noteBytes >= maxNoteBytes
+}
+
+// hasManyNotes reports whether a row must not be postponed any longer. It is true well before crowded, so that save=
+// does not make notes merge.
+func (rs *rows) hasManyNotes(w *rowWriter) bool {
+	n := w.notes
+	if n == nil {
+		return false
+	}
+	return len(n.list) >= maxPostponedNotes || n.bytes >= maxRowNoteBytes/2 || rs.noteBytes >= maxNoteBytes/2
 }
 
 // merged returns one note for two sets. It takes the time of the newer one, and with that its identity: the database

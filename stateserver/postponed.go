@@ -26,7 +26,7 @@ func (rs *rows) postpone(w *rowWriter, most time.Duration) {
 	rs.postponements++
 	w.postponement = rs.postponements
 	w.behind = true
-	if rs.stopping {
+	if rs.stopping || rs.hasManyNotes(w) {
 		rs.catchUp(w)
 	}
 }
@@ -133,6 +133,10 @@ func (rs *rows) dissolve(b *bond) {
 
 // writePostponed adds the postponed changes of one row to its next write.
 func (rs *rows) writePostponed(w *rowWriter) {
+	if w.notes != nil && !w.pending() {
+		w.notes.dueSince = rs.now
+	}
+
 	for _, p := range w.postponed() {
 		rs.write(w, p.Number, p.Value)
 	}
@@ -143,6 +147,10 @@ func (rs *rows) writePostponed(w *rowWriter) {
 // dropPostponed forgets the postponed changes of a row that the present message removes. The removal builds on them,
 // so the other rows of its bond are written with it.
 func (rs *rows) dropPostponed(w *rowWriter) {
+	if w.behind && w.notes != nil { // the ledger still needs them, and notes only travel with a dirty row
+		rs.writePostponed(w)
+	}
+
 	w.behind = false
 	rs.later.Remove(w)
 

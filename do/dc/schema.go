@@ -159,7 +159,8 @@ func (m *mapper) field(f *field) (do.FieldDecl, error) {
 func (m *mapper) keywords(f *field, d *do.FieldDecl) {
 	for _, k := range f.keywords {
 		one := fields.WordOf(k.name)
-		if one == 0 || one == fields.Words(fields.OnMap) || k.declared && one.Guarded() != 0 {
+		notOfField := one.Any(fields.Words(fields.OnMap) | fields.SaveWithoutLatest)
+		if one == 0 || notOfField || (k.declared && one.Guarded() != 0) {
 			m.notice(k.at, "field %s: the keyword %s has no meaning here and is left out", f.name, k.name)
 			continue
 		}

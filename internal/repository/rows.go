@@ -169,7 +169,8 @@ func (a *Handler) AdviseOfLatest(f *do.Field) {
 
 	a.s.Advise(fmt.Sprintf("%s changes %s by Transact%s, but that field is latest: while its object is active, a "+
 		"handler can overwrite the change without a conflict, which doubles or loses what was moved. Remove latest "+
-		"and save= from the field, or change it only in handlers of its object's AI", a.handlerName(), f, atGameLine()))
+		"from the field (save= works without it), or change it only in handlers of its object's AI",
+		a.handlerName(), f, atGameLine()))
 }
 
 // Reading names the rows that a request to the database is about: one, or all of a class.

@@ -407,8 +407,8 @@ func (a *Handler) failForTransit(until *transit) {
 }
 
 // checkLatestInTransit refuses a transaction that sets a stored latest field of an object that an earlier one has put
-// in transit. The set would arrive behind the change of AI, and States do not tell an AI of latest values. So the new
-// AI would go on with the old value, which the handler may have paid out. A lone set pays nothing, and is let through
+// in transit. The set would arrive behind the change of AI, and latest values have no conflicts. So the new
+// AI could go on with the old value, which the handler may have paid out. A lone set pays nothing, and is let through
 // if the handler would otherwise fail.
 func (a *Handler) checkLatestInTransit() error {
 	if len(a.s.transits) == 0 {

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/otpd/otpd/fields"
 )
 
 // Kind is what a token is.
@@ -140,8 +142,10 @@ func (p *Parser[P]) Binding() (id, class string, anonymous bool) {
 // Timeout parses timeout="30s" among the keywords of a field, if that comes next.
 func (p *Parser[P]) Timeout(d *time.Duration) bool { return p.duration("timeout", d) }
 
-// Save does the same for save="10s".
-func (p *Parser[P]) Save(d *time.Duration) bool { return p.duration("save", d) }
+// Save does the same for save="10s", and for the guarded name that it has on a field that is not latest.
+func (p *Parser[P]) Save(d *time.Duration) bool {
+	return p.duration("save", d) || p.duration(fields.SaveWithoutLatest.String(), d)
+}
 
 // Traits has the members of do.Traits.
 type Traits struct {
