@@ -407,8 +407,30 @@ func (a *Handler) gatherLast(o *Object) error {
 		return fmt.Errorf("repository: save %s: %w: it is gone", o.ID, ErrNoObject)
 	case writes && !late:
 		a.s.LastWriter.Collect(o)
+	case lastHandler && a.What == lifeNames[Disable] && o.wentToAnotherAI():
+		return a.refuseAfterHandover(o)
 	}
 	return nil
+}
+
+// refuseAfterHandover fails an OnDisable that has changed a db field of an object which another AI runs by now. Nobody
+// would write that change, so the others would double or lose what it has moved. The refusal lasts to the end of the
+// handler, which may ignore the error of a wait.
+func (a *Handler) refuseAfterHandover(o *Object) error {
+	var changed *do.Field
+	isStored := func(n fields.Number) bool {
+		if changed == nil && o.InDatabase(n) {
+			changed = o.Class.Field(n)
+		}
+		return changed != nil
+	}
+	if !o.ChangedAfterEnd(isStored) {
+		return nil
+	}
+
+	a.stale = fmt.Errorf("OnDisable has changed %s, but another process runs the object now, so all its changes are "+
+		"undone: make them in OnBeforeLeave", changed)
+	return a.stale
 }
 
 // commitLast waits until the database has what the handler changed on an object that is gone: somebody hears how the handler ended, and a
