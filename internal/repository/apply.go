@@ -332,7 +332,10 @@ func (o *Object) runLifeHandler(l Life) (runs bool) {
 	if !ok {
 		return false
 	}
-	a := &Handler{What: lifeNames[l], Object: o, Task: func(ctx context.Context) error { return run(o.Behaviour, ctx, o.Instance) }}
+	a := &Handler{
+		What: lifeNames[l], Object: o,
+		Task: func(ctx context.Context) error { return run(o.Behaviour, ctx, o.Instance) },
+	}
 	a.cause = o.causeOfLife(l)
 	if o.Gone {
 		a.deadline = o.s.now + int64(LastTime)

@@ -134,7 +134,8 @@ const contended = "changes of the same objects wait for each other, as those of 
 // shedsWrite reports whether the handler is refused if its write has to be queued.
 func (a *Handler) shedsWrite() bool {
 	o := &a.s.overload
-	return a.Call != nil && a.runs == 0 && !a.sent && a.s.now < o.until && a.s.now-cmp.Or(o.oldest, a.s.now) >= shedAfter
+	untouched := a.Call != nil && a.retries.total == 0 && !a.sent
+	return untouched && a.s.now < o.until && a.s.now-cmp.Or(o.oldest, a.s.now) >= shedAfter
 }
 
 // An Observer follows one run of a handler, for traces. It is called on the loop.
@@ -150,7 +151,7 @@ type Observer interface {
 // Observe gives the rest of the run of the handler with this context to an observer.
 func Observe(ctx context.Context, o Observer) {
 	if a, _ := ctx.Value(handlerKey{}).(*Handler); a != nil {
-		a.endObserver(errStale) // of the run before this one
+		a.endObserver(errStale) // an earlier one of the same run
 		a.observer = o
 	}
 }

@@ -60,7 +60,7 @@ func (o *Object) checkDoubt(m fields.Map, removed []fields.Number) error {
 	for _, p := range d.Transactions {
 		set := func(n fields.Number) bool { return p.Changes(o.Class, n) }
 		if bad := m.Filter(set); bad.Len() > 0 || slices.ContainsFunc(removed, set) {
-			return fmt.Errorf("repository: save %s: %w", o.ID, staleness(clusterError{&wire.Error{
+			return fmt.Errorf("repository: save %s: %w", o.ID, retryable(clusterError{&wire.Error{
 				Code: wire.CodeConflict, Text: "a transaction that sets it is under way",
 			}}))
 		}
@@ -96,15 +96,20 @@ func (a *Handler) checkInherited() error {
 
 	for o := range a.involved() {
 		if o.Doubt != nil && o.Doubt.inherited > 0 {
-			return fmt.Errorf("repository: use %s: %w", o, staleness(errInherited))
+			return fmt.Errorf("repository: use %s: %w", o, stale(retryPreviousProcess, errInherited))
 		}
 	}
 	return nil
 }
 
-// objectInDoubt returns an object in doubt that the handler uses, or nil.
+// objectInDoubt returns an object in doubt that the handler uses, or that its next run is likely to use, or nil.
 func (a *Handler) objectInDoubt() *Object {
 	for o := range a.involved() {
+		if o.Doubt != nil {
+			return o
+		}
+	}
+	for _, o := range a.usedBefore {
 		if o.Doubt != nil {
 			return o
 		}

@@ -6,98 +6,62 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"iter"
 	"runtime/debug"
 	"slices"
-	"sync/atomic"
-	"time"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/wire"
 )
 
-// Handler is one run of one handler. What it does is kept in ops until it returns nil, together with what it changed on the
-// objects that it used; then all of it leaves as one bundle. An error drops the ops and undoes the changes. A wait inside
-// the handler is a save point: what it did before is sent, and an error undoes only what came after.
+// Handler is a piece of the game's code, from the moment when it is due until its outcome is known. It may take several
+// runs: run.go has what belongs to one of them, and retry.go says when there is another.
+//
+// Its life is Spawn, perform, finish and ended. The last of these either retries it, or tells its caller.
 type Handler struct {
-	s         *State
-	number    uint64
-	co        *coroutine
-	What      string // names it in errors and logs, if field is nil
-	Object    *Object
-	OwnerView *ownerView // it is a handler of o's owner view
-	used      []*Object  // objects that it found, named or made
-	builtOn   []*Object  // further objects whose writes it follows: see BuildOn
-	ops       []Op
-	rows      map[do.ID]int // where in ops a row is inserted or removed, unless that op was sent or undone
-	sent      bool          // something that it did has left: it cannot run again
-	wrote     bool          // it has sent changes before a wait
-	queried   bool          // it has read the database: see newWrite
-	listed    bool          // it has asked for a list of objects, and so may rely on having seen all: see expect.go
-	copies    []handlerCopy
-	runs      int       // number of runs before, which used values that had changed
-	Call      *Incoming // the call that it answers
-	From      Caller
+	s *State
 
-	usedSet  objectSet // the same as used, once it has waited: see uses
-	waited   bool      // other handlers have run since it started
-	failures uint64    // strays.failures when it last started or continued
-	skimmed  uint64    // the same of strays.skimmed
-	stale    error     // not nil: it has to run again, whatever it returns: see checkNamed
-	outdated error     // the same, but only if it can when it returns: see Outdated
-	torn     error     // not nil: its present transaction has lost a change: see tear
+	// What it runs: the On method of Field with Arg, or else Task. These are set before Spawn.
+	Field     *do.Field
+	Arg       []byte
+	Task      func(ctx context.Context) error
+	What      string     // names a Task in errors and logs
+	Object    *Object    // whose handler it is; nil: none
+	OwnerView *ownerView // not nil: it is a handler of the owner view of Object
 
-	saved map[savedField]bool // in dev mode: see NoteSaved
+	// What has started it. Call, timer and zone exclude each other.
+	Call     *Incoming       // the call that it answers
+	timer    *timerOfGame    // the timer that has fired
+	zone     *wire.ZoneState // the zone whose hook it is
+	tick     *ticker         // the game loop whose tick it is. A tick never waits, and has one run
+	From     Caller
+	cause    cause // on whose behalf it wakes zones; zero: that follows from the rest, see origin
+	steps    bool  // it handles an input, so its change may take the lane
+	forAI    bool  // it handles an event that this side was sent as the object's AI
+	missed   bool  // it handles a value that was set earlier, when this side was not told
+	reusable bool  // its method takes no context, so the game cannot have kept a reference to it
 
-	// One of the two: the On method of a field with its argument, or a function.
-	Field *do.Field
-	Arg   []byte
-	Task  func(ctx context.Context) error
+	// Who is told of its end.
+	After   func(error)     // is called once, when no other run follows
+	Refused func(err error) // tells a waiting caller why it failed; nil if Call is answered instead, or nobody waits
+	replied bool            // the caller of Call has been sent the error
 
-	parent context.Context // of the caller of Do; nil for handlers that the loop runs by itself
-	After  func(error)     // called at the end
+	lifetime
 
-	observer Observer // of this run; nil: none
-	reach    *Reach   // nil: nobody asks for it
+	// Its place among the other handlers.
+	number   uint64   // is new whenever it is spawned, and when it starts after a wait. No two handlers share one
+	arrival  uint64   // its number when it was first about to start, by which its line is sorted
+	queuedAt int64    // when a write of it was first queued; 0: never
+	busy     bool     // it counts in timer.busy
+	turn     *turn    // not nil: it is in its line, and has not started its next run
+	parking  *parking // not nil: it needs a zone that it may not wake
 
-	deadline int64 // of a handler that nobody waits for; 0: none
-	limit    atomic.Pointer[limit]
-	timeouts []timeout
+	run // the present run. Between two runs it is the next one, and still empty
 
-	timer     *timerOfGame // that has started it; nil: none
-	busy      bool         // it counts in timer.busy
-	tick      *ticker      // the game loop whose tick it is; nil: it is no tick
-	atomics   int          // calls of Atomic that have not returned
-	takes     int          // how often its ops were taken
-	blameless int          // runs that do not count either, because they built on a write that was refused
-	spared    int          // runs that do not count towards maxRuns, because an object went
-
-	timers    []*Timer // that its runs have started, while it may run again: see timeragain.go
-	tentative bool     // sent becomes false again if what it waits for is refused
-
-	zone        *wire.ZoneState // whose hook it is; nil: none
-	wakeUntil   int64           // until when it may wait for zones; 0: it has not yet
-	arrival     uint64          // its number in its first run
-	queuedAt    int64           // when a write of it was first queued; 0: never
-	turn        *turn           // what it waits for before it starts; nil: nothing
-	withdrawals int             // how often it has given way to writes that were then accepted
-
-	cause   cause    // zero: it follows from the rest, see origin
-	parking *parking // nil: it is not parked
-
-	ranObject bool  // this side was the AI of Object when the run started
-	movedAway bool  // the run has put an object in transit: see transit.go
-	movedTo   do.ID // the new parent of the last such object
-
-	steps    bool // it handles an input, so its change may take the lane
-	replied  bool // its caller has been sent its error
-	reusable bool // the game cannot have kept it
-	forAI    bool // it handles an event that this side was sent as the object's AI
-	missed   bool // the value was set earlier, when this side was not told
-
-	AwaitsTransaction bool            // it waits for its own transaction, which is why its objects are in doubt
-	Refused           func(err error) // tells a waiting caller why it failed; nil if call is answered instead, or nobody waits
+	// What outlasts a run.
+	retries    retries
+	usedBefore []*Object // the objects of the last run, until the next one starts
+	timers     []*Timer  // that its runs have started, while it may run again: see timeragain.go
 }
 
 // changeHandler returns the run of the On method of a state field that has changed, or of an event. Such runs come with every
@@ -150,175 +114,89 @@ type Incoming struct {
 	Acted    bool // its handler may have had an effect, so no other AI must run the call
 }
 
-// handlerContext is the context of a handler. Its deadline is that of the call that the handler answers. Only handlers that
-// were started by Do can be cancelled. Every wait ends at the deadline, and when the repository closes. Other goroutines
-// that were given the context, or one derived from it, learn of the deadline and of the handler's end.
-type handlerContext struct{ a *Handler }
-
-type callerKey struct{}
-
-type missedKey struct{}
-
-type againKey struct{}
-
-// Again reports whether the handler with this context is repeated, because somebody else had changed what it sets. Its
-// changes of objects were undone; other effects were not.
-func Again(ctx context.Context) bool {
-	again, _ := ctx.Value(againKey{}).(bool)
-	return again
-}
-
-// Missed reports whether the On method with this context handles a value that was set earlier and missed: while the object
-// was out of view, or because a message was lost (rule 167).
-func Missed(ctx context.Context) bool {
-	m, _ := ctx.Value(missedKey{}).(bool)
-	return m
-}
-
-// CallerOf returns the caller of the handler with this context.
-func CallerOf(ctx context.Context) Caller {
-	c, _ := ctx.Value(callerKey{}).(Caller)
-	return c
-}
-
-func (c handlerContext) Deadline() (time.Time, bool) {
-	if c.a.parent != nil {
-		return c.a.parent.Deadline()
-	}
-	if c.a.deadline != 0 {
-		return time.Unix(0, c.a.deadline), true
-	}
-	if c.a.Call == nil || c.a.Call.Deadline == 0 {
-		return time.Time{}, false
-	}
-	return time.Unix(0, c.a.Call.Deadline), true
-}
-
-// limit ends a handler's context for other goroutines. It is made when the first of them asks, which is rare.
-type limit struct {
-	context.Context
-	stop context.CancelFunc
-}
-
-func (c handlerContext) Done() <-chan struct{} {
-	if c.a.parent != nil {
-		return c.a.parent.Done()
-	}
-	at, ok := c.Deadline()
-	if !ok || c.a.s.Config.Now == nil {
-		return nil
-	}
-	if c.a.limit.Load() == nil {
-		l := &limit{}
-		l.Context, l.stop = context.WithTimeout(context.Background(), time.Duration(at.UnixNano()-c.a.s.Config.Now()))
-		if !c.a.limit.CompareAndSwap(nil, l) {
-			l.stop()
-		}
-	}
-	return c.a.limit.Load().Done()
-}
-
-// cancelled reports whether ctx can end a wait on the loop before its deadline. The context of a handler that was not
-// started by Do cannot.
-func cancelled(ctx context.Context) bool {
-	if h, ok := ctx.(handlerContext); ok && h.a.parent == nil {
-		return false
-	}
-	return ctx.Done() != nil
-}
-
-func (c handlerContext) Err() error {
-	switch {
-	case c.a.s.Scheduler.Closed.Load():
-		return context.Canceled
-	case c.a.parent != nil:
-		return c.a.parent.Err()
-	}
-	if l := c.a.limit.Load(); l != nil {
-		return l.Err()
-	}
-	return nil
-}
-
-func (c handlerContext) Value(key any) any {
-	switch key.(type) {
-	case handlerKey:
-		return c.a
-	case missedKey:
-		return c.a.missed
-	case againKey:
-		return c.a.runs > 0
-	case stateKey:
-		return c.a.s
-	case callerKey:
-		return c.a.From
-	}
-	if c.a.parent != nil {
-		return c.a.parent.Value(key)
-	}
-	return nil
-}
-
-// perform runs the handler on the current coroutine.
+// perform makes one run of the handler, on the current coroutine.
 func (a *Handler) perform() {
 	a.co = a.s.Scheduler.current
-	if a.runs == 0 {
-		a.arrival = a.number
-	}
-	if a.tick != nil && a.Object.inTransit() != nil { // the next one gets a larger dt
-		a.setBusy(false)
+	if !a.start() {
 		return
 	}
-	waited, err := a.awaitStart()
-	if err != nil {
-		a.setBusy(false)
-		a.ended(err)
-		return
-	}
-	if (a.runs > 0 || waited) && !a.expired() { // it will use the same objects
-		_ = a.AwaitDoubts() // if the repository is closed, the next wait fails
-		a.s.handlers++
-		a.number, a.used, a.usedSet, a.builtOn = a.s.handlers, nil, nil, nil
-		a.waited, a.wrote, a.queried, a.copies, a.failures, a.skimmed, a.stale, a.outdated = false, false, false, nil, 0, 0, nil, nil
-	}
-	if a.leaveLine(); a.expired() {
-		a.reject(&wire.Error{Code: wire.CodeTimeout})
-		return
-	}
-	if a.timer.orphaned() || a.passOn() {
-		a.setBusy(false)
-		a.releaseTimers()
-		return
-	}
-	if err := a.checkSpill(); err != nil {
-		a.setBusy(false)
-		a.ended(err)
-		return
-	}
-	a.awaitDoomed()
-	a.undoSuspects()
+
 	reply, err := a.invoke()
 	a.replaceTimers()
 	a.setBusy(false)
+
 	if a.tick != nil {
 		a.finishTick(err)
 		return
 	}
+	a.finish(reply, a.outcome(err))
+}
+
+// start waits until the run can begin. If it reports false, the handler has ended instead, or waits for a later run.
+func (a *Handler) start() bool {
+	if a.retries.total == 0 {
+		a.arrival = a.number
+	}
+	if a.tick != nil && a.Object.inTransit() != nil { // the next one gets a larger dt
+		a.setBusy(false)
+		return false
+	}
+
+	waited, err := a.awaitStart()
+	if err != nil {
+		a.setBusy(false)
+		a.ended(err)
+		return false
+	}
+
+	if (a.retries.total > 0 || waited) && !a.expired() {
+		_ = a.AwaitDoubts() // if the repository is closed, the next wait fails
+		a.s.handlers++
+		a.number = a.s.handlers
+		a.usedBefore = nil
+		a.waited = false // the game's code has seen nothing yet
+	}
+	a.leaveLine()
+
+	if a.expired() {
+		a.reject(&wire.Error{Code: wire.CodeTimeout})
+		return false
+	}
+	if a.timer.orphaned() || a.passOn() {
+		a.setBusy(false)
+		a.releaseTimers()
+		return false
+	}
+	if err := a.checkSpill(); err != nil {
+		a.setBusy(false)
+		a.ended(err)
+		return false
+	}
+
+	a.awaitDoomed()
+	a.undoSuspects()
+	return true
+}
+
+// outcome returns the error of a run whose code has returned err. That does not count if the run has to be repeated.
+func (a *Handler) outcome(err error) error {
 	if a.s.inherited > 0 && err != nil && a.repeatable() && !errors.Is(err, ErrPanic) {
 		err = cmp.Or(a.checkInherited(), err) // it may have drawn its error from an old value
 	}
-	if need, ok := errors.AsType[*asleepError](a.stale); ok {
+	if need, ok := errors.AsType[*asleepError](a.mustRetry); ok {
 		a.findWalker(need)
 	}
-	if a.stale != nil {
-		err = a.stale
-	} else if a.outdated != nil && a.hasRunsLeft() && !errors.Is(err, ErrPanic) {
-		err = a.outdated
+
+	if a.mustRetry != nil {
+		err = a.mustRetry
+	} else if a.mayRetry != nil && a.hasRunsLeft() && !errors.Is(err, ErrPanic) {
+		err = a.mayRetry
 	}
+
 	if a.s.Scheduler.Closed.Load() && !errors.Is(err, ErrClosed) {
 		err = errors.Join(err, ErrClosed)
 	}
-	a.finish(reply, err)
+	return err
 }
 
 // expired reports whether the handler answers a call that nobody waits for any more. To run it would keep a full process full.
@@ -430,25 +308,39 @@ func (a *Handler) answersByState() bool {
 	return a.Call != nil && a.s.port.Bundles() && a.Object != nil && !a.Object.UberDOG
 }
 
-// fail ends a handler with an error. If it may have drawn that from a write that is then refused, it runs again instead.
+// fail ends a run with an error. If the handler may have drawn that from a write that has no answer yet, its caller is
+// told only after that answer. If it is a refusal, the handler runs again instead.
 func (a *Handler) fail(err error) {
 	w := a.newWrite(false)
-	internal := a.parent == nil && (a.After != nil || a.Refused != nil) // the library acts on the error at once
-	if !w.repeats || internal || a.Object != nil && a.Object.Creating != nil || errors.Is(err, errStale) || errors.Is(err, ErrPanic) || isShed(err) || errors.Is(err, wire.CodeAsleep) ||
-		!slices.ContainsFunc(a.s.Writes.predecessorsOf(w), func(e earlier) bool { return e.depends && len(e.Ops) > 0 }) {
+	if !w.repeats || a.failsAtOnce(err) || !a.s.Writes.dependsOnChanges(w) {
 		a.ended(err)
 		return
 	}
+
 	if a.answersByState() {
 		reply, _ := PublicReply(a.Call, err)
 		w.Call, w.Reply, w.Owner = a.Call, &reply, a.Object
 	}
 	whenSettled(a.s.Writes.Emit(nil, w), func(refused error) {
-		if !builtOnRefused(refused) || !a.runAgain(staleness(refused)) {
-			a.replied = w.Reply != nil && refused == nil
-			a.ended(err)
+		if builtOnRefused(refused) && a.retry(retryable(refused)) {
+			return
 		}
+		a.replied = w.Reply != nil && refused == nil
+		a.ended(err)
 	})
+}
+
+// failsAtOnce reports whether an error holds whatever becomes of earlier writes, or cannot wait for their answers.
+func (a *Handler) failsAtOnce(err error) bool {
+	internal := a.parent == nil && (a.After != nil || a.Refused != nil) // the library acts on the error at once
+	creating := a.Object != nil && a.Object.Creating != nil
+	return internal || creating || errors.Is(err, errStale) || errors.Is(err, ErrPanic) || isShed(err) ||
+		errors.Is(err, wire.CodeAsleep)
+}
+
+// dependsOnChanges reports whether a new write would be refused with an unanswered one that changes something.
+func (ws *writes) dependsOnChanges(w *Write) bool {
+	return slices.ContainsFunc(ws.predecessorsOf(w), func(e earlier) bool { return e.depends && len(e.Ops) > 0 })
 }
 
 // awaitDoomed lets the last handler of an object wait for the writes that changed it together with others. They are likely to be
@@ -479,12 +371,12 @@ func (a *Handler) ended(err error) {
 		a.leaveLine()
 		return
 	}
-	if err != nil && a.runAgain(err) {
+	if err != nil && a.retry(err) {
 		return
 	}
 	err = a.unlessRefused(err)
 	if err != nil && !a.timer.orphaned() {
-		if a.spared > 0 && errors.Is(err, ErrNoObject) { // the first run has failed with the State's answer
+		if a.retries.gone > 0 && errors.Is(err, ErrNoObject) { // the first run has failed with the State's answer
 			err = fmt.Errorf("%w: %w", err, &wire.Error{Code: wire.CodeNoObject})
 		}
 		if a.refuse(err) {
@@ -508,8 +400,8 @@ func (a *Handler) ended(err error) {
 
 // gatherAll appends what changed on the objects that the handler used.
 func (a *Handler) gatherAll() error {
-	if a.stale != nil {
-		return a.stale
+	if a.mustRetry != nil {
+		return a.mustRetry
 	}
 	if a.torn != nil {
 		return a.torn
@@ -593,7 +485,7 @@ func (a *Handler) answer(reply []byte, err error) {
 	if err == nil && a.Call != nil {
 		a.s.port.AnswerCall(a.Call, a.Call.reply(reply))
 	}
-	a.ended(staleness(err))
+	a.ended(retryable(err))
 }
 
 func (in *Incoming) reply(result []byte) wire.CallReply {
@@ -759,10 +651,10 @@ func (a *Handler) sendAndWait(ops []Op, w *Write, wait *Waiter) error {
 			a.NoteSaved(f.id, f.number)
 		}
 	}
-	if err = staleness(err); errors.Is(err, errStale) {
+	if err = retryable(err); errors.Is(err, errStale) {
 		a.sent = before
 		if builtOnRefused(err) && a.repeatable() { // the game may take the error for that of its request, and replace it
-			a.stale = err
+			a.mustRetry = err
 		}
 	}
 	return err
@@ -787,30 +679,6 @@ func (a *Handler) undoAfter(n int) {
 	}
 	a.ops = a.ops[:n]
 	a.torn = nil
-}
-
-// involved returns the objects that the handler used.
-func (a *Handler) involved() iter.Seq[*Object] {
-	return func(yield func(*Object) bool) {
-		if a.Object != nil && !yield(a.Object) {
-			return
-		}
-		for _, o := range a.used {
-			if !yield(o) {
-				return
-			}
-		}
-	}
-}
-
-// Used returns the ids of the objects that the handler has used.
-func (a *Handler) Used() (ids []do.ID) {
-	for o := range a.involved() {
-		if !o.UberDOG {
-			ids = append(ids, o.ID)
-		}
-	}
-	return ids
 }
 
 // Change names objects that the handler has kept from earlier, so that its changes there leave with the rest. Its own

@@ -37,7 +37,7 @@ type openWrites struct {
 
 // order is the place of a write among the others.
 type order struct {
-	by      *Handler // the handler that built it on the objects that it used; nil: it only keeps its place, whatever was refused
+	by      *Handler // that built it on the objects that it used; nil: it only keeps its place, whatever was refused
 	repeats bool     // that handler can run again
 	sends   bool     // messages to others follow it
 	about   *Object  // a request about this object follows it; nil: none
@@ -259,7 +259,7 @@ func (ws *writes) enlist(w *Write) {
 		}
 	}
 	// Others pass a handler that only reads, until it has had to run again.
-	if a := w.by; a != nil && a.tick == nil && (w.Lead() != nil || a.runs > 0) {
+	if a := w.by; a != nil && a.tick == nil && (w.Lead() != nil || a.retries.total > 0) {
 		for o := range a.involved() {
 			if n := len(o.Unanswered); n == 0 || o.Unanswered[n-1] != w {
 				add(&o.openWrites().readers)

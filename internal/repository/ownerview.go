@@ -116,7 +116,10 @@ func (v *ownerView) runLifeHandler(l Life) {
 	run := [...]func(context.Context, *do.Instance) error{
 		Generate: v.behaviour.Generate, Disable: v.behaviour.Disable, Delete: v.behaviour.Delete,
 	}[l]
-	v.o.s.Spawn(&Handler{What: lifeNames[l], Object: v.o, OwnerView: v, Task: func(ctx context.Context) error { return run(ctx, v.inst) }})
+	v.o.s.Spawn(&Handler{
+		What: lifeNames[l], Object: v.o, OwnerView: v,
+		Task: func(ctx context.Context) error { return run(ctx, v.inst) },
+	})
 }
 
 // checkUnchanged is the error of a handler that set fields of an owner view, which are never sent.

@@ -67,8 +67,7 @@ func (a *Handler) park(need *asleepError) bool {
 		return false
 	}
 
-	a.wakeUntil = 0
-	a.blameless++
+	a.retries.wakeUntil = 0
 	a.joinLine().blocked = true
 	a.s.Writes.turns.waiting--
 	if a.isOnGenerate() {
@@ -238,7 +237,7 @@ func (a *Handler) meetParked() error {
 	if set == nil {
 		return nil
 	}
-	if a.runs > 0 { // one may have been parked during its last run, and will find it in the line
+	if a.retries.total > 0 { // one may have been parked during its last run, and will find it in the line
 		a.s.recheckParked(a.Object)
 		return nil
 	}
@@ -354,8 +353,8 @@ func (s *State) sendCall(ctx context.Context, callee *Object, f *do.Field, arg [
 		need.unknown = !s.pages(at.Parent)
 		if !sent && a.wanted() {
 			a.sent = false
-			a.stale = fmt.Errorf("repository: %s: %w", r.what, need)
-			return nil, a.stale
+			a.mustRetry = fmt.Errorf("repository: %s: %w", r.what, need.retry())
+			return nil, a.mustRetry
 		}
 		if err := a.parkInCall(ctx, need); err != nil {
 			return nil, fmt.Errorf("repository: %s: %w", r.what, err)

@@ -229,6 +229,9 @@ type asleepError struct {
 
 func (e *asleepError) first() do.Location { return do.Location{Parent: e.parent, Zone: e.zones[0]} }
 
+// retry returns the error for a run that is to be repeated when the zones are awake.
+func (e *asleepError) retry() error { return &retryError{cause: retryZoneAsleep, err: e} }
+
 // with adds the zones of a later look, as far as one wait is enough for all. e may be nil.
 func (e *asleepError) with(later *asleepError) *asleepError {
 	if e == nil {
@@ -293,11 +296,11 @@ func (s *State) look(parent do.ID, zones []do.Zone, subject *Object) {
 	}
 	e.subject = subject
 
-	switch first, ok := errors.AsType[*asleepError](a.stale); {
+	switch first, ok := errors.AsType[*asleepError](a.mustRetry); {
 	case a.tick != nil:
 		a.sawHalf(e)
-	case a.stale == nil:
-		a.stale = fmt.Errorf("repository: %w", e)
+	case a.mustRetry == nil:
+		a.mustRetry = fmt.Errorf("repository: %w", e.retry())
 	case ok:
 		_ = first.with(e) // which changes it in place
 	}
@@ -338,8 +341,8 @@ func (a *Handler) checkStep(o *Object, to do.Location) error {
 	case a.tick != nil:
 		return need.inTick()
 	case a.repeatable():
-		a.stale = fmt.Errorf("repository: %w", need)
-		return a.stale
+		a.mustRetry = fmt.Errorf("repository: %w", need.retry())
+		return a.mustRetry
 	}
 	return fmt.Errorf("zone %s: %w", to, errNotHeld)
 }
@@ -393,7 +396,7 @@ func (s *State) awaitZones(e *asleepError, why wire.WakeReasons, until int64) *W
 
 // waitsForZones lets the next run of a handler wait for the zones that it needs. It reports false if there is to be none.
 func (a *Handler) waitsForZones(e *asleepError) bool {
-	a.wakeUntil = cmp.Or(a.wakeUntil, a.s.now+int64(wakePatience))
+	a.retries.wakeUntil = cmp.Or(a.retries.wakeUntil, a.s.now+int64(wakePatience))
 	if e.unknown {
 		return a.park(e)
 	}
@@ -405,12 +408,11 @@ func (a *Handler) waitsForZones(e *asleepError) bool {
 	if why == 0 {
 		return a.park(e)
 	}
-	if a.s.now >= a.wakeUntil {
+	if a.s.now >= a.retries.wakeUntil {
 		return false
 	}
 
-	a.blameless++
-	a.putOff(a.s.awaitZones(e, why, a.wakeUntil))
+	a.putOff(a.s.awaitZones(e, why, a.retries.wakeUntil))
 	return true
 }
 

@@ -48,5 +48,5 @@ func (a *Handler) checkSpill() error {
 	}
 
 	// It is not known which zone the handler needs, so no zone that wakes must end its wait. No AI runs this parent.
-	return &asleepError{parent: do.NewID(0, 1, 1), zones: []do.Zone{0}, unknown: true}
+	return (&asleepError{parent: do.NewID(0, 1, 1), zones: []do.Zone{0}, unknown: true}).retry()
 }

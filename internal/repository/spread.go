@@ -83,7 +83,7 @@ func (sp *spread) due() int64 {
 func (sp *spread) schedule() {
 	s := sp.s
 	t := s.Timers.Add(max(sp.due(), s.now+1), 0, func() {
-		a := &Handler{What: sp.name, tick: sp.ticker, sent: true}
+		a := sp.newHandler(nil)
 		a.Task = func(ctx context.Context) error { sp.run(ctx, a); return nil }
 		s.Spawn(a)
 	})

@@ -146,7 +146,8 @@ func (s *State) Setup(cfg Config, p port) {
 	s.Config, s.port, s.cache.size = cfg, p, cfg.Cache
 	s.Objects, s.zones = make(map[do.ID]*Object), make(map[do.ID]*parentZones)
 	s.byType, s.byZone, s.EverOwned = make(index[reflect.Type]), make(index[do.Location]), make(objectSet)
-	s.Writes.held, s.Writes.rows, s.Writes.turns.lines = make(objectSet), make(map[do.ID]*Object), make(map[line][]*Handler)
+	s.Writes.held, s.Writes.rows = make(objectSet), make(map[do.ID]*Object)
+	s.Writes.turns.lines = make(map[line][]*Handler)
 	s.places, s.found = make(places), make(map[reflect.Type][]*Object)
 	s.listings, s.advised = make(map[listing]bool), make(map[string]bool)
 	s.spills = make(spills)
@@ -202,7 +203,10 @@ func (s *State) Do(parent context.Context, fn func(ctx context.Context) error, d
 		}
 		return
 	}
-	s.Spawn(&Handler{What: taskName, Task: fn, parent: parent, After: done, cause: s.inheritedCause(parent)})
+
+	a := &Handler{What: taskName, Task: fn, After: done, cause: s.inheritedCause(parent)}
+	a.parent = parent
+	s.Spawn(a)
 	s.Scheduler.Drain()
 }
 

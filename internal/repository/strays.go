@@ -207,9 +207,10 @@ func (o *Object) checkNamed(found bool) {
 	}
 	a, err := o.s.Scheduler.Handler()
 	switch {
-	case err == nil && !a.waited && a.repeatable() && a.runs-a.blameless+1 < maxRuns:
+	case err == nil && !a.waited && a.repeatable() && a.retries.counted+a.retries.gone+1 < maxRuns:
 		if o.UndoSuspect() {
-			a.stale = fmt.Errorf("repository: it used %s: %w: %w", o, errStale, &wire.Error{Code: wire.CodeConflict})
+			conflict := stale(retryUntracked, &wire.Error{Code: wire.CodeConflict})
+			a.mustRetry = fmt.Errorf("repository: it used %s: %w", o, conflict)
 		}
 	case found:
 		o.UndoSuspect()

@@ -14,9 +14,9 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// A tick is one run of a game loop. It is a Handler that never waits and is never undone or repeated. Its changes leave as one
-// write for each object, so that a refusal concerns that object alone. It may therefore not change what the database keeps, except
-// inside Atomic.
+// A tick is one run of a game loop. It is a Handler that never waits and is never undone or repeated. Its changes leave
+// as one write for each object, so that a refusal concerns that object alone. It may therefore not change what the
+// database keeps, except inside Atomic.
 
 var (
 	// ErrTick is wrapped by errors about what a tick cannot do.
@@ -78,9 +78,14 @@ func (s *State) StartTicks(period time.Duration, fn func(ctx context.Context, dt
 		}
 		return nil
 	}
-	x := s.gameTimer(t.period, t.period, func() *Handler { return &Handler{What: t.name, Task: task, tick: t, sent: true} })
+	x := s.gameTimer(t.period, t.period, func() *Handler { return t.newHandler(task) })
 	x.keepsPhase, x.yields, x.patience = true, s.Config.Writing, maxYield*t.period
 	return x
+}
+
+// newHandler returns one tick of the game loop. Its run counts as sent from the start, since it is never repeated.
+func (t *ticker) newHandler(task func(context.Context) error) *Handler {
+	return &Handler{What: t.name, Task: task, tick: t, run: run{sent: true}}
 }
 
 // announceDue adds the timetable of the running tick to its sets, so that agents can read inputs just before the next
@@ -419,51 +424,4 @@ func (a *Handler) checkDecided() error {
 		}
 	}
 	return nil
-}
-
-// A request other than a query keeps its handler from running again, because it may have changed something. Transact knows better.
-
-// Query runs fn, whose requests change nothing, so that the handler can still run again.
-func (a *Handler) Query(fn func()) {
-	sent, tentative := a.sent, a.sendsTentatively()
-	fn()
-	a.tentative = tentative
-	a.sent, a.queried = sent || a.wrote, true
-}
-
-// Attempt runs fn, whose requests change nothing if it fails with CodeConflict. A handler that returns that error can run again.
-func (a *Handler) Attempt(fn func() error) error {
-	sent, tentative := a.sent, a.sendsTentatively()
-	err := fn()
-	a.tentative = tentative
-	if errors.Is(err, wire.CodeConflict) && !errors.Is(err, wire.CodeUnknown) && !errors.Is(err, errStale) {
-		a.sent, a.queried = sent || a.wrote, true
-		return staleness(err)
-	}
-	return err
-}
-
-// Repeatable reports whether the handler has sent nothing that would keep it from running again.
-func (a *Handler) Repeatable() bool { return a.repeatable() }
-
-// Outdated notes that the handler has read values that had been replaced, and returns the conflict. It will run again whatever it
-// returns, if it still can by then.
-func (a *Handler) Outdated(what string) error {
-	a.outdated = fmt.Errorf("repository: %w", staleness(clusterError{&wire.Error{Code: wire.CodeConflict, Text: what + " was changed by another process"}}))
-	return a.outdated
-}
-
-// hasRunsLeft reports whether a conflict would make the handler run again.
-func (a *Handler) hasRunsLeft() bool {
-	return a.repeatable() && a.runs-a.spared-a.blameless+1 < maxRuns
-}
-
-// HasChanges reports whether one of the handler's objects has changes that a wait would send.
-func (a *Handler) HasChanges() bool {
-	for o := range a.involved() {
-		if o.changedField() != nil {
-			return true
-		}
-	}
-	return false
 }

@@ -116,7 +116,8 @@ func (s *State) After(d time.Duration, fn func(ctx context.Context) error) *Time
 
 // Every runs fn as a handler each d. Missed runs are not repeated, and a run is left out while the one before waits for its turn.
 func (s *State) Every(d time.Duration, fn func(ctx context.Context) error) *Timer {
-	return s.gameTimer(int64(d), int64(max(d, time.Millisecond)), func() *Handler { return &Handler{What: taskName, Task: fn} })
+	every := int64(max(d, time.Millisecond))
+	return s.gameTimer(int64(d), every, func() *Handler { return &Handler{What: taskName, Task: fn} })
 }
 
 func (s *State) gameTimer(after, every int64, run func() *Handler) *Timer {

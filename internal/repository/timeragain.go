@@ -12,7 +12,7 @@ import "slices"
 // timerOrigin says which run of a handler has started a timer.
 type timerOrigin struct {
 	by     *Handler
-	run    int // Handler.runs at that time
+	run    int // the index of that run
 	at     int64
 	stack  callStack
 	missed bool // the timer was due, and has not fired
@@ -24,7 +24,7 @@ func (s *State) noteTimer(t *Timer) {
 	if a == nil || (len(a.timers) == 0 && !a.repeatable()) {
 		return
 	}
-	t.game.origin = &timerOrigin{by: a, run: a.runs, at: s.now, stack: callers()}
+	t.game.origin = &timerOrigin{by: a, run: a.retries.total, at: s.now, stack: callers()}
 	a.timers = append(a.timers, t)
 }
 
@@ -47,7 +47,7 @@ func (t *Timer) holdBack() bool {
 	}
 
 	a, limit := from.by, from.at+maxHeld
-	waits := from.run == a.runs && a.co != nil && a.co.Run == a
+	waits := from.run == a.retries.total && a.co != nil && a.co.Run == a
 	if !a.mayRunAgain() || (waits && s.now >= limit) {
 		from.missed = false
 		return false
@@ -74,7 +74,7 @@ func (a *Handler) replaceTimers() {
 		return
 	}
 
-	undone := func(t *Timer) bool { return t.game.origin.run < a.runs }
+	undone := func(t *Timer) bool { return t.game.origin.run < a.retries.total }
 	if undone(a.timers[0]) {
 		type key struct {
 			line   string

@@ -270,7 +270,7 @@ func (a *Handler) followsObject() bool {
 		return a.timer.ran
 	case a.isOnGenerate():
 		// Its first run was undone. Unless the object stays in view here, the next AI's run is the only one.
-		return a.runs > 0 && !a.Object.Visible && !a.Object.Owned
+		return a.retries.total > 0 && !a.Object.Visible && !a.Object.Owned
 	}
 	return a.forAI || a.Refused != nil || a.handlesInput()
 }
@@ -280,7 +280,6 @@ func (a *Handler) followsObject() bool {
 func (a *Handler) awaitStart() (waited bool, err error) {
 	o := a.Object
 	a.ranObject = o != nil && o.Runs
-	a.movedAway = false
 	if err := a.meetParked(); err != nil {
 		return false, err
 	}
@@ -293,7 +292,7 @@ func (a *Handler) awaitStart() (waited bool, err error) {
 	waited, err = a.awaitTurn()
 	left := err == nil && o != nil && o.wentToAnotherAI() && a.followsObject()
 	if left || (inTransit && errors.Is(err, errStale)) {
-		err = &transitError{cause: clusterError{&wire.Error{Code: wire.CodeGone}}}
+		err = transitError(nil, clusterError{&wire.Error{Code: wire.CodeGone}})
 	}
 	return waited, err
 }
@@ -317,34 +316,16 @@ func (s *State) holdsForTransit(r Runnable) bool {
 	return t != nil
 }
 
-// transitError is the error of a handler that cannot act here, because an object is going or has gone to another AI.
-// It is no fault of the game, and is not logged.
-type transitError struct {
-	until *transit // after which the handler can run again; nil: it cannot
-	cause error
+// transitError returns the error of a handler that cannot act here, because an object is going or has gone to another
+// AI. It can run again after until, unless that is nil.
+func transitError(until *transit, err error) error {
+	return &retryError{cause: retryTransit, err: err, until: until}
 }
 
-func (e *transitError) Error() string   { return e.cause.Error() }
-func (e *transitError) Unwrap() []error { return []error{errStale, e.cause} }
-
+// isTransit reports whether an error is a transitError. That is no fault of the game, and is not logged.
 func isTransit(err error) bool {
-	_, is := errors.AsType[*transitError](err)
-	return is
-}
-
-// waitsForTransit lets the next run of a handler wait for a transit. It reports false if there is to be none.
-func (a *Handler) waitsForTransit(e *transitError) bool {
-	if e.until == nil {
-		return false
-	}
-
-	// A transit that the run has begun itself has ended with its rollback, and the next run would begin it again. So
-	// that run counts, or the handler would be repeated for ever.
-	if !e.until.wait.Settled {
-		a.blameless++
-		a.putOff(&e.until.wait)
-	}
-	return true
+	e, ok := errors.AsType[*retryError](err)
+	return ok && e.cause == retryTransit
 }
 
 // lookAbroad is called when the running handler lists what is below a parent. If that is another AI's, and the handler
@@ -401,8 +382,8 @@ func (a *Handler) usedTransit(parent do.ID) *transit {
 
 // failForTransit undoes the running handler, whatever it returns.
 func (a *Handler) failForTransit(until *transit) {
-	if a.stale == nil {
-		a.stale = fmt.Errorf("repository: %w", &transitError{until: until, cause: errHandedOver})
+	if a.mustRetry == nil {
+		a.mustRetry = fmt.Errorf("repository: %w", transitError(until, errHandedOver))
 	}
 }
 
@@ -425,7 +406,7 @@ func (a *Handler) checkLatestInTransit() error {
 		}
 
 		if t := p.Object.inTransit(); t != nil && !a.sendsAway(t.o) {
-			return fmt.Errorf("repository: save %s: %w", p.Object, &transitError{until: t, cause: errHandedOver})
+			return fmt.Errorf("repository: save %s: %w", p.Object, transitError(t, errHandedOver))
 		}
 	}
 	return nil

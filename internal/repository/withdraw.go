@@ -197,7 +197,8 @@ func (ws *writes) costly(w *Write) bool {
 // withdraw takes a bound write out of the way, if its time has come.
 func (ws *writes) withdraw(w *Write, bound map[*Write]*Write) {
 	refused := w.withDependents()
-	if ws.age(bound[w]) < maxStuck && (w.by.withdrawals >= maxWithdrawals || slices.ContainsFunc(refused, ws.costly)) {
+	onlySlow := ws.age(bound[w]) < maxStuck
+	if onlySlow && (w.by.retries.gaveWay >= maxWithdrawals || slices.ContainsFunc(refused, ws.costly)) {
 		return
 	}
 	if slices.ContainsFunc(refused, func(x *Write) bool { return x.by != nil && x.by.deadline != 0 }) {
@@ -309,7 +310,7 @@ func (a *Handler) putOff(stuck *Write) {
 	t.blocked, stuck.putsOff = true, true
 	stuck.Done = append(stuck.Done, func(err error) {
 		if a.turn == t && err == nil {
-			a.withdrawals++
+			a.retries.gaveWay++
 		}
 		t.blocked = false
 		t.wake(d)
@@ -365,7 +366,7 @@ func (a *Handler) awaitTurn() (waited bool, err error) {
 	if a.turn == nil && (len(ts.lines) == 0 || ts.lines[a.line()] == nil) && a.Object.inTransit() == nil {
 		return false, nil
 	}
-	if a.turn == nil && a.runs == 0 && ts.waiting >= maxQueued {
+	if a.turn == nil && a.retries.total == 0 && ts.waiting >= maxQueued {
 		return false, errTooManyQueued
 	}
 	t, timer, follows := a.joinLine(), a.timer, a.followsObject()
@@ -391,7 +392,7 @@ func (a *Handler) awaitTurn() (waited bool, err error) {
 	case errors.Is(err, ErrUnanswered): // which would say that the outcome is unknown
 		err = fmt.Errorf("%w: %w", NotDone(err), &wire.Error{Code: wire.CodeTimeout})
 	case err == nil && !a.wanted():
-		err = staleness(clusterError{&wire.Error{Code: wire.CodeGone}})
+		err = retryable(clusterError{&wire.Error{Code: wire.CodeGone}})
 	}
 	return true, err
 }

@@ -402,7 +402,7 @@ func (ws *writes) tell(w *Write) {
 		f(w.err)
 	}
 	if run != nil {
-		run.ended(staleness(w.err))
+		run.ended(retryable(w.err))
 	}
 }
 

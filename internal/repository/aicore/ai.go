@@ -512,7 +512,10 @@ func (a *AI) receiveCall(b *wire.Call) {
 	o.GenerateNow()
 	f := o.Class.Field(b.Field)
 	o.Tell(repository.Called, f, nil, b.Args)
-	a.Spawn(&repository.Handler{Object: o, Field: f, Arg: bytes.Clone(b.Args), Call: in, From: repository.Caller{Channel: b.Caller, Account: b.Account}})
+	a.Spawn(&repository.Handler{
+		Object: o, Field: f, Arg: bytes.Clone(b.Args),
+		Call: in, From: repository.Caller{Channel: b.Caller, Account: b.Account},
+	})
 }
 
 // AnswerCall answers a call directly, without a State.

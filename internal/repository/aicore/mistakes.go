@@ -158,5 +158,8 @@ func (m *mistakes) checkMove(w *repository.Write, move *repository.Op) {
 }
 
 func (m *mistakes) reportMissing(verb string, o *repository.Object, parent do.ID) {
-	m.a.Spawn(&repository.Handler{What: verb + " " + o.String(), Task: func(ctx context.Context) error { return m.checkParentExists(ctx, verb, parent) }})
+	m.a.Spawn(&repository.Handler{
+		What: verb + " " + o.String(),
+		Task: func(ctx context.Context) error { return m.checkParentExists(ctx, verb, parent) },
+	})
 }

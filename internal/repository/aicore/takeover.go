@@ -228,7 +228,10 @@ func (a *AI) receiveOwnerAway(b *wire.OwnerAway) {
 	if b.Away {
 		what = "OnOwnerAway"
 	}
-	a.Spawn(&repository.Handler{What: what, Object: o, Task: func(ctx context.Context) error { return o.Behaviour.Owner(ctx, o.Instance, b.Away) }})
+	a.Spawn(&repository.Handler{
+		What: what, Object: o,
+		Task: func(ctx context.Context) error { return o.Behaviour.Owner(ctx, o.Instance, b.Away) },
+	})
 }
 
 func (a *AI) receiveDeleted(from do.Channel, b *wire.Deleted) {

@@ -77,7 +77,10 @@ func (ts *transactions) Transact(ctx context.Context, fn func() error, objects [
 	h.AwaitsTransaction = false
 	if errors.Is(err, wire.CodeUnknown) {
 		if !errors.Is(err, repository.ErrClosed) {
-			a.Spawn(&repository.Handler{What: "outcome", Task: func(ctx context.Context) error { return ts.findOut(ctx, t) }})
+			a.Spawn(&repository.Handler{
+				What: "outcome",
+				Task: func(ctx context.Context) error { return ts.findOut(ctx, t) },
+			})
 		}
 		return err
 	}

@@ -54,7 +54,10 @@ func (a *AI) FarGrid(o *repository.Object) (do.Grid, bool) {
 	}
 	if g.waiting == nil && a.Now()-g.asked >= farGridAge {
 		g.waiting = map[*repository.Object]do.Location{}
-		a.Spawn(&repository.Handler{What: "grid", Task: func(ctx context.Context) error { a.askGrid(ctx, parent, g); return nil }})
+		a.Spawn(&repository.Handler{
+			What: "grid",
+			Task: func(ctx context.Context) error { a.askGrid(ctx, parent, g); return nil },
+		})
 	}
 	if g.waiting != nil {
 		g.waiting[o] = o.At

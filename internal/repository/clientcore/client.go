@@ -484,7 +484,10 @@ func (c *Client) receiveCalled(f *wire.ClientCalled) {
 	o.GenerateNow()
 	o.Tell(repository.Called, o.Class.Field(f.Field), nil, f.Args)
 	in.ID = o.ID
-	c.Spawn(&repository.Handler{Object: o, OwnerView: o.Answering(f.Field), Field: o.Class.Field(f.Field), Arg: bytes.Clone(f.Args), Call: in})
+	c.Spawn(&repository.Handler{
+		Object: o, OwnerView: o.Answering(f.Field), Field: o.Class.Field(f.Field), Arg: bytes.Clone(f.Args),
+		Call: in,
+	})
 }
 
 // AnswerCall answers a call. After the end of the session the agent does that, and in a later one the number means another call.

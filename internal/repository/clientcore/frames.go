@@ -362,7 +362,10 @@ func (c *Client) receiveCaughtUp(f *wire.ClientCaughtUp) {
 	c.loseUnanswered()
 	switch {
 	case c.cc.CaughtUp != nil:
-		c.Spawn(&repository.Handler{What: "caught up", Task: func(ctx context.Context) error { return c.cc.CaughtUp(ctx, f.Missed) }})
+		c.Spawn(&repository.Handler{
+			What: "caught up",
+			Task: func(ctx context.Context) error { return c.cc.CaughtUp(ctx, f.Missed) },
+		})
 	case f.Missed > 0:
 		c.Report(fmt.Errorf("repository: %d events were missed while nothing was read", f.Missed))
 	}
@@ -378,7 +381,10 @@ func (c *Client) receiveDraining(f *wire.ClientDraining) {
 	if f.Until != 0 {
 		until = time.Unix(0, f.Until)
 	}
-	c.Spawn(&repository.Handler{What: "draining", Task: func(ctx context.Context) error { return c.cc.Draining(ctx, until, f.To) }})
+	c.Spawn(&repository.Handler{
+		What: "draining",
+		Task: func(ctx context.Context) error { return c.cc.Draining(ctx, until, f.To) },
+	})
 }
 
 // receiveEnter takes an object into view.

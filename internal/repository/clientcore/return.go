@@ -222,7 +222,10 @@ func (c *Client) tellConnected(connected bool) {
 		return
 	}
 	if c.connected = connected; c.cc.Connected != nil {
-		c.Spawn(&repository.Handler{What: "connected", Task: func(ctx context.Context) error { return c.cc.Connected(ctx, connected) }})
+		c.Spawn(&repository.Handler{
+			What: "connected",
+			Task: func(ctx context.Context) error { return c.cc.Connected(ctx, connected) },
+		})
 	}
 }
 
