@@ -39,9 +39,9 @@ type scheduler struct {
 	order    []*coroutine // all, in the order of their creation, so that closing is deterministic
 	current  *coroutine
 	draining bool
-	Closed   atomic.Bool // also read by contexts on other goroutines
-	Paused   bool        // no handler runs: all wait in held
-	held     []Runnable
+	Closed   atomic.Bool           // also read by contexts on other goroutines
+	Paused   bool                  // no handler runs: all wait at pause
+	pause    gate                  // is always closed: Release replaces it
 	HoldBack func(r Runnable) bool // takes what must not run now; nil: nothing
 	running  atomic.Uint64         // the goroutine of the running coroutine; 0: the loop itself
 
@@ -79,7 +79,7 @@ func (d *scheduler) Drain() {
 		d.ready[i] = Runnable{}
 		switch {
 		case (d.Paused || d.halted.Load()) && r.Step == nil:
-			d.held = append(d.held, r)
+			d.pause.add(r)
 		case d.HoldBack != nil && d.HoldBack(r):
 		case r.Step != nil:
 			r.Step()
@@ -109,8 +109,9 @@ func (d *scheduler) progress() {
 
 // Release ends a pause. What waited runs first, in its order.
 func (d *scheduler) Release() {
-	d.ready = append(d.ready, d.held...)
-	d.Paused, d.held = false, nil
+	d.Paused = false
+	d.pause.open(d)
+	d.pause = gate{}
 }
 
 // enter resumes a coroutine until its handler returns or waits.

@@ -19,6 +19,8 @@ const MaxDoubtful = 256
 // their order, since they would use old values and replace newer ones. So do handlers that were already waiting for
 // something else.
 type doubt struct {
+	gate // is open when no reason is left, or the object is gone
+
 	o            *Object
 	Asked        uint32            // context of the GetAll that will answer LinkLost; 0: not sent
 	LinkLost     bool              // the link was lost, or values came in an unknown order: the State has to say what it has
@@ -28,8 +30,7 @@ type doubt struct {
 	writes       bool              // own writes with a number above after have no answer: see unanswered.go
 	after        uint64
 	requests     Waitlist // wait until LinkLost is over: see awaitReport
-	queue        []Runnable
-	starts       int // handlers in queue that have not begun, without OnGenerate, OnDisable and OnDelete
+	starts       int      // handlers in queue that have not begun, without OnGenerate, OnDisable and OnDelete
 }
 
 // OpenTransaction is the effect on one object of a transaction without an outcome.
@@ -144,7 +145,7 @@ func (s *State) HoldBack(r Runnable) bool {
 		}
 		d.starts++
 	}
-	d.queue = append(d.queue, r)
+	d.add(r)
 	return true
 }
 
@@ -211,9 +212,7 @@ func (d *doubt) Settle() {
 	o.Doubt = nil
 	o.s.Doubts--
 	o.checkHeld()
-	for _, r := range d.queue {
-		o.s.Scheduler.Enqueue(r)
-	}
+	d.open(&o.s.Scheduler)
 }
 
 // end is called when the object is gone. Handlers that wait in the middle continue and find that out. Those that had
@@ -230,22 +229,26 @@ func (d *doubt) end() {
 	}
 	o.s.inherited -= d.inherited
 	d.requests.Wake(o.s)
-	for _, r := range d.queue {
+
+	waiting := d.queue
+	d.queue = nil
+	for _, r := range waiting {
 		switch a := r.start; {
 		case a == nil || a.ofLife():
-			o.s.Scheduler.Enqueue(r)
+			d.add(r)
 		case a.Call != nil || a.Refused != nil:
 			a.reject(&wire.Error{Code: wire.CodeGone})
 		case !a.passOn():
 			a.recycle()
 		}
 	}
+	d.open(&o.s.Scheduler)
 }
 
 // AwaitDoubts waits until no object of the handler is in doubt.
 func (a *Handler) AwaitDoubts() error {
 	for o := a.objectInDoubt(); o != nil; o = a.objectInDoubt() {
-		o.Doubt.queue = append(o.Doubt.queue, Runnable{resume: a.co})
+		o.Doubt.add(Runnable{resume: a.co})
 		if !a.s.Scheduler.suspend(a.co) {
 			return ErrClosed
 		}

@@ -89,6 +89,7 @@ func (o *Object) deferGenerate() bool {
 		return false
 	}
 	o.Deferred = true
+	o.generation = new(gate)
 	s.deferred = append(s.deferred, o)
 	if len(s.deferred) == 1 {
 		s.Timers.Add(s.nextGenerate, 0, s.generateNext)
@@ -120,11 +121,7 @@ func (o *Object) GenerateNow() {
 	}
 	o.Deferred = false
 	o.runGenerate()
-	handlers := o.DeferredHandlers
-	o.DeferredHandlers = nil
-	for _, a := range handlers {
-		o.s.Spawn(a)
-	}
+	o.generation.open(&o.s.Scheduler)
 }
 
 // runHandler runs a handler of the object, after OnGenerate if that is deferred.
@@ -133,7 +130,9 @@ func (o *Object) runHandler(a *Handler) {
 		o.s.Spawn(a)
 		return
 	}
-	if o.DeferredHandlers = append(o.DeferredHandlers, a); len(o.DeferredHandlers) > MaxDeferredHandlers {
+
+	o.generation.add(o.s.admit(a))
+	if len(o.generation.queue) > MaxDeferredHandlers {
 		o.GenerateNow()
 	}
 }

@@ -31,7 +31,7 @@ type inputs struct {
 	offGrid int   // how many steps in a row were undone for leaving the grid
 
 	queued bool   // a handler is about to run
-	awaits *doubt // after which a handler that was undone runs again; may be nil, or over
+	awaits *gate  // after which a handler that was undone runs again; may be nil, or over
 	timer  *Timer // for the next one
 	failed bool   // the handler of input number skip has failed
 	skip   uint32
@@ -159,7 +159,7 @@ func (o *Object) scheduleInput() {
 	if x.queued || x.timer != nil || !o.Runs || o.Behaviour == nil {
 		return
 	}
-	if d := x.awaits; d != nil && d.o.Doubt == d { // another handler would take the same input, and fail like that one
+	if x.awaits.isClosed() { // another handler would take the same input, and fail like that one
 		return
 	}
 	if o.s.Scheduler.Closed.Load() { // the handler would be undone, and its input be due again

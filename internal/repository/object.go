@@ -64,19 +64,19 @@ type Object struct {
 
 	Bases map[fields.Number][]byte // of a client's patches: the last large maps and lists that came on the stream
 
-	Alias            uint32              // by which the client's agent refers to it
-	Grants           []fields.Number     // fields that a client may set beyond their keywords
-	RanAtEnd         bool                // this side was its AI when it went
-	RanBefore        bool                // this side was its AI, and has the values of that time
-	OwnAI            bool                // this side is its AI, and knows that this is not inherited
-	LastHandlerDone  bool                // OnDisable or OnDelete has ended
-	Unconfirmed      bool                // it went while its State had not answered after a lost link
-	RowVersion       uint32              // of its row, if it ended because it is only in the database any more
-	Generated        bool                // OnGenerate has run, or is queued
-	DeferredHandlers []*Handler          // wait for the OnGenerate that is Deferred
-	held             *Write              // what ticks have changed and not sent yet; nil: nothing
-	timers           map[*Timer]struct{} // that end with it
-	Doubt            *doubt              // nil: its present values are known, but for open writes
+	Alias           uint32              // by which the client's agent refers to it
+	Grants          []fields.Number     // fields that a client may set beyond their keywords
+	RanAtEnd        bool                // this side was its AI when it went
+	RanBefore       bool                // this side was its AI, and has the values of that time
+	OwnAI           bool                // this side is its AI, and knows that this is not inherited
+	LastHandlerDone bool                // OnDisable or OnDelete has ended
+	Unconfirmed     bool                // it went while its State had not answered after a lost link
+	RowVersion      uint32              // of its row, if it ended because it is only in the database any more
+	Generated       bool                // OnGenerate has run, or is queued
+	generation      *gate               // opens when a Deferred OnGenerate is queued; nil: it has never been Deferred
+	held            *Write              // what ticks have changed and not sent yet; nil: nothing
+	timers          map[*Timer]struct{} // that end with it
+	Doubt           *doubt              // nil: its present values are known, but for open writes
 }
 
 // profile is what this side knows of an object besides its values: what it is, where it is, and why it is here.

@@ -16,7 +16,7 @@ import (
 // A handler that needs a sleeping zone and may not wake it is undone and parked. It runs again when that zone is awake,
 // when its own zone is held, or when somebody who may wake zones needs its object. It ends when its own zone sleeps.
 //
-// A parked handler keeps its place in its line (withdraw.go). But it has no coroutine, and does not count as waiting:
+// A parked handler keeps its place in its line (line.go). But it has no coroutine, and does not count as waiting:
 // all trees at the edge of a large world may have one.
 //
 // A call is not parked, since it has a deadline. It is refused, and the handler that has made it is parked instead. If
@@ -24,11 +24,13 @@ import (
 
 // parking is the wait of one handler.
 type parking struct {
-	a    *Handler
-	by   cause
-	need *asleepError
-	keys []any   // in parkedHandlers
-	wait *Waiter // of a handler that waits inside a call; nil: the handler is undone
+	gate // is open when the handler goes on
+
+	a      *Handler
+	by     cause
+	need   *asleepError
+	keys   []any // under which parkedHandlers has it; nil once the wait has ended
+	inCall bool  // the handler is suspended inside a call. Otherwise it is undone, and has a turn
 }
 
 // parkedHandlers has the parked handlers by what may end their wait: the news of a do.Location, the move or end of an
@@ -68,7 +70,7 @@ func (a *Handler) park(need *asleepError) bool {
 	}
 
 	a.retries.wakeUntil = 0
-	a.joinLine().blocked = true
+	a.waitAt(&a.parking.gate)
 	a.s.Writes.turns.waiting--
 	if a.isOnGenerate() {
 		a.Object.ungenerated = true
@@ -83,22 +85,20 @@ func (a *Handler) parkInCall(ctx context.Context, need *asleepError) error {
 		return errNotHeld
 	}
 
-	deadline, limited := a.s.due(ctx)
-	if !limited {
-		deadline = endOfTime
-	}
-
 	timer := a.timer
 	a.timer = nil // the run stays busy, so that its timer starts no others
-	p.wait = &Waiter{what: a.name(), ctx: ctx}
-	_, err := a.s.Scheduler.await(p.wait, deadline)
+	p.inCall = true
+	err := p.await(ctx, &a.s.Scheduler, a.name(), a.s.deadlineOrNever(ctx))
 	a.timer = timer
 	p.end()
 
-	if err != nil && !errors.Is(err, ErrClosed) { // the outcome is known, also after a timeout
+	switch {
+	case errors.Is(err, ErrClosed):
+		return err
+	case err != nil || p.abandoned(): // the outcome is known, also after a timeout
 		return errNotHeld
 	}
-	return err
+	return nil
 }
 
 // isOnGenerate reports whether the handler is OnGenerate.
@@ -181,15 +181,15 @@ func (p *parking) check() {
 
 	p.by.home = p.by.zone()
 	switch {
-	case p.abandoned() && p.wait != nil:
-		a.s.Scheduler.wake(p.wait, nil, errNotHeld)
+	case p.abandoned() && p.inCall:
+		p.resume()
 	case p.abandoned():
 		p.end()
 		a.setBusy(false)
 		a.ended(errNotHeld)
-	case p.missing().IsZero() || a.reasonFor(p.by) != 0:
+	case a.s.allAwake(p.need) || a.reasonFor(p.by) != 0:
 		p.resume()
-	case p.wait == nil && slices.ContainsFunc(a.s.Writes.turns.lines[a.turn.line], p.urgedBy):
+	case !p.inCall && slices.ContainsFunc(a.s.Writes.turns.lines[a.turn.line], p.urgedBy):
 		p.urge()
 	default:
 		p.unlist()
@@ -201,8 +201,7 @@ func (p *parking) check() {
 func (p *parking) end() {
 	p.unlist()
 	p.a.parking = nil
-	if p.wait == nil {
-		p.a.turn.blocked = false
+	if !p.inCall {
 		p.a.s.Writes.turns.waiting++
 	}
 }
@@ -210,11 +209,7 @@ func (p *parking) end() {
 // resume lets the handler go on.
 func (p *parking) resume() {
 	p.end()
-	if p.wait == nil {
-		p.a.s.Spawn(p.a)
-	} else {
-		p.a.s.Scheduler.wake(p.wait, nil, nil)
-	}
+	p.open(&p.a.s.Scheduler)
 }
 
 // urgedBy reports whether another handler of the same object is for somebody who may wake zones.
@@ -247,7 +242,7 @@ func (a *Handler) meetParked() error {
 		case p.by.object != a.Object: // of a passenger
 		case p.urgedBy(a):
 			p.urge()
-		case a.Call == nil || p.wait != nil || p.a.turn.line != a.line():
+		case a.Call == nil || p.inCall || p.a.turn.line != a.line():
 		case p.need.unknown: // that zone may be awake by now, and the caller would then repeat its call without end
 			p.resume()
 		default:
@@ -277,6 +272,10 @@ type refusedCall struct{ at do.Location }
 
 // refusedCallText begins the text of that answer. The zone follows.
 const refusedCallText = "nothing was done, since the caller may not wake zone "
+
+// unknownZone is what that answer names if the handler has not run. No AI runs its parent, so no zone that wakes has
+// the caller repeat the call. AIs of 0.5.0 rely on that.
+var unknownZone = do.Location{Parent: do.NewID(0, 1, 1)}
 
 func (e refusedCall) Error() string { return refusedCallText + e.at.String() }
 

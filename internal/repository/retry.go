@@ -192,9 +192,9 @@ func (a *Handler) retry(err error) bool {
 // causeOfRetry returns the cause of an error, in the light of what has happened since it was made.
 func (a *Handler) causeOfRetry(e *retryError) retryCause {
 	switch {
-	case e.cause == retryEarlierRefused && a.turn != nil: // only withdraw puts a handler in its line during a run
+	case e.cause == retryEarlierRefused && a.turn != nil: // only giveWay puts a handler in its line during a run
 		return retryGaveWay
-	case e.cause == retryTransit && e.until != nil && e.until.wait.Settled:
+	case e.cause == retryTransit && e.until != nil && e.until.isOpen:
 		// A transit that the run has begun itself has ended with its rollback, and the next run would begin it again.
 		// So that run counts, or the handler would be repeated for ever.
 		return retryConflict
@@ -217,7 +217,7 @@ func (a *Handler) goneObject() *Object {
 // waitBeforeRetry makes the next run wait. It reports false if that wait would be in vain.
 func (a *Handler) waitBeforeRetry(wait retryWait, e *retryError) bool {
 	switch wait {
-	case waitForStuckWrite: // withdraw has done so, because later handlers had to line up behind it from then on
+	case waitForStuckWrite: // giveWay has done so, because later handlers had to line up behind it from then on
 	case waitForZones:
 		need, _ := errors.AsType[*asleepError](e)
 		return a.waitsForZones(need)
@@ -225,19 +225,17 @@ func (a *Handler) waitBeforeRetry(wait retryWait, e *retryError) bool {
 		if e.until == nil {
 			return false
 		}
-		a.putOff(&e.until.wait)
+		a.waitAt(&e.until.gate)
 	}
 	return true
 }
 
 // reschedule queues the next run, ahead of the handlers that came later.
 func (a *Handler) reschedule() {
-	if a.parking != nil { // which starts it when its wait is over
-		return
-	}
-
 	behind, c := a.objectInDoubt(), a.s.Scheduler.current
 	switch {
+	case a.parking != nil: // it may wait for hours, so it gets no coroutine
+		a.parking.add(Runnable{start: a})
 	case behind != nil && a.turn == nil:
 		queue := behind.Doubt.queue
 		i := slices.IndexFunc(queue, func(r Runnable) bool {
@@ -248,7 +246,7 @@ func (a *Handler) reschedule() {
 		}
 		behind.Doubt.queue = slices.Insert(queue, i, Runnable{start: a})
 		if a.steps {
-			a.Object.inputs.awaits = behind.Doubt
+			a.Object.inputs.awaits = &behind.Doubt.gate
 		}
 	case c != nil && c.Run == a: // later handlers that failed with it may be ready already
 		c.again = true

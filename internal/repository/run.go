@@ -18,7 +18,7 @@ type run struct {
 	co *coroutine // on which it runs, or has run; nil: it has not been scheduled
 
 	// What it has read.
-	used    []*Object     // the objects that it has found, named or made, each once. The handler's own is not among them
+	used    []*Object     // the objects besides the handler's own that it has found, named or made, each once
 	usedSet objectSet     // nil, or the same objects as used. It is made only after a wait
 	builtOn []*Object     // objects whose unanswered writes it relies on, although it cannot change them
 	copies  []handlerCopy // the rows that it has loaded or inserted, at most maxCopies

@@ -20,7 +20,7 @@ type parentZones struct {
 	loading bool               // the parent is not paged, and its children are not all there yet
 	awake   map[do.Zone]bool   // of a paged one. false: it was awake, and is being read again
 	hooks   map[do.Zone]uint32 // the turns of the hooks that have been started
-	waiting []*Write           // stand for the zones that handlers wait for, which are the locations of their ops
+	waiting []*zoneWait        // in the order in which they began
 
 	rereading map[do.Zone]bool // the zones that are false in awake
 	heldZones
@@ -111,21 +111,18 @@ func (s *State) ForgetZones(parent do.ID) {
 
 // letWaitingGo ends the waits for zones that are awake now.
 func (s *State) letWaitingGo(z *parentZones) {
-	z.waiting = slices.DeleteFunc(z.waiting, func(w *Write) bool {
-		if !w.Settled && !slices.ContainsFunc(w.Ops, func(p Op) bool { return !s.Awake(p.To) }) {
-			w.endWait(nil)
+	z.waiting = slices.DeleteFunc(z.waiting, func(w *zoneWait) bool {
+		if w.isClosed() && s.allAwake(w.need) {
+			w.open(&s.Scheduler)
 		}
-		return w.Settled
+		return w.isOpen
 	})
 }
 
-func (w *Write) endWait(err error) {
-	if !w.Settled {
-		w.Settled = true
-		for _, done := range w.Done {
-			done(err)
-		}
-	}
+// allAwake reports whether the zones that a handler needs are known to be awake.
+func (s *State) allAwake(need *asleepError) bool {
+	asleep := func(zone do.Zone) bool { return !s.Awake(do.Location{Parent: need.parent, Zone: zone}) }
+	return !need.unknown && !slices.ContainsFunc(need.zones, asleep)
 }
 
 // ZoneChanged takes the news of a zone, and runs the hook that it asks for. refused sends the answer of a hook that has failed.
@@ -219,7 +216,7 @@ func (s *State) sees(at do.Location) bool {
 // asleepError is the error of a handler that needs some zones of a parent.
 type asleepError struct {
 	parent do.ID
-	zones  []do.Zone
+	zones  []do.Zone // empty, with unknown: the handler has not run yet, so it is not known which it needs
 
 	subject *Object // around which the handler has looked, or which it moves or calls; nil: none
 	walker  *Object // a persistent object that walks in the handler; nil: none
@@ -227,7 +224,13 @@ type asleepError struct {
 	refused bool    // the handler may not wake the zones, and cannot be parked
 }
 
-func (e *asleepError) first() do.Location { return do.Location{Parent: e.parent, Zone: e.zones[0]} }
+// first returns the zone that stands for all of them in errors.
+func (e *asleepError) first() do.Location {
+	if len(e.zones) == 0 {
+		return unknownZone
+	}
+	return do.Location{Parent: e.parent, Zone: e.zones[0]}
+}
 
 // retry returns the error for a run that is to be repeated when the zones are awake.
 func (e *asleepError) retry() error { return &retryError{cause: retryZoneAsleep, err: e} }
@@ -372,25 +375,34 @@ func (s *State) Put(o *Object, at do.Location) error {
 	return nil
 }
 
-// awaitZones wakes some zones, and returns a write that stands for the wait.
-func (s *State) awaitZones(e *asleepError, why wire.WakeReasons, until int64) *Write {
-	w, z := new(Write), s.zonesOf(e.parent)
-	for _, zone := range e.zones {
-		w.Ops = append(w.Ops, Op{To: do.Location{Parent: e.parent, Zone: zone}})
-	}
+// zoneWait is the wait for some zones that a handler has woken.
+type zoneWait struct {
+	gate // is open when they are awake, or the time is over
+
+	need     *asleepError
+	timedOut bool
+}
+
+// awaitZones wakes some zones, and holds them until they are awake or a time has come.
+func (s *State) awaitZones(need *asleepError, why wire.WakeReasons, until int64) *zoneWait {
+	w, z := &zoneWait{need: need}, s.zonesOf(need.parent)
 	z.waiting = append(z.waiting, w)
+
 	var hold func()
 	hold = func() {
-		if s.letWaitingGo(z); s.now >= until {
-			w.endWait(e)
-		}
-		if !w.Settled {
-			s.port.(zoneHolder).HoldZonesFor(e.parent, e.zones, why)
+		s.letWaitingGo(z)
+		switch {
+		case w.isOpen:
+		case s.now >= until:
+			w.timedOut = true
+			w.open(&s.Scheduler)
+		default:
+			s.port.(zoneHolder).HoldZonesFor(need.parent, need.zones, why)
 			s.Timers.Add(min(until, s.now+wire.HoldEvery), 0, hold)
 		}
 	}
 	s.Timers.Add(s.now, 0, hold)
-	s.port.(zoneHolder).HoldZonesFor(e.parent, e.zones, why)
+	s.port.(zoneHolder).HoldZonesFor(need.parent, need.zones, why)
 	return w
 }
 
@@ -412,7 +424,7 @@ func (a *Handler) waitsForZones(e *asleepError) bool {
 		return false
 	}
 
-	a.putOff(a.s.awaitZones(e, why, a.retries.wakeUntil))
+	a.waitAt(&a.s.awaitZones(e, why, a.retries.wakeUntil).gate)
 	return true
 }
 
@@ -435,15 +447,11 @@ func (s *State) WakeZones(ctx context.Context, parent do.ID, zones []do.Zone) er
 	case len(zones) > MostZonesAtOnce:
 		err = fmt.Errorf("%w: the limit is %d zones", &wire.Error{Code: wire.CodeOverload}, MostZonesAtOnce)
 	case e != nil:
-		wait := &Waiter{what: "wake zones of " + parent.String(), ctx: ctx}
 		w := s.awaitZones(e, wire.ForGame, s.Deadline(ctx))
-		w.Done = append(w.Done, func(err error) {
-			if err != nil {
-				err = e.Unwrap()
-			}
-			s.Scheduler.wake(wait, nil, err)
-		})
-		_, err = s.Scheduler.await(wait, endOfTime)
+		err = w.await(ctx, &s.Scheduler, "wake zones of "+parent.String(), endOfTime)
+		if err == nil && w.timedOut {
+			err = e.Unwrap()
+		}
 	}
 	if err != nil {
 		return fmt.Errorf("repository: wake zones of %s: %w", parent, err)

@@ -1,10 +1,6 @@
 package repository
 
-import (
-	"cmp"
-
-	"github.com/otpd/otpd/do"
-)
+import "cmp"
 
 // A handler that cannot run again is not kept from putting something into a sleeping zone: it may have paid for that
 // before its last wait. The arrival wakes the zone, where the next object would do the same. So once a handler has
@@ -47,6 +43,6 @@ func (a *Handler) checkSpill() error {
 		return nil
 	}
 
-	// It is not known which zone the handler needs, so no zone that wakes must end its wait. No AI runs this parent.
-	return (&asleepError{parent: do.NewID(0, 1, 1), zones: []do.Zone{0}, unknown: true}).retry()
+	need := &asleepError{unknown: true}
+	return need.retry()
 }

@@ -211,10 +211,13 @@ func (s *State) Do(parent context.Context, fn func(ctx context.Context) error, d
 }
 
 // Spawn queues a handler.
-func (s *State) Spawn(a *Handler) {
+func (s *State) Spawn(a *Handler) { s.Scheduler.Enqueue(s.admit(a)) }
+
+// admit gives a handler its number, and returns its start.
+func (s *State) admit(a *Handler) Runnable {
 	s.handlers++
 	a.s, a.number = s, s.handlers
-	s.Scheduler.Enqueue(Runnable{start: a})
+	return Runnable{start: a}
 }
 
 // errLeft is the error of handlers whose last write has left when the repository is closed: its outcome stays unknown.

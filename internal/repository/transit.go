@@ -18,7 +18,7 @@ import (
 //
 // Such an object is in transit, together with the descendants that inherit their AI from it:
 //
-//   - Its calls, events, reviews, inputs and timers wait in their lines (withdraw.go). Afterwards they run here if the
+//   - Its calls, events, reviews, inputs and timers wait in their lines (line.go). Afterwards they run here if the
 //     object has stayed, and otherwise go to the new AI or end with the object.
 //   - Ticks do not find it.
 //   - Any other handler that looks into its new place, or sets one of its stored latest fields, is undone, and runs
@@ -46,9 +46,10 @@ type residence struct {
 
 // transit is the time until it is known which AI runs an object.
 type transit struct {
+	gate // is open when the transit is over
+
 	o        *Object
 	parent   do.ID // the key in State.transits
-	wait     Write // stands for the wait, as for zones
 	timer    *Timer
 	requests []uint32 // the contexts of its open questions
 	rounds   int      // of questions, since the object has had no open move
@@ -124,7 +125,7 @@ func (t *transit) end() {
 	s.transits.remove(t.parent, t.o)
 	s.Timers.Stop(t.timer)
 	t.forgetQuestions()
-	t.wait.endWait(nil)
+	t.open(&s.Scheduler)
 }
 
 func (t *transit) forgetQuestions() {
@@ -311,7 +312,7 @@ func (s *State) holdsForTransit(r Runnable) bool {
 
 	t := a.Object.inTransit()
 	if t != nil {
-		t.wait.Done = append(t.wait.Done, func(error) { s.Scheduler.Enqueue(r) })
+		t.add(r)
 	}
 	return t != nil
 }

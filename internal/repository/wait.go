@@ -57,6 +57,14 @@ func (s *State) Deadline(ctx context.Context) int64 {
 	return later(s.now, s.Config.Timeout)
 }
 
+// deadlineOrNever is Deadline for a wait that has no time limit of its own.
+func (s *State) deadlineOrNever(ctx context.Context) int64 {
+	if at, ok := s.due(ctx); ok {
+		return at
+	}
+	return endOfTime
+}
+
 // due returns the deadline of ctx by the repository's clock. A deadline made by context.WithTimeout is by the wall clock,
 // which may have been changed since. Its monotonic reading tells how far away it is.
 func (s *State) due(ctx context.Context) (at int64, ok bool) {

@@ -499,7 +499,7 @@ func (c *Client) leave(o *repository.Object, reason wire.LeaveReason) {
 		return
 	}
 	if o.Declared && !o.Generated {
-		o.Deferred, o.DeferredHandlers = false, nil // OnGenerate has not run
+		o.Deferred = false // OnGenerate has not run
 		return
 	}
 	if o.Generated {
