@@ -231,13 +231,13 @@ func (l *link) leave(r *Repository, node *messagedirector.Node) {
 	}
 }
 
-// Metrics returns the numbers of the link to the cluster, and of ticks.
+// Metrics returns the numbers of the link to the cluster, of ticks, and of retries.
 func (r *Repository) Metrics() []Metric {
 	up := 0.0
 	if r.link.url == "" || r.link.up.Load() {
 		up = 1
 	}
-	return []Metric{
+	all := []Metric{
 		{Name: "otpd_ai_connected", Help: "1 while this AI process is connected to the cluster.", Value: up},
 		{Name: "otpd_ai_rejoins_total", Help: "Times that this AI process rejoined the cluster.", Counter: true, Value: float64(r.link.joins.Load())},
 		{Name: "otpd_ai_join_failures_total", Help: "Failed attempts to rejoin the cluster.", Counter: true, Value: float64(r.link.fails.Load())},
@@ -251,6 +251,17 @@ func (r *Repository) Metrics() []Metric {
 			Value: float64(r.core.ParentsLoading.Load()),
 		},
 	}
+
+	for _, retries := range r.core.Retries() {
+		all = append(all, Metric{
+			Name:    "otpd_ai_handler_retries_total",
+			Help:    "Times that a handler was undone and ran again.",
+			Counter: true,
+			Labels:  []string{"cause", retries.Cause},
+			Value:   float64(retries.Count),
+		})
+	}
+	return all
 }
 
 // participant is a repository's place at a director.

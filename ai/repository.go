@@ -231,6 +231,7 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 		Advise: func(text string) { repository.LogAdvice(r.log, "ai: "+text, "name", r.name) },
 		Report: r.report, Now: func() int64 { return r.director.Now().UnixNano() },
 	}
+	core.Explain = func(text string, attrs ...any) { r.log.Info("ai: "+text, append(attrs, "name", r.name)...) }
 	shell := repository.Shell{
 		Flush: r.flush, Pull: r.pull, Wake: r.wake, Ended: r.ended, Host: host,
 	}

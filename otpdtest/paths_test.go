@@ -2,6 +2,8 @@ package otpdtest
 
 import (
 	"context"
+	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
@@ -12,7 +14,7 @@ import (
 	"github.com/otpd/otpd/do"
 )
 
-// ARCHITECTURE.md follows these three tests through the code, and internal/test/layout checks that they run what it names.
+// ARCHITECTURE.md follows these tests through the code, and internal/test/layout checks that they run what it names.
 
 func TestPathOfAnInput(t *testing.T) {
 	t.Parallel()
@@ -79,4 +81,48 @@ func TestPathOfAWakingZone(t *testing.T) {
 		w.Advance(time.Minute)
 	}
 	require.Equal(t, "generate wake sleep wake sleep ", w.hooks[505])
+}
+
+func TestPathOfARetry(t *testing.T) {
+	t.Parallel()
+	registry := do.NewRegistry()
+	require.NoError(t, registry.Class(Shopper{}))
+	w := New(t, registry)
+	near := w.AI("near")
+
+	var log strings.Builder
+	config := ai.Config{Registry: registry, Log: slog.New(slog.NewTextHandler(&log, nil))}
+	far, err := ai.Connect(w.Context("far"), config)
+	require.NoError(t, err)
+
+	shopper := &Shopper{}
+	w.Do(near, func(ctx context.Context) error {
+		return near.CreateWait(ctx, shopper, ai.Place{Owner: far.Channel()})
+	})
+	w.SetLink("far", Link{RoundTrip: 100 * time.Millisecond})
+
+	runs := 0
+	for range 2 {
+		require.NoError(t, far.Do(func(context.Context) error {
+			runs++
+			ai.Find[Shopper](far, shopper.ID()).Gold++
+			return nil
+		}))
+		w.Do(near, func(context.Context) error {
+			ai.Find[Shopper](near, shopper.ID()).Gold += 10
+			return nil
+		})
+		w.Advance(time.Second)
+	}
+	require.EqualValues(t, 22, shopper.Gold)
+	require.Equal(t, 4, runs)
+
+	var metrics strings.Builder
+	require.NoError(t, ai.WriteMetrics(&metrics, far))
+	require.Contains(t, metrics.String(), `otpd_ai_handler_retries_total{cause="conflict"} 2`)
+	require.Contains(t, metrics.String(), `otpd_ai_handler_retries_total{cause="transit"} 0`)
+
+	why := "because somebody else changed a value at the same time: Gold of Shopper " + shopper.ID().String()
+	require.Equal(t, 1, strings.Count(log.String(), why), "the second retry is not explained: %s", &log)
+	require.NotContains(t, log.String(), "WARN")
 }

@@ -249,6 +249,7 @@ type Health struct {
 	Slow      []Incident // the slowest run of each slow handler
 	Panicked  []Incident // the last ones, oldest first
 	Program   Program    // only for a daemon of BusProtocol 3 or later
+	Retries   []Retries  // of the causes that have occurred; since BusProtocol 5
 }
 
 func (*Health) Type() Type       { return 5186 }
@@ -262,9 +263,23 @@ func (m *Health) code(c *coder) {
 	num(c, "panics", &m.Panics)
 	list(c, "slow", &m.Slow, 7, nest[*Incident])
 	list(c, "panicked", &m.Panicked, 7, nest[*Incident])
-	if c.optional(m.Program == Program{}) {
+	if c.optional(m.Program == Program{} && len(m.Retries) == 0) {
 		c.nested("program", &m.Program)
 	}
+	if c.optional(len(m.Retries) == 0) {
+		list(c, "retries", &m.Retries, 2, nest[*Retries])
+	}
+}
+
+// Retries says how often the handlers of an AI process have run again for one cause.
+type Retries struct {
+	Cause string
+	Count uint64
+}
+
+func (m *Retries) code(c *coder) {
+	c.string("cause", &m.Cause)
+	num(c, "count", &m.Count)
 }
 
 // Incident is a run of a handler that was slow, or has panicked.

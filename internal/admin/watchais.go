@@ -126,6 +126,12 @@ func reportOf(h *wire.Health, role api.Role, schema *do.Schema) *api.AIReport {
 		})
 	}
 	r.Slow = greatest(r.Slow, math.MaxInt, func(a, b api.SlowHandler) int { return cmp.Compare(a.Longest, b.Longest) })
+
+	for _, x := range h.Retries {
+		r.Retries = append(r.Retries, api.AIRetries(x))
+	}
+	slices.SortStableFunc(r.Retries, func(a, b api.AIRetries) int { return cmp.Compare(b.Count, a.Count) })
+
 	for _, x := range slices.Backward(h.Panicked) {
 		r.Faults = append(r.Faults, api.AIPanic{
 			Time: time.Unix(0, x.Unix), Handler: x.Handler, Class: x.Class, Object: unlessZero(x.DO), Error: panicText(role, schema, x),

@@ -61,6 +61,7 @@ func (o *Object) checkDoubt(m fields.Map, removed []fields.Number) error {
 	for _, p := range d.Transactions {
 		set := func(n fields.Number) bool { return p.Changes(o.Class, n) }
 		if bad := m.Filter(set); bad.Len() > 0 || slices.ContainsFunc(removed, set) {
+			o.s.running().blame(o)
 			return fmt.Errorf("repository: save %s: %w", o.ID, retryable(clusterError{&wire.Error{
 				Code: wire.CodeConflict, Text: "a transaction that sets it is under way",
 			}}))
@@ -97,6 +98,7 @@ func (a *Handler) checkInherited() error {
 
 	for o := range a.involved() {
 		if o.Doubt != nil && o.Doubt.inherited > 0 {
+			a.blame(o)
 			return fmt.Errorf("repository: use %s: %w", o, stale(retryPreviousProcess, errInherited))
 		}
 	}

@@ -10,7 +10,7 @@ import (
 
 // A run that has used values which turn out to be wrong or incomplete is undone, and its handler runs again. The code
 // that notices this fails the run with a retryError, which names the cause. Handler.ended passes each error to retry,
-// which looks the cause up in retryRules.
+// which looks the cause up in retryRules. retrylog.go counts and explains it.
 //
 // A new cause needs a constant, a row in retryRules, and code that makes its retryError. If the game could ignore that
 // error, the code also puts it into run.mustRetry. If the next run has to wait for something new, that is a gate, with
@@ -282,5 +282,3 @@ func (a *Handler) Outdated(what string) error {
 	a.mayRetry = fmt.Errorf("repository: %w", stale(retryConflict, conflict))
 	return a.mayRetry
 }
-
-func (a *Handler) noteRetry(retryCause, *retryError) {}

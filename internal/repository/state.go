@@ -25,6 +25,8 @@ type Config struct {
 	Report func(err error)
 	// Advise receives the text of advice in dev mode.
 	Advise func(text string)
+	// Explain receives, in dev mode, why a handler runs again, with attributes for a log. nil: nobody is told.
+	Explain func(text string, attrs ...any)
 	// Timeout limits calls and requests whose context has no deadline. 0: 10 s.
 	Timeout time.Duration
 	// Recover makes a panic of a game's handler the handler's error (AIs). Otherwise it is not caught.
@@ -104,6 +106,7 @@ type State struct {
 	ParentsLoading atomic.Int64
 	health         health
 	overload       overload
+	retryLog       retryLog
 	advised        map[string]bool
 
 	// What was sent.

@@ -209,6 +209,7 @@ func (o *Object) checkNamed(found bool) {
 	switch {
 	case err == nil && !a.waited && a.repeatable() && a.retries.counted+a.retries.gone+1 < maxRuns:
 		if o.UndoSuspect() {
+			a.blame(o)
 			conflict := stale(retryUntracked, &wire.Error{Code: wire.CodeConflict})
 			a.mustRetry = fmt.Errorf("repository: it used %s: %w", o, conflict)
 		}

@@ -256,6 +256,7 @@ func (ws *writes) Refuse(w *Write, r Refusal) {
 	defer func(was bool) { d.draining = was }(d.draining)
 	d.draining = true
 	dependents := w.dependents(!r.lost && w.notApplied(r.Err))
+	ws.blameRefusal(w, r, dependents)
 	for _, x := range slices.Backward(dependents) {
 		x.undoRowValues()
 	}

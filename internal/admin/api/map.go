@@ -152,8 +152,15 @@ type AIReport struct {
 	Ticks     uint64        `json:"ticks"`
 	LateTicks uint64        `json:"late_ticks"` // began a whole period or more after they were due
 	Panics    uint64        `json:"panics"`
-	Slow      []SlowHandler `json:"slow"`   // slowest first
-	Faults    []AIPanic     `json:"faults"` // the last panics, newest first
+	Slow      []SlowHandler `json:"slow"`              // slowest first
+	Faults    []AIPanic     `json:"faults"`            // the last panics, newest first
+	Retries   []AIRetries   `json:"retries,omitempty"` // most frequent first
+}
+
+// AIRetries says how often the handlers of an AI process have run again for one cause.
+type AIRetries struct {
+	Cause string `json:"cause"`
+	Count uint64 `json:"count"`
 }
 
 // SlowHandler is a handler that has kept all others of its process waiting for 10 ms or more. Time in which it waits for an answer does not count.

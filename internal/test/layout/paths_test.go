@@ -34,7 +34,7 @@ var (
 // readPaths returns the steps of each path, by the test that takes it. It fails if a file lacks a function.
 func readPaths(t *testing.T) map[string][]pathStep {
 	t.Helper()
-	_, section, _ := strings.Cut(textOf(t, "ARCHITECTURE.md"), "\n## Three paths through the code\n")
+	_, section, _ := strings.Cut(textOf(t, "ARCHITECTURE.md"), "\n## Four paths through the code\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	paths, test := map[string][]pathStep{}, ""
 	for line := range strings.SplitSeq(section, "\n") {
@@ -54,7 +54,7 @@ func readPaths(t *testing.T) map[string][]pathStep {
 			}
 		}
 	}
-	require.Len(t, paths, 3)
+	require.Len(t, paths, 4)
 	return paths
 }
 

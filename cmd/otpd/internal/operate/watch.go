@@ -215,7 +215,7 @@ func (c *costsCmd) Run() error {
 // aisCmd is `otpd ais`.
 type aisCmd struct{ Flags }
 
-// Run prints the AIs, and then their slow handlers and panics.
+// Run prints the AIs, and then their slow handlers, retries and panics.
 func (c *aisCmd) Run() error {
 	return show(&c.Flags, get("/ais", nil), func(p *Printer, all api.AIs) { printAIs(p, all.AIs) })
 }
@@ -244,6 +244,12 @@ func printAIs(p *Printer, ais []api.AIProcess) {
 	for _, a := range ais {
 		for _, h := range a.Report.Slow {
 			row(h.Handler, a.Name, h.Count, h.Last, fmt.Sprintf("%.0f ms", h.Longest), named(h.Class, h.Object, ""))
+		}
+	}
+	row = p.Section("CAUSE OF RETRIES", "AI", "RETRIES")
+	for _, a := range ais {
+		for _, r := range a.Report.Retries {
+			row(r.Cause, a.Name, r.Count)
 		}
 	}
 	row = p.Section("PANICKED", "AI", "TIME", "OBJECT", "ERROR")

@@ -25,6 +25,12 @@ export type AIReport = {
   panics: number
   slow: SlowHandler[]
   faults: AIPanic[]
+  retries?: AIRetries[]
+}
+
+export type AIRetries = {
+  cause: string
+  count: number
 }
 
 export type AIRole = {

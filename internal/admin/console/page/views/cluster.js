@@ -86,6 +86,7 @@ function process(ai) {
       ['Build', ai.build],
       ['Schema', ai.schema && html`<code>${ai.schema}</code> ${ai.newest ? 'newest' : tag('older', 'warn')}`],
       ['Ticks', !!report?.ticks && `${count(report.ticks)}, of which ${count(report.late_ticks)} began late`],
+      ['Retries', report?.retries?.map(r => `${count(r.count)} ${r.cause}`).join(', ')],
     ])}
     ${report ? grid(['Slow handler', 'Object of the slowest run', '#Slow runs', '#Longest', '#Last'], report.slow.map(s => [
       html`<code>${s.handler}</code>`, culprit(s), count(s.count), duration(s.longest_ms), `${age(s.last)} ago`,
