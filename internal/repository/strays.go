@@ -207,7 +207,7 @@ func (o *Object) checkNamed(found bool) {
 	}
 	a, err := o.s.Scheduler.Handler()
 	switch {
-	case err == nil && !a.waited && a.repeatable() && a.retries.counted+a.retries.gone+1 < maxRuns:
+	case err == nil && !a.waited && a.hasRunsLeft():
 		if o.UndoSuspect() {
 			a.blame(o)
 			conflict := stale(retryUntracked, &wire.Error{Code: wire.CodeConflict})
