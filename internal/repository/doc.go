@@ -11,15 +11,104 @@
 //
 // Next returns when Tick is due at the latest. [Loop] calls all of these: it has Run, Poll, Do and DoWait of both packages.
 //
-// # Parts
+// # Glossary
 //
-//	scheduler      runs handlers on coroutines, so that they can wait
-//	requests       has everything without an answer, by the context that the answer will carry
-//	Object         is the record of one object: values, open writes, Go object
-//	writes         sends the effects of handlers, and settles them by their answers
-//	strays         finds changes of objects that no handler has named
-//	doubt          makes the handlers of an object wait until its present values are known
-//	transit        makes them wait until it is known which AI runs an object that has moved
+//	handler      a piece of the game's code, from when it is due until its outcome is known
+//	run          one execution of a handler. An undone run may be followed by another
+//	retry        the step from one run to the next. It has a cause, which may count towards a limit of three runs
+//	tick         a handler of a game loop. It never waits, has one run, and is no transaction
+//	op           one effect of a run that has not been sent, such as a set or a move
+//	save point   a wait inside a run. It first sends the ops so far
+//	write        the ops that leave as one message, and are applied or refused together
+//	sent         said of a run that has done something which cannot be undone. It is the last one
+//	gate         what a handler waits for when it cannot go on yet. It opens once
+//	line         the handlers of one object that have to start in their order. A turn is a place in it
+//	doubt        an object's present values are not known here, as during a transaction
+//	transit      it is not known yet which AI runs an object that has moved
+//	stuck        said of a write that has had no answer for a second. Queued writes give way to it
+//	held write   what ticks have changed on an object, and cannot send yet
+//	held zone    a zone with a holder, such as a player. Only its objects may wake other zones
+//	cause        in holders.go, on whose behalf a handler wakes zones. It has nothing to do with a retry's
+//	parked       said of a handler that needs a sleeping zone, and may not wake it
+//	stray        an untracked change: one of an object that no handler has found or named
+//	lane         the array with the unanswered sets of ticks and inputs
+//	last handler OnDisable or OnDelete, which runs when its object has left the table
+//
+// # Files
+//
+// The life of a handler, in the order for reading:
+//
+//	handler.go       Handler: how it starts, sends what it did, and ends
+//	run.go           what belongs to one run
+//	retry.go         the causes of a retry, their table, and the count of runs
+//	retrylog.go      the metric of retries, and their explanation in dev mode
+//	gate.go          the one way in which a handler waits until it may go on
+//	line.go          the order of the waiting handlers of an object
+//	coroutine.go     the scheduler, which runs handlers on coroutines
+//	wait.go          waits for answers inside a run
+//	context.go       a handler's context
+//	calls.go         incoming calls: checks, middleware, overload and tracing
+//	errors.go        errors, and what a caller is told of them
+//
+// What a handler may have to wait for:
+//
+//	doubt.go         objects in doubt, and the held writes of ticks
+//	transit.go       objects on their way to another AI
+//	withdraw.go      stuck writes
+//
+// What a handler does, and how that is sent:
+//
+//	link.go          Save, Commit, Move, Delete, events and calls
+//	op.go            ops, and how changed fields become ops
+//	rows.go          inserted and removed rows, copies of rows, and objects that are gone
+//	expect.go        what a deletion expects of its objects
+//	strays.go        untracked changes
+//	torn.go          transactions that have lost a change
+//	write.go         writes, and their answers
+//	order.go         which earlier writes a write follows
+//	unanswered.go    the open writes of each object
+//	lane.go          the fast path for ticks and inputs
+//	ledger.go        a write's cause, for the ledger
+//	reach.go         what a handler has touched in other processes
+//
+// Timers, ticks and inputs:
+//
+//	timer.go         timers
+//	timeragain.go    the timers of a handler that runs again
+//	tick.go          game loops, and Atomic
+//	spread.go        TickEach, which is spread over its period
+//	inputs.go        the inputs of players
+//	limits.go        the game's limits on what clients send
+//
+// Objects:
+//
+//	state.go         State, with its requests and what it knows of shards
+//	object.go        the record of one object
+//	apply.go         values from others, and the beginning and end of an object
+//	generate.go      the cache of Go objects, and deferred OnGenerate
+//	ownerview.go     owner views
+//	places.go        objects by parent and zone
+//	near.go          objects by position
+//	walk.go          steps on a grid
+//
+// Zones that sleep:
+//
+//	sleeping.go      which zones are awake, their hooks, and the wait for them
+//	heldzones.go     which of them are held
+//	holders.go       which handlers may wake zones
+//	parked.go        the handlers that may not
+//	spills.go        handlers that have woken a zone all the same
+//	surroundings.go  what a look needs to be complete
+//	terrain.go       what OnZoneGenerate creates across its border
+//
+// The loop, and help for a game's author:
+//
+//	loop.go          Loop, which drives a State
+//	health.go        slow handlers, panics, and a loop that is stuck
+//	dev.go           the checks of dev mode, and advice
+//	callsite.go      the line of the game that advice is about
+//	refunds.go       advice on a refund that an error undoes
+//	besidegrid.go    advice on an object beside its grid
 //
 // # Handlers
 //
