@@ -428,9 +428,9 @@ func (a *Handler) refuseAfterHandover(o *Object) error {
 		return nil
 	}
 
-	a.stale = fmt.Errorf("OnDisable has changed %s, but another process runs the object now, so all its changes are "+
-		"undone: make them in OnBeforeLeave", changed)
-	return a.stale
+	a.mustRetry = fmt.Errorf("OnDisable has changed %s, but another process runs the object now, so all its changes "+
+		"are undone: make them in OnBeforeLeave", changed)
+	return a.mustRetry
 }
 
 // commitLast waits until the database has what the handler changed on an object that is gone: somebody hears how the handler ended, and a
