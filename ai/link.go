@@ -231,7 +231,7 @@ func (l *link) leave(r *Repository, node *messagedirector.Node) {
 	}
 }
 
-// Metrics returns the numbers of the link to the cluster, of ticks, and of retries.
+// Metrics returns the numbers of the link to the cluster, of ticks, of retries, and of messages.
 func (r *Repository) Metrics() []Metric {
 	up := 0.0
 	if r.link.url == "" || r.link.up.Load() {
@@ -261,7 +261,7 @@ func (r *Repository) Metrics() []Metric {
 			Value:   float64(retries.Count),
 		})
 	}
-	return all
+	return append(all, r.messageMetrics()...)
 }
 
 // participant is a repository's place at a director.

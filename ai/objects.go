@@ -188,6 +188,7 @@ func (r *Repository) CreateStored(ctx context.Context, obj any, p Place) (do.ID,
 // written yet are missing. Store and Transact compare, and so notice that. The error is [CodeNoObject] if there is no such row, and
 // wire.CodeNoClass if it is not of T's class or a subclass, so id may come from a player.
 func Load[T any](ctx context.Context, r *Repository, id do.ID) (Row[T], error) {
+	defer r.core.BeginReading()()
 	if err := r.core.AwaitRows(ctx, "load "+id.String(), repository.Reading{ID: id}); err != nil {
 		return Row[T]{}, err
 	}
@@ -215,6 +216,7 @@ func rowOf[T any](r *Repository, o *wire.DBObject) (Row[T], error) {
 	if in.Attach(o.DO, class, nil); class.Traits().Persistent {
 		in.SetLocation(wire.StoredAt(o.Fields))
 	}
+	in.SetSender(r.core)
 	it := o.Fields.Iter()
 	for it.Next() {
 		if _, _, err := in.Apply(it.Number(), it.Value()); err != nil {
@@ -367,8 +369,9 @@ func Near[T any](r *Repository, obj *do.Object, radius float64) []*T {
 }
 
 // Runs reports whether this process is the AI of an object. The process also has the objects that it only owns or watches, and those are
-// for their own AI to simulate. In a tick it is also false for an object that is on its way to another AI.
-func (r *Repository) Runs(id do.ID) bool { return r.core.Runs(id) }
+// for their own AI to simulate. In a tick it is also false for an object that is on its way to another AI. In the
+// method of a message it is false for a target that is only a row.
+func (r *Repository) Runs(id do.ID) bool { return r.core.Runs(id) && r.core.MessageRow() != id }
 
 // TakeZones makes this process the AI of all objects in some zones below a parent, and of all that are created there or move there
 // later, as TakeOver does for one object. An object that arrives stays with its former AI for one round trip, and then enters here with

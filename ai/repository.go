@@ -252,6 +252,7 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 	r.core = aicore.NewAI(core, aicore.AIConfig{
 		Instance: cfg.Instance, Guest: cfg.Guest, Keep: cfg.Keep, Restore: restore, Role: cfg.Role, Grace: cfg.Grace,
 		Program: r.program, Differs: r.logDifference, Nearness: aicore.NearnessOf(ctx),
+		PreferRows: prefersRows(host),
 	})
 	r.core.Limits.Log = r.logRefusals
 	r.loop = repository.NewLoop(r.core, shell)
@@ -287,6 +288,7 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 	}
 	r.loop.Post(r.core.Begin)
 	r.loop.Post(r.beginRoutes)
+	r.loop.Post(r.core.StartCourier)
 	if cfg.RestoreAtStart {
 		r.loop.Post(func() {
 			if !r.closed.Load() { // Close runs what was posted, also for a game that has failed to start
@@ -301,6 +303,11 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 // so if the caller of a handler got the error as its answer, if the database is away, or if the link is lost, which is
 // logged once and not for each handler that fails by it.
 func (r *Repository) report(err error) {
+	if undelivered, ok := errors.AsType[*aicore.UndeliveredError](err); ok {
+		r.logUndelivered(undelivered)
+		return
+	}
+
 	h, level := new(repository.HandlerError), slog.LevelError
 	switch {
 	case errors.Is(err, repository.ErrConcealed): // only the log has the details

@@ -113,6 +113,7 @@ func counted[T any](ctx context.Context, r *Repository, q *wire.DBSelect) (int, 
 
 // askRows asks the database about the rows of T's class, and of its subclasses if it has the word for that.
 func askRows[T any](ctx context.Context, r *Repository, ask func(context uint32) wire.Body) (wire.Body, error) {
+	defer r.core.BeginReading()()
 	class, err := classOf[T](r)
 	if err != nil {
 		return nil, fmt.Errorf("ai: query: %w", err)

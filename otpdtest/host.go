@@ -64,6 +64,8 @@ func (s *host) Random() uint64 { return s.w.rand.Uint64() }
 
 func (s *host) Log(given *slog.Logger) *slog.Logger { return s.w.log.of(s.name, given) }
 
+func (s *host) PrefersRows() bool { return !s.w.cfg.inMemory }
+
 func (s *host) newMember(l *repository.Loop, end func()) *member {
 	return &member{host: s, loop: l, end: end, up: pipe{host: s}, down: pipe{host: s}}
 }

@@ -58,6 +58,8 @@ type config struct {
 	seed   uint64
 	data   database.Backend
 	beats  bool
+
+	inMemory bool // see DeliverInMemory
 }
 
 // Option is an option of New.
@@ -77,6 +79,10 @@ func Beats(on bool) Option { return func(c *config) { c.beats = on } }
 // Database sets the backend for stored objects. The default is a new one in memory. It may be the backend of an earlier world, or
 // SQLite from package database/sqldb. The caller has to close it.
 func Database(b database.Backend) Option { return func(c *config) { c.data = b } }
+
+// DeliverInMemory has the method of a [do.Message] run on its target whenever that is in memory, as in production.
+// Otherwise it runs on the row of any target that could be offline, so that a test shows a method that needs more.
+func DeliverInMemory() Option { return func(c *config) { c.inMemory = true } }
 
 // begins is the initial time of every world. It is later than any wall clock: a deadline that a game computed with time.Now is
 // then always the nearer one, and counts from now.

@@ -31,6 +31,7 @@ type run struct {
 	atomics int           // the calls of Atomic that have not returned
 	takes   int           // grows whenever ops is emptied by a save point
 	torn    error         // not nil: the transaction has lost a change, and can only be undone
+	message *MessageRun   // nil: it is not in the method of a durable message
 
 	// What has left. A run that is sent is the last one.
 	sent      bool                // something has left that cannot be undone, or may have. It is always true in a tick

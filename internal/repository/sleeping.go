@@ -204,7 +204,7 @@ func (a *Handler) mayWait() error {
 	if a.zone != nil && a.zone.Phase == wire.ZoneGenerating {
 		return errGenerateWaits
 	}
-	return nil
+	return a.message.checkWait()
 }
 
 // sees reports whether the running handler may act on a location. a may be nil.

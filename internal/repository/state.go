@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/messagekind"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -115,6 +116,8 @@ type State struct {
 	Shards     Shards // an AI's
 	followUps  followUps
 	LastWriter lastWriter // nil on clients
+
+	MessageSender messagekind.Sender // the same
 
 	// Go objects.
 	cache        targetCache

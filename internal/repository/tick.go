@@ -341,7 +341,7 @@ func Atomic(ctx context.Context, fn func(ctx context.Context) error) error {
 	}
 	a, err := s.Scheduler.Handler()
 	if err == nil {
-		err = s.OnlyFields()
+		err = cmp.Or(s.OnlyFields(), a.message.checkAtomic())
 	}
 	if err != nil {
 		return fmt.Errorf("repository: atomic: %w", err)

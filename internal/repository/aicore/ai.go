@@ -35,6 +35,8 @@ type AIConfig struct {
 	Nearness func() string
 	// Differs is told once of each difference between the cluster's schema and the game's that changes what the game can rely on. It may be nil.
 	Differs func(text string)
+	// PreferRows delivers durable messages to the row of an object in memory, too, where that is safe. It is for tests.
+	PreferRows bool
 }
 
 // AI is the repository of an AI process, a participant of a director: it exchanges messages with States, agents and the
@@ -68,6 +70,7 @@ type AI struct {
 	mistakes   mistakes
 	farGrids   farGrids
 	unstored   unstored
+	courier    courier
 }
 
 // NewAI makes an AI. Start makes it join.
@@ -80,6 +83,7 @@ func NewAI(cfg repository.Config, ac AIConfig) *AI {
 	a.Scheduler.HoldBack, a.Shards.Ask = a.HoldBack, a.askShards
 	a.schemas.a, a.reloads.a, a.creations.a, a.transactions.a = a, a, a, a
 	a.inherited.a = a
+	a.courier.a, a.MessageSender = a, a
 	a.mistakes = mistakes{a: a, warned: make(map[*do.Behaviour]bool), placed: make(map[*do.Class]bool), parents: make(map[do.ID]int64)}
 	a.takeovers, a.farGrids.byParent = takeovers{a: a, byRoot: make(map[do.ID]*takeover)}, make(map[do.ID]*farGrid)
 	a.view = zoneView{
@@ -316,6 +320,10 @@ func (a *AI) handle(m wire.Message) {
 		a.receiveReply(m, b)
 	case *wire.Unserved:
 		a.handle(b.Message)
+	case *wire.Dispatching:
+		a.courier.receiveClaim(m.From, b)
+	case *wire.MessagesDue:
+		a.courier.receiveNotices(m.From, b)
 	case *wire.TakeRole:
 		a.role.claim()
 	case *wire.StateDone:
@@ -537,6 +545,7 @@ func (a *AI) Close() {
 	open := !a.Scheduler.Closed.Load() && a.failure == nil
 	if open {
 		a.saveAll()
+		a.courier.resign()
 	}
 	a.State.Close()
 	if open {

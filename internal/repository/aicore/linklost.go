@@ -153,6 +153,7 @@ func (a *AI) rejoined() {
 		channels = append(channels, do.UberDOG(id))
 	}
 	a.enterCluster(channels)
+	a.courier.join()
 	for _, c := range channels[1:] {
 		a.role.serve(c.ID)
 	}

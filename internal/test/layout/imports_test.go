@@ -57,6 +57,7 @@ internal/testpg/cmd/... : internal/testpg               # runs a command beside 
 internal/test/sim/...    : *                                 # simulates the whole cluster in one goroutine
 internal/test/games :                                   # generates game code; it has only tests
 internal/test/waking :                                  # plays games at the edge of what is awake; it has only tests
+internal/test/economy : ai do                            # the game of the page on messages
 internal/test/coretest : internal/repository do fields  # the game that the tests of both cores share
 internal/test/testcluster : *                                # every role in one process, for tests alone: nobody's dependency
 internal/test/compat/game : ai ai/jobs client uberdog/... wire do fields              # a game as its author wrote it for the released commit

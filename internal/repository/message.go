@@ -1,0 +1,143 @@
+package repository
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/otpd/otpd/do"
+)
+
+// The On method of a durable message runs inside a handler that also removes the message's row. A wait would send the
+// method's changes without that removal, so the method cannot wait once it has changed something. Package aicore has
+// the delivery itself.
+
+// MessageRun is one call of the On method of a message.
+type MessageRun struct {
+	// Row is the Go object of a target that is not in memory, or nil.
+	Row *do.Instance
+	// MayRead says that the method may query the database, as long as it has changed nothing.
+	MayRead bool
+
+	reading bool // it is in such a query
+}
+
+// ErrNeedsObject is wrapped by errors about what the method of a message cannot do on a row.
+var ErrNeedsObject = errors.New("the target of the message is not in memory, so its method may only set the db " +
+	"fields of the target, insert and remove rows, and send messages and events; do the rest in OnGenerate, or only " +
+	"if repo.Runs the target")
+
+var errMessageWaits = errors.New("the method of a message is one transaction, so it cannot wait; " +
+	"if it takes a context, it may query the database before it changes or sends anything")
+
+// RunMessage calls the method of a message within the handler. A panic is its error.
+func (a *Handler) RunMessage(run MessageRun, method func() error) error {
+	a.message = &run
+	defer func() { a.message = nil }()
+	return a.s.guarded(method)
+}
+
+// checkWait returns why the method may not wait now. m is nil outside of such a method.
+func (m *MessageRun) checkWait() error {
+	if m == nil || m.reading {
+		return nil
+	}
+	return errMessageWaits
+}
+
+// checkAtomic refuses an Atomic that could not undo the changes of the target. m is nil outside of such a method.
+func (m *MessageRun) checkAtomic() error {
+	if m == nil || m.Row == nil {
+		return nil
+	}
+	return ErrNeedsObject
+}
+
+// BeginReading lets the running method of a message wait for a query, if it may. The result ends that.
+func (s *State) BeginReading() (end func()) {
+	a := s.running()
+	if a == nil || a.message == nil || !a.message.MayRead || len(a.ops) > 0 || a.HasChanges() {
+		return func() {}
+	}
+
+	m := a.message
+	if m.Row != nil && firstChanged(m.Row) != nil {
+		return func() {}
+	}
+	m.reading = true
+	return func() { m.reading = false }
+}
+
+// firstChanged returns a field of a Go object that has an unsaved change, or nil.
+func firstChanged(in *do.Instance) (changed *do.Field) {
+	in.EachChanged(func(f *do.Field, _ []byte, _ error) { changed = f })
+	return changed
+}
+
+// MessageRow returns the id of the row on which the running method of a message works, or zero.
+func (s *State) MessageRow() do.ID {
+	if a := s.running(); a != nil && a.message != nil && a.message.Row != nil {
+		return a.message.Row.Object().ID()
+	}
+	return do.ID{}
+}
+
+// NewInstance makes a Go object that is in no repository, by the game's function.
+func (s *State) NewInstance(b *do.Behaviour) (*do.Instance, error) { return s.newInstance(b) }
+
+// Removes reports whether the handler has removed a row since its last wait.
+func (a *Handler) Removes(id do.ID) bool { return a.hasRow(id) && a.ops[a.rows[id]].Kind == OpRemove }
+
+// TakesMessages reports whether a handler that starts now can change the object as its AI.
+func (o *Object) TakesMessages() bool {
+	return o != nil && o.Runs && !o.Gone && !o.UberDOG && !o.isDeleting()
+}
+
+// Moves reports whether the handler has moved an object since its last wait, perhaps to another AI.
+func (a *Handler) Moves() bool {
+	return slices.ContainsFunc(a.ops, func(p Op) bool { return p.Kind == OpMove })
+}
+
+// CheckOnlyRows fails if the handler has done something that cannot be part of a Transact, nor follow it.
+func (a *Handler) CheckOnlyRows() error {
+	for i := range a.ops {
+		if p := &a.ops[i]; !p.isRow() && !p.isSent() {
+			return fmt.Errorf("repository: %s %s: %w", verbOf(p), p.Object, ErrNeedsObject)
+		}
+	}
+	for o := range a.involved() {
+		if f := o.changedField(); f != nil {
+			return fmt.Errorf("repository: set %s of %s: %w", f.Name, o, ErrNeedsObject)
+		}
+	}
+	return nil
+}
+
+// isSent reports whether the op is a message that leaves after the handler's changes.
+func (p *Op) isSent() bool { return p.Kind == OpSend || (p.Kind == OpEvent && p.Object.UberDOG) }
+
+func verbOf(p *Op) string {
+	if verb, ok := verbs[p.Kind]; ok {
+		return verb
+	}
+	return "change"
+}
+
+// TakeRowsAndSends takes all that a handler has done which has passed CheckOnlyRows.
+func (a *Handler) TakeRowsAndSends() (rows, sends []Op) {
+	for _, p := range a.ops {
+		if p.isRow() {
+			rows = append(rows, p)
+		} else {
+			sends = append(sends, p)
+		}
+	}
+	a.ops = nil
+	return rows, sends
+}
+
+// MovedOrWent reports whether a handler has failed because its object is no longer this process's.
+func MovedOrWent(err error) bool { return isTransit(err) || went(err) || errors.Is(err, ErrNoObject) }
+
+// IsStale reports whether a handler has failed because it had used values that others have changed.
+func IsStale(err error) bool { return errors.Is(err, errStale) }
