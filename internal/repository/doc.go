@@ -69,6 +69,7 @@
 //	unanswered.go    the open writes of each object
 //	lane.go          the fast path for ticks and inputs
 //	ledger.go        a write's cause, for the ledger
+//	message.go       what the method of a durable message may do
 //	reach.go         what a handler has touched in other processes
 //
 // Timers, ticks and inputs:

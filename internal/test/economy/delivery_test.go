@@ -1,0 +1,421 @@
+package economy
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/messagerow"
+	"github.com/otpd/otpd/otpdtest"
+	"github.com/otpd/otpd/wire"
+)
+
+// Vault is a target whose methods do what a test asks of them.
+type Vault struct {
+	do.Object
+	Log  []int32 `do:"required,db"`
+	Size int32   `do:"required,db,max=100"`
+	Fuel int32   `do:"required,db,save=1h"`
+	Lit  bool    `do:"required"`
+
+	Put     do.Message[int32] `do:"min=0"`
+	Act     do.Message[string]
+	Count   do.Message[bool]
+	Unlock  do.Message[int8] `do:"secret"`
+	Deposit do.Message[Sum]  `do:"was=Store"`
+	Revoke  do.Message[do.ID]
+}
+
+type Sum struct {
+	Coins int32 `do:"was=Gold"`
+}
+
+type VaultAI struct {
+	Vault
+	*Game
+}
+
+// Spark is never stored.
+type Spark struct{ do.Object }
+
+func withVaults(g *Game, r *do.Registry) error {
+	return errors.Join(r.Class(Spark{}), r.Behave(func() *VaultAI { return &VaultAI{Game: g} }))
+}
+
+func (v *VaultAI) OnPut(n int32)           { v.Log = append(v.Log, n) }
+func (v *VaultAI) OnDeposit(s Sum)         { v.OnPut(s.Coins) }
+func (v *VaultAI) OnRevoke(id do.ID) error { return ai.Cancel(v.repo, id) }
+func (v *VaultAI) OnUnlock(code int8) error {
+	return errors.New(strings.Repeat("wrong code ", int(code)))
+}
+
+func (v *VaultAI) OnAct(what string) error {
+	v.OnPut(-1)
+	switch what {
+	case "fail":
+		if v.Oracle == nil {
+			return errors.New("out of order")
+		}
+	case "panic":
+		panic("out of order")
+	case "overflow":
+		v.Size = 101
+	case "fuel":
+		v.Fuel++
+	case "light":
+		v.Lit = true
+	case "light if here":
+		v.Lit = v.repo.Runs(v.ID())
+	case "create":
+		return v.repo.Create(&Spark{}, do.Location{Parent: TownID})
+	case "move":
+		return v.Move(do.Location{Parent: TownID, Zone: 2})
+	case "wait":
+		return v.repo.Sleep(context.Background(), time.Millisecond)
+	case "vanish":
+		return errors.Join(v.Delete(), ai.Remove(v.repo, ai.Row[Vault]{ID: v.ID()}))
+	}
+	return nil
+}
+
+func (v *VaultAI) OnCount(ctx context.Context, changeFirst bool) error {
+	if changeFirst {
+		v.OnPut(-1)
+	}
+	n, err := ai.Count[Vault](ctx, v.repo)
+	if err != nil {
+		return err
+	}
+	return ai.Atomic(ctx, func(context.Context) error {
+		v.OnPut(int32(n))
+		return nil
+	})
+}
+
+func (w *world) newVault(active bool) (id do.ID) {
+	w.t.Helper()
+	w.Do(w.east, func(ctx context.Context) (err error) {
+		id, err = w.east.CreateStored(ctx, &VaultAI{}, ai.Place{})
+		if err == nil && active {
+			_, err = w.east.Activate(ctx, id, ai.Place{At: do.Location{Parent: TownID}})
+		}
+		return err
+	})
+	return id
+}
+
+func (w *world) log(vault do.ID) []int32 { return stored[Vault](w, w.west, vault).Log }
+
+// send lets the west send some messages to a vault in one handler.
+func (w *world) send(vault do.ID, fn func(v *Vault) error) {
+	w.t.Helper()
+	w.Do(w.west, func(context.Context) error { return fn(ai.To[Vault](w.west, vault)) })
+	w.Advance(soon)
+}
+
+// plant stores a message as another release would have.
+func (w *world) plant(to do.ID, kind, args string) {
+	w.t.Helper()
+	row := messagerow.Row{
+		Target: to, TargetClass: "Vault", Kind: kind, Args: args,
+		Due: w.Now(), Next: w.Now(), State: messagerow.Waiting,
+	}
+	w.Do(w.tool, func(ctx context.Context) error {
+		_, err := w.tool.Request(ctx, do.Control(do.RoleDatabase), func(c uint32) wire.Body {
+			class := messagerow.ClassIn(w.tool.Schema()).Number()
+			return &wire.DBCreate{Context: c, DO: do.NewID(1, w.Now().UnixMilli(), 0), Class: class, Fields: row.Fields()}
+		})
+		return err
+	})
+	w.Advance(3 * time.Second)
+}
+
+// everyTarget runs a test with a vault that is only a row, and with one in the memory of another process.
+func everyTarget(t *testing.T, test func(t *testing.T, w *world, vault do.ID)) {
+	t.Helper()
+	for name, active := range map[string]bool{"row": false, "active": true} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, withVaults, otpdtest.DeliverInMemory(), otpdtest.Shards(2))
+			test(t, w, w.newVault(active))
+		})
+	}
+}
+
+func TestMessagesForOneTargetKeepTheirOrderAndShareWrites(t *testing.T) {
+	everyTarget(t, func(t *testing.T, w *world, vault do.ID) {
+		var want []int32
+		w.send(vault, func(v *Vault) error {
+			_, err := v.Put.SendAt(w.Now().Add(soon/2), 600)
+			for i := range int32(600) {
+				want = append(want, i)
+				err = errors.Join(err, v.Put.Send(i))
+			}
+			return err
+		})
+
+		require.Equal(t, append(want, 600), w.log(vault))
+		require.EqualValues(t, 601, w.metric("delivered_total"))
+		require.Zero(t, w.metric("failures_total"))
+		w.Do(w.west, func(ctx context.Context) error {
+			row, err := ai.Load[Vault](ctx, w.west, vault)
+			require.Less(t, row.Version, uint64(10))
+			return err
+		})
+	})
+}
+
+func TestMessageExistsIfItsTransactionDoes(t *testing.T) {
+	everyTarget(t, func(t *testing.T, w *world, vault do.ID) {
+		to, refused := ai.To[Vault](w.west, vault), errors.New("refused")
+		require.ErrorIs(t, to.Put.Send(0), ai.ErrNoHandler)
+
+		var tick *ai.Timer
+		for n, outcome := range []error{refused, nil} {
+			send := func(from int32) error { return errors.Join(to.Put.Send(from+int32(n)), outcome) }
+			err := w.west.DoWait(t.Context(), func(context.Context) error { return send(10) })
+			require.ErrorIs(t, err, outcome)
+
+			hero := w.hero(w.newHero())
+			w.Do(w.west, func(ctx context.Context) error {
+				require.ErrorIs(t, w.west.Transact(ctx, func() error { return send(20) }, &hero.Object), outcome)
+				return nil
+			})
+
+			tick = w.west.Tick(time.Millisecond, func(ctx context.Context, _ time.Duration) error {
+				w.west.Stop(tick)
+				require.ErrorIs(t, send(90), ai.ErrTick)
+				require.ErrorIs(t, ai.Atomic(ctx, func(context.Context) error { return send(30) }), outcome)
+				return nil
+			})
+			w.Advance(soon)
+		}
+		require.Equal(t, []int32{11, 21, 31}, w.log(vault))
+	})
+}
+
+func TestSendRefusesWhatCannotArrive(t *testing.T) {
+	w := newWorld(t, withVaults)
+	vault := w.newVault(false)
+	w.send(vault, func(v *Vault) error {
+		require.ErrorContains(t, v.Put.Send(-1), "send Vault.Put")
+		require.ErrorContains(t, v.Act.Send(strings.Repeat("x", 17<<10)), "the limit is 16384")
+		require.ErrorIs(t, ai.To[Vault](w.west, do.ID{}).Put.Send(1), ai.CodeNoObject)
+		require.ErrorIs(t, ai.To[Vault](w.west, do.NewID(999, 1, 1)).Put.Send(1), ai.CodeNoObject)
+		require.ErrorIs(t, do.New[Vault]().Put.Send(1), do.ErrDetached)
+		_, err := v.Put.SendAt(time.Date(3000, 1, 1, 0, 0, 0, 0, time.UTC), 1)
+		require.ErrorContains(t, err, "after the year")
+		return nil
+	})
+	require.Empty(t, w.messages())
+}
+
+func TestFailedMessageStaysAndHoldsUpNobody(t *testing.T) {
+	for what, cause := range map[string]string{
+		"fail": "out of order", "panic": "out of order", "overflow": "Size", "wait": "cannot wait",
+	} {
+		everyTarget(t, func(t *testing.T, w *world, vault do.ID) {
+			w.Expect(cause)
+			w.send(vault, func(v *Vault) error { return errors.Join(v.Put.Send(1), v.Act.Send(what), v.Put.Send(2)) })
+			require.Equal(t, []int32{1, 2}, w.log(vault))
+
+			w.Advance(time.Minute)
+			left := w.messages()
+			require.Len(t, left, 1)
+			require.Equal(t, messagerow.Failed, left[0].State)
+			require.Contains(t, left[0].Error, cause)
+			require.EqualValues(t, 6, left[0].Tries, "after 0, 1, 3, 7, 15 and 31 s")
+			require.EqualValues(t, 1, w.metric("failed"))
+			require.Equal(t, []int32{1, 2}, w.log(vault))
+		})
+	}
+}
+
+func TestNewProcessTriesFailedMessagesAtOnce(t *testing.T) {
+	everyTarget(t, func(t *testing.T, w *world, vault do.ID) {
+		w.Expect("out of order")
+		w.send(vault, func(v *Vault) error { return v.Act.Send("fail") })
+		w.Advance(130 * time.Second)
+
+		w.Kill("east")
+		w.start(East)
+		for _, g := range w.games {
+			g.Oracle = func(string) (string, error) { return "", nil } // the fix
+		}
+		w.Advance(6 * time.Second)
+		require.Equal(t, []int32{-1}, w.log(vault))
+		w.Advance(20 * time.Second)
+		require.Zero(t, w.metric("failed"))
+	})
+}
+
+func TestMessageWithoutATargetStays(t *testing.T) {
+	everyTarget(t, func(t *testing.T, w *world, vault do.ID) {
+		w.Expect("state=gone")
+		w.send(vault, func(v *Vault) error { return errors.Join(v.Act.Send("vanish"), v.Put.Send(1)) })
+		w.send(w.newHero(), func(v *Vault) error { return v.Put.Send(2) })
+
+		w.Advance(20 * time.Second)
+		causes := make(map[string]string)
+		for _, m := range w.messages() {
+			require.Equal(t, messagerow.Gone, m.State)
+			causes[m.Args] = m.Error
+		}
+		require.Equal(t, map[string]string{"1": "there is no such object", "2": "the object with that id is a Hero"}, causes)
+		require.EqualValues(t, 2, w.metric("gone"))
+	})
+}
+
+func TestFirstTestShowsAMethodThatNeedsMoreThanARow(t *testing.T) {
+	for _, what := range []string{"light", "create", "move"} {
+		w := newWorld(t, withVaults)
+		w.Expect("the target of the message is not in memory")
+		vault := w.newVault(true)
+		w.send(vault, func(v *Vault) error { return errors.Join(v.Act.Send(what), v.Act.Send("light if here")) })
+		require.Len(t, w.messages(), 1)
+		require.Equal(t, []int32{-1}, w.log(vault))
+		require.Empty(t, ai.FindAll[Spark](w.east))
+
+		w = newWorld(t, withVaults, otpdtest.DeliverInMemory())
+		vault = w.newVault(true)
+		w.send(vault, func(v *Vault) error { return errors.Join(v.Act.Send(what), v.Act.Send("light if here")) })
+		require.Equal(t, []int32{-1, -1}, w.log(vault))
+		require.True(t, ai.Find[Vault](w.east, vault).Lit)
+	}
+}
+
+func TestTargetCanDeleteItselfInATest(t *testing.T) {
+	w := newWorld(t, withVaults)
+	vault := w.newVault(true)
+	w.send(vault, func(v *Vault) error { return v.Act.Send("vanish") })
+	require.Nil(t, ai.Find[Vault](w.east, vault))
+	require.Empty(t, w.messages())
+}
+
+func TestMethodMayQueryOnlyBeforeItChanges(t *testing.T) {
+	w := newWorld(t, withVaults, otpdtest.DeliverInMemory())
+	active, row := w.newVault(true), w.newVault(false)
+	w.Expect("cannot wait")
+	for _, vault := range []do.ID{active, row} {
+		w.send(vault, func(v *Vault) error { return errors.Join(v.Put.Send(7), v.Count.Send(true), v.Count.Send(false)) })
+	}
+	require.Equal(t, []int32{7, 2}, w.log(active))
+	require.Equal(t, []int32{7}, w.log(row), "Atomic could not undo the changes of a row")
+}
+
+func TestDelayedFieldIsWrittenWithTheDelivery(t *testing.T) {
+	everyTarget(t, func(t *testing.T, w *world, vault do.ID) {
+		w.send(vault, func(v *Vault) error { return v.Act.Send("fuel") })
+		w.RestartDaemon()
+		w.Advance(10 * time.Second)
+		require.EqualValues(t, 1, stored[Vault](w, w.west, vault).Fuel)
+	})
+}
+
+func TestMessageCancelsALaterOne(t *testing.T) {
+	everyTarget(t, func(t *testing.T, w *world, vault do.ID) {
+		var later do.ID
+		w.send(vault, func(v *Vault) (err error) {
+			later, err = v.Put.SendAt(w.Now().Add(time.Second+1), 1)
+			require.NoError(t, err)
+			_, err = v.Revoke.SendAt(w.Now().Add(time.Second), later)
+			return err
+		})
+		pending := func(id do.ID) (is bool) {
+			w.Do(w.west, func(ctx context.Context) (err error) {
+				is, err = ai.Pending(ctx, w.west, id)
+				return err
+			})
+			return is
+		}
+		require.True(t, pending(later))
+		require.False(t, pending(vault))
+
+		w.Advance(2 * time.Second)
+		require.False(t, pending(later))
+		require.Empty(t, w.log(vault))
+		require.Empty(t, w.messages())
+		for _, id := range []do.ID{later, w.newHero()} {
+			require.Error(t, w.west.DoWait(t.Context(), func(context.Context) error { return ai.Cancel(w.west, id) }))
+		}
+
+		w.Expect("conflict")
+		w.send(vault, func(v *Vault) error { return errors.Join(v.Revoke.Send(later), v.Put.Send(2)) })
+		w.Advance(time.Second)
+		require.Equal(t, []int32{2}, w.log(vault))
+	})
+}
+
+func TestMessagesOfOtherReleases(t *testing.T) {
+	everyTarget(t, func(t *testing.T, w *world, vault do.ID) {
+		w.plant(vault, "Store", `{"Gold":5}`)
+		require.Equal(t, []int32{5}, w.log(vault))
+
+		w.Expect("state=unknown")
+		w.plant(vault, "Melt", `1`)
+		w.Expect("Gems, which is no member")
+		w.plant(vault, "Deposit", `{"Coins":6,"Gems":1,"otpd_was":{"Coins":"Gold"}}`)
+		w.Advance(20 * time.Second)
+		require.Equal(t, []int32{5}, w.log(vault))
+		require.EqualValues(t, 1, w.metric("unknown"))
+		require.EqualValues(t, 1, w.metric("failed"))
+	})
+}
+
+func TestSecretArgumentIsInNoOtherColumn(t *testing.T) {
+	everyTarget(t, func(t *testing.T, w *world, vault do.ID) {
+		w.Expect("wrong code")
+		w.send(vault, func(v *Vault) error { return v.Unlock.Send(3) })
+		m := w.messages()[0]
+		require.Equal(t, "3", m.SecretArgs)
+		require.Empty(t, m.Args)
+		require.Equal(t, "see the log of the game", m.Error)
+	})
+}
+
+func TestRowNamesItsSender(t *testing.T) {
+	everyWay(t, nil, func(t *testing.T, w *world) {
+		h := w.online(East)
+		call(w, h, &h.Build, 1)
+		for _, handler := range []string{"Hero.Build", "Hero.Rent"} {
+			m := w.messages()[0]
+			require.Equal(t, h.ID(), m.Sender)
+			require.Equal(t, handler, m.SenderHandler)
+			w.Advance(rentPeriod + soon)
+		}
+	})
+}
+
+func TestAnotherProcessTakesOverTheRows(t *testing.T) {
+	for _, land := range []do.ID{East, West} {
+		w := newWorld(t, nil)
+		hero := w.newHero()
+		w.Kill(roleOf(land))
+		w.Do(w.tool, func(context.Context) error { return ai.To[Hero](w.tool, hero).Pay.Send(1) })
+		w.Advance(4*time.Second + soon)
+		require.EqualValues(t, 1001, w.hero(hero).Gold)
+	}
+}
+
+func TestMessageWaitsForTheMapOfItsTarget(t *testing.T) {
+	w := newWorld(t, nil)
+	tenant := w.online(West)
+	w.games[West].RentPeriod = time.Hour
+	house := call(w, tenant, &tenant.Build, 60)
+	w.logOut(tenant.ID())
+	w.Kill("west")
+	w.Advance(40 * time.Second) // its map is deleted
+
+	w.Do(w.tool, func(context.Context) error { return ai.To[House](w.tool, house).Evict.Send(none{}) })
+	w.Advance(2 * time.Minute)
+	require.Greater(t, w.metric("overdue_seconds"), 100.0)
+
+	w.start(West)
+	w.Advance(3 * time.Second)
+	require.EqualValues(t, 100, w.hero(tenant.ID()).Bag["ore"])
+}
