@@ -321,7 +321,7 @@ func TestMessageCancelsALaterOne(t *testing.T) {
 	everyTarget(t, func(t *testing.T, w *world, vault do.ID) {
 		var later do.ID
 		w.send(vault, func(v *Vault) (err error) {
-			later, err = v.Put.SendAt(w.Now().Add(time.Second+1), 1)
+			later, err = v.Put.SendAt(w.Now().Add(time.Second+time.Microsecond), 1)
 			require.NoError(t, err)
 			_, err = v.Revoke.SendAt(w.Now().Add(time.Second), later)
 			return err
