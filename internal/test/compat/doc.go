@@ -7,6 +7,8 @@
 //   - An AI binary of each release but the first joins today's daemon, which opens the world file of that release.
 //   - A released cluster is stopped, and today's daemons go on with its world (cluster_test.go).
 //   - Persistent objects and sleeping zones outlive the upgrade (places_test.go). The program is package places.
+//   - A database with a ledger, linked logins, waiting jobs and pruned zones opens whole, and without a migration
+//     (manor_test.go). The program is package manor.
 //   - After a start or a migration that is refused, the release goes on with its world (refused_test.go).
 //   - A game with a new keyword is served by no daemon that does not know it (keywords_test.go).
 //   - Recordings of a released daemon print.

@@ -46,21 +46,31 @@ func rowsOf(t *testing.T, db *sql.DB, query string) (all []string) {
 	return all
 }
 
-// contents returns the rows of all tables of a database by their names, and its indexes by the name "indexes".
-func contents(t *testing.T, address string) map[string][]string {
+// openDatabase connects to an address of addressOf.
+func openDatabase(t *testing.T, address string) *sql.DB {
 	t.Helper()
 	driver := "pgx"
-	tables := "SELECT tablename::text FROM pg_tables WHERE schemaname = current_schema()"
-	indexes := "SELECT indexdef FROM pg_indexes WHERE schemaname = current_schema()"
 	if path, ok := strings.CutPrefix(address, "sqlite:"); ok {
 		driver = "sqlite"
-		address = path
-		tables = "SELECT name FROM sqlite_master WHERE type = 'table'"
-		indexes = "SELECT name, sql FROM sqlite_master WHERE type = 'index'"
+		address = path + "?_pragma=busy_timeout(60000)" // a daemon may be using it
 	}
 
 	db, err := sql.Open(driver, address)
 	require.NoError(t, err)
+	return db
+}
+
+// contents returns the rows of all tables of a database by their names, and its indexes by the name "indexes".
+func contents(t *testing.T, address string) map[string][]string {
+	t.Helper()
+	tables := "SELECT tablename::text FROM pg_tables WHERE schemaname = current_schema()"
+	indexes := "SELECT indexdef FROM pg_indexes WHERE schemaname = current_schema()"
+	if strings.HasPrefix(address, "sqlite:") {
+		tables = "SELECT name FROM sqlite_master WHERE type = 'table'"
+		indexes = "SELECT name, sql FROM sqlite_master WHERE type = 'index'"
+	}
+
+	db := openDatabase(t, address)
 	defer func() { require.NoError(t, db.Close()) }()
 
 	all := map[string][]string{"indexes": rowsOf(t, db, indexes)}

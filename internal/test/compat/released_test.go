@@ -36,6 +36,9 @@ const (
 // firstWithPlaces is the index of the first release that has persistent objects, and the database format 6.
 const firstWithPlaces = 3
 
+// firstWithLedger is the index of the first release that has a ledger, linked logins and pruning.
+const firstWithLedger = 4
+
 // release is a released commit. Its source and its programs are made when a test first needs them.
 type release struct {
 	commit string // the full hash
@@ -126,7 +129,8 @@ func buildNow(temp string) (side, error) {
 		return s, err
 	}
 	_, err = run(s.src, "go", "build", "-buildvcs=false", quickLink, "-o", s.bin+"/", "./cmd/otpd",
-		"./internal/test/compat/game", "./internal/test/compat/places", "./internal/test/compat/roles")
+		"./internal/test/compat/game", "./internal/test/compat/places", "./internal/test/compat/manor",
+		"./internal/test/compat/roles")
 	if err != nil {
 		err = fmt.Errorf("a program for a release does not compile any more, or the checkout does not: %w", err)
 	}
@@ -158,6 +162,9 @@ func (r *release) build(temp string) (side, error) {
 	programs := []string{"./cmd/otpd", "./" + present + "game"}
 	if r.hasPlaces() {
 		programs = append(programs, "./"+present+"places")
+	}
+	if slices.Index(releases, r) >= firstWithLedger {
+		programs = append(programs, "./"+present+"manor")
 	}
 	overlay := struct{ Replace map[string]string }{map[string]string{}}
 	files, err := filepath.Glob("*/*.go")

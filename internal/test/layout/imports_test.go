@@ -62,6 +62,7 @@ internal/test/coretest : internal/repository do fields  # the game that the test
 internal/test/testcluster : *                                # every role in one process, for tests alone: nobody's dependency
 internal/test/compat/game : ai ai/jobs client uberdog/... wire do fields              # a game as its author wrote it for the released commit
 internal/test/compat/places : ai do server               # a game with persistent objects, which compiles with 0.4.0
+internal/test/compat/manor : ai ai/jobs client uberdog/... do server # a game that compiles with 0.5.0
 internal/test/compat/roles : ai clientagent database/... messagedirector stateserver wire do fields # a cluster made of the public packages alone
 server              : internal/daemon/... internal/repository ai messagedirector do # a game's main, and the daemon in its process
 internal/admin/api  : do                                # the JSON shapes, for daemon and commands
