@@ -15,6 +15,14 @@ import (
 // ErrTransaction is wrapped by errors about what is not possible in a transaction.
 var ErrTransaction = repository.ErrTransaction
 
+// ErrUnchanged is wrapped by the error of a Transact whose function has changed nothing. It wraps [ErrTransaction].
+// Nothing has gone wrong, so a loop over many rows goes on:
+//
+//	if err != nil && !errors.Is(err, ai.ErrUnchanged) {
+//		return err
+//	}
+var ErrUnchanged = repository.ErrUnchanged
+
 // Transact lets fn change db fields of stored objects and has all of it done, or nothing, in one transaction of the
 // database, whatever fails when. The objects are of this repository, or rows that Load or Query returned; they may be
 // in different partitions, and run by other AIs.
@@ -27,24 +35,29 @@ var ErrTransaction = repository.ErrTransaction
 //		return nil
 //	}, &buyer.Object, &seller.Object)
 //
-// What fn changed must still be in the database as it is here, or nothing is done: CodeConflict. What else it relies on, but does
-// not change, is not compared. A handler that returns the conflict runs again as a whole, like after any other: at most three times
-// in all, and not if it has sent changes or waited for something other than a query.
+// What fn changed must still be in the database as it is here, or nothing is done: CodeConflict. A handler that
+// returns the conflict runs again as a whole, like after any other: at most three times in all, and not if it has sent
+// changes or waited for something other than a query.
+//
+// Check conditions inside fn. The other db fields of the objects are compared, too, except for latest ones. If only
+// those differ, Transact refreshes them and calls fn again. That never makes it fail: a field that has differed twice
+// is no longer compared, and the last of four attempts compares only what fn has changed.
 //
 // Transact sees every change of this repository's objects that was answered before, to whichever process; fields with latest are
 // excepted. If one arrives late, fn runs again. If fn changes that field, that is a conflict, since the handler may have checked the old
-// value: it runs again if it can, whatever it returns. A row has the values with which it was read.
+// value: it runs again if it can, whatever it returns. A row has the values with which it was read,
+// until they are refreshed.
 //
 // Do not let fn change a latest field of an active object: its AI's next set overwrites that change without a conflict.
-// Dev mode warns of it, except for a position. If fn changes nothing, the error is ErrTransaction.
+// Dev mode warns of it, except for a position. If fn changes nothing, the error is [ErrUnchanged].
 //
 // fn may also call [Insert] and [Remove]. Those rows are part of the transaction, and are dropped if fn fails. One that
 // the handler inserts or removes before Transact is not: it is written first, and dev mode warns of that.
 //
-// fn may be called twice, and only its last call counts. What it would save, send, create or wait for is refused with
-// ErrTransaction. So is a change of a row that is not among the objects, if it is one of the last 128 that the handler
-// has read. The change of another object of this repository is saved on its own, even if the transaction then fails;
-// dev mode warns of that.
+// fn may be called up to five times, and only its last call counts. What it would save, send, create or wait for is
+// refused with ErrTransaction. So is a change of a row that is not among the objects, if it is one of the last 128 that
+// the handler has read. The change of another object of this repository is saved on its own, even if the transaction
+// then fails; dev mode warns of that.
 //
 // It is a save point. When it returns nil the changes are durable and broadcast; when it returns an error nothing was
 // done, and the objects are as before, except with CodeUnknown: then the transaction may or may not have been

@@ -48,6 +48,9 @@ var (
 // ErrTransaction is wrapped by errors about what is not possible in a transaction.
 var ErrTransaction = errors.New("not possible in a transaction")
 
+// ErrUnchanged means that the function of a transaction has changed nothing.
+var ErrUnchanged = fmt.Errorf("%w: nothing is changed", ErrTransaction)
+
 // HandlerError is the failure of a handler, as Config.Report receives it.
 type HandlerError struct {
 	Handler string // OnBuy, OnGenerate; the name of the function that was given to Do, After or Every; Restore

@@ -464,6 +464,7 @@ func (a *AI) receiveFailed(b *wire.Failed) {
 			a.reloads.reloadWritten(r)
 		}
 	default:
+		a.transactions.noteConflict(b)
 		a.Answer(b.Context, nil, err)
 	}
 }

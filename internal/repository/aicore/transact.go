@@ -27,6 +27,7 @@ type transaction struct {
 	tx    do.ID
 	parts []transactionPart
 	rows  repository.TakenRows // of the last run of its function
+	attempts
 }
 
 // transactionPart is its effect on one object.
@@ -38,6 +39,8 @@ type transactionPart struct {
 	sets  []transactionSet
 	where wire.DBPart
 	news  []*do.Field // db fields that somebody else has set since fn first ran
+
+	unchanged []fields.Pair // the stored fields that fn has not set, with the values that it saw: see addConditions
 }
 
 // transactionSet is its effect on one field.
@@ -50,7 +53,8 @@ type transactionSet struct {
 
 // Transact lets fn change db fields of stored objects, whatever their States and whether they are active, and applies all of
 // that in one transaction of the database, or nothing. If a changed field no longer has the value known here, the error is
-// CodeConflict, and the objects are as before. A handler that returns it can run again. fn may be called twice: see prepare.
+// CodeConflict, and the objects are as before. A handler that returns it can run again.
+// fn may be called several times: see prepare and conditions.go.
 //
 // It is a save point: what the handler did before is sent first. fn only changes fields, and inserts and removes rows.
 // When Transact returns nil, the changes are on disk and were broadcast. If the answer does not come, the database is
@@ -72,9 +76,21 @@ func (ts *transactions) Transact(ctx context.Context, fn func() error, objects [
 	if err := ts.prepare(ctx, h, t, fn); err != nil {
 		return err
 	}
-	h.AwaitsTransaction = true
-	err = h.Attempt(func() error { return ts.decide(ctx, t) })
-	h.AwaitsTransaction = false
+
+	for {
+		began := a.Now()
+		h.AwaitsTransaction = true
+		err = h.Attempt(func() error { return ts.decide(ctx, t) })
+		h.AwaitsTransaction = false
+		if len(t.outdatedConditions(err)) == 0 {
+			break
+		}
+
+		ts.hurry(ctx, t, began)
+		if err := ts.prepareAgain(ctx, h, t, fn, err); err != nil {
+			return awaitDoubts(h, err)
+		}
+	}
 	if errors.Is(err, wire.CodeUnknown) {
 		if !errors.Is(err, repository.ErrClosed) {
 			a.Spawn(&repository.Handler{
@@ -160,6 +176,7 @@ func (ts *transactions) decide(ctx context.Context, t *transaction) error {
 		return cmp.Or(ts.a.failure, errLinkLost)
 	}
 	_, err := ts.a.Request(ctx, "transact "+t.tx.String(), to, func(c uint32) wire.Body {
+		t.request = c
 		b := &wire.DBTransact{Context: c, Tx: t.tx}
 		for i := range t.parts {
 			b.Parts = append(b.Parts, t.parts[i].where)
@@ -251,6 +268,10 @@ func (ts *transactions) collect(h *repository.Handler, t *transaction, fn func()
 	if err := t.gather(); err != nil {
 		return err
 	}
+	for i := range t.parts {
+		t.parts[i].in.Undo() // a listed object's change is not the handler's
+	}
+	ts.addConditions(h, t)
 
 	for _, p := range t.parts {
 		for _, set := range p.sets {
@@ -300,7 +321,7 @@ func (t *transaction) gather() error {
 		changed = changed || len(pairs) > 0
 	}
 	if !changed {
-		return fmt.Errorf("repository: transact: %w: nothing is changed", repository.ErrTransaction)
+		return fmt.Errorf("repository: transact: %w", repository.ErrUnchanged)
 	}
 	return nil
 }
