@@ -131,6 +131,7 @@ func TestARefundThatIsUndoneGetsAdvice(t *testing.T) {
 
 		if c.advice {
 			require.Contains(t, log.String(), "undoes its last change of Seer.Gold", name)
+			require.Regexp(t, "do.Message.*Transact", log.String(), name)
 		} else {
 			require.Empty(t, log.String(), name)
 		}

@@ -48,8 +48,9 @@ func (a *Handler) adviseOfRefunds(undone []Op) {
 	check := func(o *Object, f *do.Field) {
 		if f != nil && a.saved[savedField{o.ID, f.Number}] {
 			a.s.Advise(fmt.Sprintf("the error of %s undoes its last change of %s, but not the one before its wait, "+
-				"which was sent already. If the last one is a refund, Commit it before returning the error",
-				a.handlerName(), f))
+				"which was sent already. If the last one is a refund, make it a do.Message: send it with SendAt "+
+				"when you take the fee, and Cancel it on success. Or pay it by Load and Transact, which also reach "+
+				"a player who has left, but not if this process ends first", a.handlerName(), f))
 		}
 	}
 	for i := range undone {
