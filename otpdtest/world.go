@@ -59,7 +59,8 @@ type config struct {
 	data   database.Backend
 	beats  bool
 
-	inMemory bool // see DeliverInMemory
+	inMemory     bool // see DeliverInMemory
+	failOnAdvice bool
 }
 
 // Option is an option of New.
@@ -72,6 +73,11 @@ func Seed(seed uint64) Option { return func(c *config) { c.seed = seed } }
 // Shards cuts the world into n state servers, like the daemon's setting shards. The default is 1. A world has five partitions, so
 // more than five shards are five.
 func Shards(n int) Option { return func(c *config) { c.shards = n } }
+
+// FailOnAdvice makes advice fail the test, like any other warning. Advice is about code that works, but probably not as
+// its author thinks, such as a refund that an error undoes. Without this option it is only logged, and go test hides
+// the log of a test that passes. Call [World.Expect] for advice that you accept. A later release may give new advice.
+func FailOnAdvice() Option { return func(c *config) { c.failOnAdvice = true } }
 
 // Beats, for otpd's own packages, has the agent hold its output for a beat after any input, as it does under load.
 func Beats(on bool) Option { return func(c *config) { c.beats = on } }
@@ -96,6 +102,7 @@ func New(t testing.TB, registry *do.Registry, options ...Option) *World {
 	for _, o := range options {
 		o(&w.cfg)
 	}
+	w.log.failOnAdvice = w.cfg.failOnAdvice
 	if w.cfg.data == nil {
 		w.cfg.data = database.NewMemory()
 	}

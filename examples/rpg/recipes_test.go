@@ -294,7 +294,9 @@ func TestLeaderboard(t *testing.T) {
 		anna := w.join("Anna")
 		w.Do(w.game.repo, func(ctx context.Context) error {
 			for i := range int32(30) {
-				_, err := w.game.repo.CreateStored(ctx, &Hero{Slot: fmt.Sprint(i), Name: fmt.Sprint("Hero", i), XP: 10 * (i + 1)}, ai.Place{})
+				h := do.New[Hero]()
+				h.Slot, h.Name, h.XP = fmt.Sprint(i), fmt.Sprint("Hero", i), 10*(i+1)
+				_, err := w.game.repo.CreateStored(ctx, h, ai.Place{})
 				require.NoError(t, err)
 			}
 			return nil
@@ -338,7 +340,7 @@ func TestDuelQueue(t *testing.T) {
 
 func TestSlimesComeBackAfterACrashOfTheDaemon(t *testing.T) {
 	g := &game{slimes: 20}
-	w := otpdtest.New(t, nil)
+	w := otpdtest.New(t, nil, otpdtest.FailOnAdvice())
 	w.Start("game", func(ctx context.Context) error { return g.program().Run(ctx, ai.Config{}) })
 	for range 2 {
 		w.Advance(20 * time.Second)

@@ -96,7 +96,7 @@ func stackOf(id uint64) []byte {
 }
 
 // Advice is a warning about code that works, but probably not as its author thinks. Unlike other warnings it does not fail a
-// test in otpdtest, because the author may have meant it.
+// test in otpdtest, because the author may have meant it, unless the test has FailOnAdvice.
 
 type adviceKey struct{}
 

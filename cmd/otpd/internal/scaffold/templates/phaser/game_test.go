@@ -42,7 +42,7 @@ func newWorld(t *testing.T) *otpdtest.World {
 	classes := do.NewRegistry()
 	require.NoError(t, g.classes(classes))
 
-	w := otpdtest.New(t, classes)
+	w := otpdtest.New(t, classes, otpdtest.FailOnAdvice())
 	w.Start("server", func(ctx context.Context) error { return g.server().Run(ctx, ai.Config{}) })
 	return w
 }

@@ -1,0 +1,44 @@
+package otpdtest
+
+import (
+	"context"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/do"
+)
+
+// getAdvice sets a field of a row that was read, which saves nothing.
+func getAdvice(t testing.TB, expected string, options ...Option) {
+	classes := do.NewRegistry()
+	require.NoError(t, classes.Class(Shed{}))
+	w := New(t, classes, options...)
+	if expected != "" {
+		w.Expect(expected)
+	}
+
+	game := w.AI("game")
+	var id do.ID
+	w.Do(game, func(ctx context.Context) (err error) {
+		id, err = game.CreateStored(ctx, &Shed{}, ai.Place{})
+		return err
+	})
+	w.Do(game, func(ctx context.Context) error {
+		row, err := ai.Load[Shed](ctx, game, id)
+		if err == nil {
+			row.Object.Wood++
+		}
+		return err
+	})
+}
+
+func TestAdviceFailsATestOnRequest(t *testing.T) {
+	t.Parallel()
+	const advice = "has set Shed.Wood of a copy"
+
+	require.Empty(t, failure(t, func(t testing.TB) { getAdvice(t, "") }))
+	require.Contains(t, failure(t, func(t testing.TB) { getAdvice(t, "", FailOnAdvice()) }), advice)
+	require.Empty(t, failure(t, func(t testing.TB) { getAdvice(t, advice, FailOnAdvice()) }))
+}
