@@ -76,6 +76,7 @@
 //
 //	timer.go         timers
 //	timeragain.go    the timers of a handler that runs again
+//	starter.go       what a timer or a Do knows of the run that has started it
 //	tick.go          game loops, and Atomic
 //	spread.go        TickEach, which is spread over its period
 //	inputs.go        the inputs of players
@@ -98,6 +99,7 @@
 //	heldzones.go     which of them are held
 //	holders.go       which handlers may wake zones
 //	parked.go        the handlers that may not
+//	goods.go         those of them that must not be dropped
 //	spills.go        handlers that have woken a zone all the same
 //	surroundings.go  what a look needs to be complete
 //	terrain.go       what OnZoneGenerate creates across its border

@@ -12,6 +12,7 @@ import (
 //	transit      it is known which AI runs an object
 //	zoneWait     the zones that a handler has woken are awake
 //	parking      a zone that a handler may not wake is awake, or the handler may wake it now
+//	backlog      fewer than maxParkedTasks handlers with the goods of an object wait for zones
 //	giveWay      a stuck write has its answer
 //	Object       its deferred OnGenerate has been queued
 //	scheduler    the process has its role, and the pause is over

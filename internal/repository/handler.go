@@ -55,6 +55,7 @@ type Handler struct {
 	busy     bool     // it counts in timer.busy
 	turn     *turn    // not nil: it is in its line, and has not started its next run
 	parking  *parking // not nil: it needs a zone that it may not wake
+	backlog  *backlog // not nil: it carries goods, and has had to wait for a zone
 
 	run // the present run. Between two runs it is the next one, and still empty
 
@@ -90,6 +91,7 @@ func (a *Handler) recycle() {
 		a.Object.ungenerated = false
 	}
 	a.releaseTimers()
+	a.leaveBacklog()
 	if a.leaveLine(); a.reusable && len(s.Spare) < maxSpare {
 		*a = Handler{Arg: a.Arg[:0]}
 		s.Spare = append(s.Spare, a)
@@ -137,9 +139,14 @@ func (a *Handler) start() bool {
 	if a.retries.total == 0 {
 		a.arrival = a.number
 	}
-	if a.tick != nil && a.Object.inTransit() != nil { // the next one gets a larger dt
+
+	full := a.Object.fullBacklog()
+	if a.tick != nil && (full != nil || a.Object.inTransit() != nil) { // the next one gets a larger dt
 		a.setBusy(false)
 		return false
+	}
+	if full != nil && a.timer != nil && a.turn == nil {
+		a.waitAt(full)
 	}
 
 	waited, err := a.awaitStart()
@@ -374,7 +381,13 @@ func (a *Handler) ended(err error) {
 	if err != nil && a.retry(err) {
 		return
 	}
+	if err != nil {
+		a.noteUndone(false)
+	}
 	err = a.unlessRefused(err)
+	if a.After == nil && errors.Is(err, errNotHeld) {
+		a.warnOfDropped()
+	}
 	if err != nil && !a.timer.orphaned() {
 		if a.retries.gone > 0 && errors.Is(err, ErrNoObject) { // the first run has failed with the State's answer
 			err = fmt.Errorf("%w: %w", err, &wire.Error{Code: wire.CodeNoObject})
@@ -432,6 +445,9 @@ func (a *Handler) gatherAll() error {
 // gather appends what changed on o since its last save.
 func (a *Handler) gather(o *Object) error {
 	if o.Gone {
+		if a.s.followsStarters() && o.ChangedAfterEnd(o.InDatabase) {
+			a.notePaid()
+		}
 		return a.gatherLast(o)
 	}
 	if a.steps && len(a.ops) == 0 {
@@ -593,6 +609,7 @@ func (a *Handler) take() []Op {
 	if a.zone != nil {
 		a.s.zoneClasses.noteSpawned(a.ops)
 	}
+	a.noteSending(a.ops)
 	ops := deletionsOf(a.ops).setsFirst(a.s.setsBeforeTransit(a.ops))
 	a.ops = nil
 	a.takes++

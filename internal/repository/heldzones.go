@@ -17,6 +17,8 @@ type heldZones struct {
 	asking  bool             // AskHeldZones is being repeated
 	told    bool             // it has been answered
 
+	unheldSince map[do.Zone]int64 // when a zone of phases has woken, or has lost its last holder
+
 	renewed map[do.Zone]bool // by renew, in the last second
 
 	walked  map[do.Zone]string  // zones that are awake only for a walker, and its class
@@ -45,6 +47,8 @@ func newHeldZones() heldZones {
 		renewed: make(map[do.Zone]bool),
 		walked:  make(map[do.Zone]string),
 		walkers: make(map[string]*walkers),
+
+		unheldSince: make(map[do.Zone]int64),
 	}
 }
 
@@ -59,8 +63,12 @@ func (s *State) notePhase(z *parentZones, at do.Location, phase wire.ZonePhase) 
 	if phase == wire.ZoneAsleep {
 		delete(z.phases, at.Zone)
 		delete(z.wasHeld, at.Zone)
+		delete(z.unheldSince, at.Zone)
 		z.forgetWalker(at.Zone)
 	} else {
+		if z.phases[at.Zone] == 0 {
+			z.unheldSince[at.Zone] = s.now
+		}
 		z.phases[at.Zone] = phase
 	}
 
@@ -113,6 +121,9 @@ func (s *State) HeldChanged(b *wire.HeldZones) {
 	for _, zone := range b.Zones {
 		if !b.Held {
 			delete(z.held, zone)
+			if z.phases[zone] != 0 {
+				z.unheldSince[zone] = s.now
+			}
 			continue
 		}
 		z.held[zone] = true

@@ -20,6 +20,8 @@ type cause struct {
 	recurs bool        // a tick or a timer has started the handler by Do, and may start any number of others
 	object *Object     // with byObject; nil for the hook of a zone
 	home   do.Location // with byObject: the zone that counts if there is no object, or its parent has gone
+
+	starter *starter // of the run that has started the handler by Do; nil: none has
 }
 
 type causeKind uint8
@@ -248,17 +250,22 @@ type causeKey struct{}
 // called on any goroutine, and returns ctx on all but that of the running handler.
 func (s *State) Caused(ctx context.Context) context.Context {
 	handler := s.Scheduler.running.Load()
-	if handler == 0 || !s.hasPaged.Load() || goroutineID() != handler {
+	if handler == 0 || !s.followsStarters() || goroutineID() != handler {
 		return ctx
 	}
 
 	a := s.running()
+	if !s.hasPaged.Load() {
+		return context.WithValue(ctx, causeKey{}, cause{starter: a.asStarter()})
+	}
+
 	c := a.origin()
 	if c.kind == byUnheld && !a.Object.home().IsZero() { // the call will be over, so there is no caller to wait for
 		c = cause{kind: byObject, object: a.Object}
 	}
 	c.home = c.zone()
 	c.recurs = c.recurs || a.tick != nil || a.timer != nil
+	c.starter = a.asStarter()
 	return context.WithValue(ctx, causeKey{}, c)
 }
 
@@ -268,7 +275,7 @@ func OfHandler(ctx context.Context) bool { return ctx.Value(handlerKey{}) != nil
 // inheritedCause returns what Caused has put into a context.
 func (s *State) inheritedCause(ctx context.Context) cause {
 	c, _ := ctx.Value(causeKey{}).(cause)
-	if c.object != nil && c.object.s != s { // a program may have several repositories
+	if c.starter != nil && c.starter.s != s { // a program may have several repositories
 		return cause{}
 	}
 	return c

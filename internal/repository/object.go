@@ -76,6 +76,7 @@ type Object struct {
 	generation      *gate               // opens when a Deferred OnGenerate is queued; nil: it has never been Deferred
 	held            *Write              // what ticks have changed and not sent yet; nil: nothing
 	timers          map[*Timer]struct{} // that end with it
+	backlog         *backlog            // nil: no handler with its goods has ever waited for a zone
 	Doubt           *doubt              // nil: its present values are known, but for open writes
 }
 

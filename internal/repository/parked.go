@@ -14,7 +14,8 @@ import (
 )
 
 // A handler that needs a sleeping zone and may not wake it is undone and parked. It runs again when that zone is awake,
-// when its own zone is held, or when somebody who may wake zones needs its object. It ends when its own zone sleeps.
+// when its own zone is held, or when somebody who may wake zones needs its object. It ends when its own zone sleeps,
+// unless it carries goods: see goods.go.
 //
 // A parked handler keeps its place in its line (line.go). But it has no coroutine, and does not count as waiting:
 // all trees at the edge of a large world may have one.
@@ -29,8 +30,9 @@ type parking struct {
 	a      *Handler
 	by     cause
 	need   *asleepError
-	keys   []any // under which parkedHandlers has it; nil once the wait has ended
-	inCall bool  // the handler is suspended inside a call. Otherwise it is undone, and has a turn
+	keys   []any  // under which parkedHandlers has it; nil once the wait has ended
+	inCall bool   // the handler is suspended inside a call. Otherwise it is undone, and has a turn
+	timer  *Timer // for the next check of a handler with goods; nil: none
 }
 
 // parkedHandlers has the parked handlers by what may end their wait: the news of a do.Location, the move or end of an
@@ -52,7 +54,7 @@ func (a *Handler) newParking(need *asleepError) *parking {
 	s, p := a.s, &parking{a: a, by: a.causeOf(need), need: need}
 	p.by.home = p.by.zone()
 	tooMany := a.cause.recurs && len(s.parked[tasksOf{p.by.object}]) >= maxParkedTasks
-	if a.Call != nil || tooMany || p.abandoned() {
+	if a.Call != nil || (tooMany && !a.carriesGoods()) || p.abandoned() {
 		return nil
 	}
 
@@ -114,8 +116,12 @@ func (p *parking) missing() do.Location {
 	return do.Location{}
 }
 
-// abandoned reports whether the handler's object has gone, or the zone for which it runs is asleep.
+// abandoned reports whether the handler's object has gone, or the zone for which it runs is asleep, so that it
+// ends without effect.
 func (p *parking) abandoned() bool {
+	if p.a.carriesGoods() {
+		return false
+	}
 	if o := p.a.Object; o != nil && o.Gone {
 		return true
 	}
@@ -194,12 +200,14 @@ func (p *parking) check() {
 	default:
 		p.unlist()
 		p.list()
+		p.checkGoods()
 	}
 }
 
 // end ends the wait. A handler that is undone keeps its place in its line.
 func (p *parking) end() {
 	p.unlist()
+	p.a.s.Timers.Stop(p.timer)
 	p.a.parking = nil
 	if !p.inCall {
 		p.a.s.Writes.turns.waiting++
@@ -221,7 +229,7 @@ func (p *parking) urgedBy(other *Handler) bool {
 
 // urge has the handler run again, and wake what it needs.
 func (p *parking) urge() {
-	p.a.cause = cause{kind: byHeld}
+	p.a.cause = cause{kind: byHeld, home: p.by.home, starter: p.a.cause.starter}
 	p.resume()
 }
 

@@ -177,6 +177,7 @@ func (a *Handler) retry(err error) bool {
 
 	a.retries.add(cause)
 	a.noteRetry(cause, e)
+	a.noteUndone(true)
 	a.endObserver(err)
 	if l := a.limit.Swap(nil); l != nil {
 		l.stop()

@@ -39,6 +39,10 @@ type run struct {
 	wrote     bool                // changes have left at a save point
 	saved     map[savedField]bool // the fields of those changes that were applied; only in dev mode
 
+	// What its timers and its functions for Do are told.
+	paid    bool     // it has sent a change of something that is stored; only if State.followsStarters
+	started *starter // nil: it has started none
+
 	// Why it is to be repeated. Both errors contain a retryError.
 	mustRetry error  // not nil: it replaces whatever the run returns, and nothing more is sent
 	mayRetry  error  // not nil: it replaces what the run returns, if the handler has runs left by then

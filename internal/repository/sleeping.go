@@ -346,6 +346,9 @@ func (a *Handler) checkStep(o *Object, to do.Location) error {
 	case a.repeatable():
 		a.mustRetry = fmt.Errorf("repository: %w", need.retry())
 		return a.mustRetry
+	case a.carriesGoods():
+		a.noteSpill()
+		return nil
 	}
 	return fmt.Errorf("zone %s: %w", to, errNotHeld)
 }
@@ -380,6 +383,7 @@ type zoneWait struct {
 	gate // is open when they are awake, or the time is over
 
 	need     *asleepError
+	home     do.Location // of a handler with goods, which is kept awake meanwhile; zero for all others
 	timedOut bool
 }
 
@@ -397,6 +401,7 @@ func (s *State) awaitZones(need *asleepError, why wire.WakeReasons, until int64)
 			w.timedOut = true
 			w.open(&s.Scheduler)
 		default:
+			s.keepHome(w.home)
 			s.port.(zoneHolder).HoldZonesFor(need.parent, need.zones, why)
 			s.Timers.Add(min(until, s.now+wire.HoldEvery), 0, hold)
 		}
@@ -409,6 +414,10 @@ func (s *State) awaitZones(need *asleepError, why wire.WakeReasons, until int64)
 // waitsForZones lets the next run of a handler wait for the zones that it needs. It reports false if there is to be none.
 func (a *Handler) waitsForZones(e *asleepError) bool {
 	a.retries.wakeUntil = cmp.Or(a.retries.wakeUntil, a.s.now+int64(wakePatience))
+	if a.carriesGoods() {
+		a.retries.wakeUntil = endOfTime
+		a.joinBacklog(a.causeOf(e).object)
+	}
 	if e.unknown {
 		return a.park(e)
 	}
@@ -424,7 +433,11 @@ func (a *Handler) waitsForZones(e *asleepError) bool {
 		return false
 	}
 
-	a.waitAt(&a.s.awaitZones(e, why, a.retries.wakeUntil).gate)
+	w := a.s.awaitZones(e, why, a.retries.wakeUntil)
+	if a.carriesGoods() {
+		w.home = a.causeOf(e).zone()
+	}
+	a.waitAt(&w.gate)
 	return true
 }
 

@@ -128,10 +128,10 @@ func (sp *spread) runPart(ctx context.Context, a *Handler, l *loop) {
 			sp.loaded += prefetch(list[i:min(i+prefetched, len(list))])
 		}
 		goesOn := !paused && !l.timer.game.stopped && !l.timer.game.orphaned() && !s.Scheduler.Closed.Load()
-		goesOn = goesOn && !o.ungenerated
+		goesOn = goesOn && !o.ungenerated && o.fullBacklog() == nil
 		if goesOn && o.Runs && (len(s.zones) == 0 || s.Awake(o.At)) && o.findable() && !o.isDeleting() {
 			s.handlers++
-			a.movedAway = false
+			a.movedAway, a.paid, a.started = false, false, nil
 			a.number, a.Object, a.used, a.builtOn = s.handlers, o, a.used[:0], nil
 			o.UndoSuspect()
 			l.failed(o, s.guarded(func() error { return l.visit(ctx, o, sp.dt) }))

@@ -109,6 +109,7 @@ type State struct {
 	overload       overload
 	retryLog       retryLog
 	advised        map[string]bool
+	warned         map[string]int64 // until when warnSeldom does not repeat a text
 
 	// What was sent.
 	Requests   requests
@@ -157,6 +158,7 @@ func (s *State) Setup(cfg Config, p port) {
 	s.places, s.found = make(places), make(map[reflect.Type][]*Object)
 	s.listings, s.advised = make(map[listing]bool), make(map[string]bool)
 	s.spills = make(spills)
+	s.warned = make(map[string]int64)
 	s.parked = make(parkedHandlers)
 	s.zoneClasses.spawned = make(map[string]bool)
 	s.transits = make(index[do.ID])

@@ -277,6 +277,7 @@ func (a *Handler) sendTick() {
 			messages = append(messages, ops...)
 			return
 		}
+		a.noteSending(ops)
 		ops = mergeSets(ops, false)
 		if sent := ws.sendInLane(a, ops); !sent {
 			ws.sendOrHold(&Write{Ops: ops, tick: a.tick})

@@ -107,6 +107,8 @@ type timerOfGame struct {
 	ran     bool    // this side was the object's AI when the timer was tied to it
 
 	origin *timerOrigin // nil: the handler that has started it will not run again
+
+	starter *starter // of the run that has started it; only in an AI's dev mode
 }
 
 // After runs fn as a handler once, d from now.
@@ -139,6 +141,9 @@ func (s *State) gameTimer(after, every int64, run func() *Handler) *Timer {
 		s.Spawn(a)
 	}
 	s.noteTimer(t)
+	if a := s.running(); a != nil && s.Config.Dev && s.port.Bundles() {
+		g.starter = a.asStarter()
+	}
 	return t
 }
 
