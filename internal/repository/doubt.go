@@ -151,7 +151,8 @@ func (s *State) HoldBack(r Runnable) bool {
 	return true
 }
 
-// ofLife reports whether the handler is OnGenerate, OnDisable or OnDelete. These are never refused.
+// ofLife reports whether the handler is one that is never refused: OnGenerate, OnDisable, OnDelete, and any other Task
+// that has no way to tell a caller.
 func (a *Handler) ofLife() bool { return a.Field == nil && a.Refused == nil }
 
 // reject ends a handler that did not begin. If nobody waits for its answer, the error is reported.
@@ -217,8 +218,8 @@ func (d *doubt) Settle() {
 	d.open(&o.s.Scheduler)
 }
 
-// end is called when the object is gone. Handlers that wait in the middle continue and find that out. Those that had
-// not begun do not run, and calls among them are refused.
+// end is called when the object is gone. Handlers that wait in the middle continue and find that out, and so do those
+// of other objects. Its own that had not begun do not run, and calls among them are refused.
 func (d *doubt) end() {
 	if d == nil {
 		return
@@ -236,7 +237,7 @@ func (d *doubt) end() {
 	d.queue = nil
 	for _, r := range waiting {
 		switch a := r.start; {
-		case a == nil || a.ofLife():
+		case a == nil || a.ofLife() || a.Object != o:
 			d.add(r)
 		case a.Call != nil || a.Refused != nil:
 			a.reject(&wire.Error{Code: wire.CodeGone})

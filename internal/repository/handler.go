@@ -65,8 +65,8 @@ type Handler struct {
 	timers     []*Timer  // that its runs have started, while it may run again: see timeragain.go
 }
 
-// changeHandler returns the run of the On method of a state field that has changed, or of an event. Such runs come with every
-// value and input of every moving object, so those whose method takes no context, and cannot keep one, are reused.
+// changeHandler returns the handler for a state field that has changed, or for an event. These come with every value of
+// every moving object, so those whose method takes no context, and cannot keep one, are reused.
 func (o *Object) changeHandler(f *do.Field, before []byte, n news) *Handler {
 	if o.Behaviour.TakesContext(f.Number) {
 		return &Handler{Object: o, Field: f, Arg: bytes.Clone(before), missed: n == missed}
@@ -81,10 +81,10 @@ func (o *Object) changeHandler(f *do.Field, before []byte, n news) *Handler {
 	return a
 }
 
-// maxSpare is how many runs are kept for reuse.
+// maxSpare is how many handlers are kept for reuse.
 const maxSpare = 256
 
-// recycle keeps a run for reuse.
+// recycle releases what a handler that has ended still has, and keeps it for reuse if it can.
 func (a *Handler) recycle() {
 	s := a.s
 	if a.isOnGenerate() {

@@ -9,13 +9,16 @@ import (
 )
 
 // A run that has used values which turn out to be wrong or incomplete is undone, and its handler runs again. The code
-// that notices this fails the run with a retryError, which names the cause. Handler.ended passes each error to retry,
+// that notices this fails the run with a retryError, which names the cause. That error comes to Handler.retry,
 // which looks the cause up in retryRules. retrylog.go counts and explains it.
 //
-// A new cause needs a constant, a row in retryRules, and code that makes its retryError. If the game could ignore that
-// error, the code also puts it into run.mustRetry. If the next run has to wait for something new, that is a gate, with
-// a constant of retryWait and a case in waitBeforeRetry. The metric and the line in dev mode follow from the row, and
-// a test compares the table in docs/games/handlers-in-depth.md with it.
+// A new cause needs these:
+//
+//   - A constant and a row in retryRules. The metric and the line in dev mode follow from the row, and a test compares
+//     the table in docs/games/handlers-in-depth.md with it. A cause that does not count must not recur for ever.
+//   - Code that makes its retryError, which matches errStale, and that names the object by blame. If the game could
+//     ignore the error, the code also puts it into run.mustRetry.
+//   - If the next run has to wait for something new: a gate, a constant of retryWait, and a case in waitBeforeRetry.
 
 // retryCause is why a handler runs again.
 type retryCause uint8
@@ -74,7 +77,7 @@ var retryRules = [retryCauses]retryRule{
 		why: "it waited for a slow write, and let the handlers behind it go first",
 	},
 	retryPreviousProcess: {
-		name: "previous_process",
+		name: "previous_process", // that object is in doubt, so the next run waits for it
 		why:  "it used an object that the previous process of this role may still change",
 	},
 	retryZoneAsleep: {

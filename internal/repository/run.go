@@ -33,7 +33,7 @@ type run struct {
 	torn    error         // not nil: the transaction has lost a change, and can only be undone
 	message *MessageRun   // nil: it is not in the method of a durable message
 
-	// What has left. A run that is sent is the last one.
+	// What has left. A run that ends as sent is the last one.
 	sent      bool                // something has left that cannot be undone, or may have. It is always true in a tick
 	tentative bool                // sent becomes false again if the request that the run waits for is refused
 	wrote     bool                // changes have left at a save point

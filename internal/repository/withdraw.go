@@ -215,13 +215,13 @@ func (a *Handler) giveWay(stuck *Write) {
 	answered := new(gate)
 	a.waitAt(answered)
 
-	t := a.turn
+	t, d := a.turn, &a.s.Scheduler // the handler may have ended and been recycled before the answer
 	stuck.putsOff = true
 	stuck.Done = append(stuck.Done, func(err error) {
 		if a.turn == t && err == nil {
 			a.retries.gaveWay++
 		}
-		answered.open(&a.s.Scheduler)
+		answered.open(d)
 	})
 }
 

@@ -101,3 +101,21 @@ func TestHandlerWhoseObjectsWentDoesNotSendAFailedHandlersChange(t *testing.T) {
 	require.Empty(t, x.sent())
 	require.Equal(t, map[string]uint64{"object_gone": 2, "untracked_change": 1}, x.retries())
 }
+
+func TestCallThatWaitsForAnotherObjectRunsWhenThatIsDeleted(t *testing.T) {
+	x, purse, door, _ := twoShards(t)
+	x.a.Objects[door.ID()].Inherit()
+	x.Buy = func(_ context.Context, a *coretest.AvatarAI, _ coretest.Order) (coretest.Receipt, error) {
+		x.a.Find(door.ID())
+		a.Gold++
+		return coretest.Receipt{}, nil
+	}
+
+	x.step(x.call(purse, 1, "key"))
+	require.Empty(t, x.sent())
+	require.Equal(t, map[string]uint64{"previous_process": 1}, x.retries())
+
+	x.step(&wire.Deleted{DO: door.ID(), Version: do.Version{Inc: 1, N: 9}})
+	x.accept(x.one())
+	require.EqualValues(t, 1, purse.Gold)
+}
