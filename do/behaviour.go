@@ -48,6 +48,7 @@ type Behaviour struct {
 	generate *handler
 	disable  *handler
 	remove   *handler
+	leave    *handler
 	away     *handler // of the owner's client
 	back     *handler
 	zones    [len(zoneHooks)]*handler
@@ -113,6 +114,17 @@ func (b *Behaviour) Disable(ctx context.Context, in *Instance) error {
 func (b *Behaviour) Delete(ctx context.Context, in *Instance) error {
 	return b.remove.lifecycle(ctx, in)
 }
+
+// BeforeLeave calls OnBeforeLeave, if there is one: the object is about to leave its process, for to or at a logout.
+func (b *Behaviour) BeforeLeave(ctx context.Context, in *Instance, to Location) (err error) {
+	if b.leave != nil {
+		_, err = b.leave.invoke(ctx, in, unsafe.Pointer(&to))
+	}
+	return err
+}
+
+// HearsLeave reports whether there is an OnBeforeLeave.
+func (b *Behaviour) HearsLeave() bool { return b.leave != nil }
 
 // Owner calls OnOwnerAway, or OnOwnerBack: the client that owns the object has lost its connection, or has come back.
 func (b *Behaviour) Owner(ctx context.Context, in *Instance, away bool) error {

@@ -70,6 +70,9 @@ func (b *Behaviour) match(method reflect.Method) error {
 		if ok, err := b.matchZoneHook(method); ok {
 			return err
 		}
+		if name == "BeforeLeave" {
+			return b.matchLeaveHook(method)
+		}
 	}
 	if f == nil {
 		return fmt.Errorf("%w: class %s has no field %s", ErrSchema, b.plan.class, name)
@@ -90,6 +93,17 @@ func (b *Behaviour) match(method reflect.Method) error {
 		b.validate[i] = h
 	}
 	return b.reviews(f)
+}
+
+// matchLeaveHook assigns OnBeforeLeave, of a class that has no field with that name.
+func (b *Behaviour) matchLeaveHook(method reflect.Method) (err error) {
+	if b.side != SideAI && b.side != SideAny {
+		return fmt.Errorf("%w: only the AI hears that an object is about to leave, and this is a %s behaviour",
+			ErrSchema, b.side)
+	}
+
+	b.leave, err = newHandler(method, reflect.TypeFor[Location](), nil, false)
+	return err
 }
 
 // handlerOf returns the handler for a method about m, if its signature is right.

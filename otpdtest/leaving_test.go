@@ -20,6 +20,7 @@ import (
 
 type Carter struct {
 	do.Object `do:"persistent"`
+	Account   do.ID                `do:"required,db,index"`
 	Ore       int32                `do:"required,db,min=0"`
 	Tired     bool                 `do:"required"`
 	Travel    do.Call[do.ID, bool] `do:"ownsend"`

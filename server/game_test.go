@@ -106,6 +106,9 @@ func TestMain(m *testing.M) {
 	if os.Getenv(asTwoMaps) != "" {
 		server.Main(twoMaps())
 	}
+	if os.Getenv(asQuarry) != "" {
+		server.Main(quarryGame())
+	}
 	if number := os.Getenv(asRelease); number != "" {
 		server.Main(release(number))
 	}

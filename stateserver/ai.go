@@ -93,6 +93,7 @@ func (s *State) changeAI(o *object, ai, from do.Channel, out *wire.Outbox) {
 	old := o.ai
 	o.ai = ai
 	o.moveCalls()
+	s.departures.aiChanged(o.id)
 	s.told(o)
 	f := s.families[o.id]
 	elsewhere := do.Channel{}

@@ -322,6 +322,7 @@ func (s *State) depose(out *wire.Outbox) {
 		s.requestRefused(s.requests.sent[0], wire.CodeEpoch, "", out)
 	}
 	s.coordinator.depose(out)
+	s.departures.depose(out)
 	for s.calls.deadlines.Len() > 0 {
 		s.calls.end(s.calls.deadlines.First(), wire.CodeUnknown, out)
 	}

@@ -150,6 +150,8 @@ func (bs *bundles) doStep(op *wire.Op, o *object, onward bool, from do.Channel, 
 		s.createStep(op, nil, from, out)
 	case wire.OpDelete:
 		s.remove(o, from, byGame, out)
+	case wire.OpLeave:
+		s.departures.finish(o, from, out)
 	case wire.OpZone:
 		s.paging.hookDone(op, out)
 	case wire.OpReset:
@@ -200,10 +202,10 @@ type draft struct {
 	before []int32   // see stepsBefore
 	moves  []planned // to another parent, or out of the world
 
-	earlier []int                 // for each of moves, the index of the one before it of the same object, or -1
-	latest  map[do.ID]int         // the index in moves of each object's last move
-	below   map[do.ID]int         // the parents in moves, with the first step that names each
-	left    map[do.ID][]departure // deletions of objects that may have something below them
+	earlier []int                    // for each of moves, the index of the one before it of the same object, or -1
+	latest  map[do.ID]int            // the index in moves of each object's last move
+	below   map[do.ID]int            // the parents in moves, with the first step that names each
+	left    map[do.ID][]deletionStep // deletions of objects that may have something below them
 
 	unique       *object    // the object of which it sets a unique value; the database has to accept that first
 	uniqueFields fields.Map // all that the bundle sets of unique
@@ -215,8 +217,8 @@ type draft struct {
 	grids []gridClaim
 }
 
-// departure is a deletion in a draft.
-type departure struct {
+// deletionStep is a deletion in a draft.
+type deletionStep struct {
 	step  int
 	moves int // the number of moves before it
 }
@@ -375,8 +377,14 @@ func (d *draft) checkStep(step int) *wire.Failed {
 	if op.DO.IsZero() {
 		return refused(wire.CodeMalformed, "no DoID")
 	}
+	if op.Kind == wire.OpLeave && step != len(d.ops)-1 {
+		return refused(wire.CodeMalformed, "no step can follow a leave")
+	}
 	if !s.mine(op.DO) {
 		d.elsewhere = true
+		if op.Kind == wire.OpLeave {
+			return nil
+		}
 		if op.Kind != wire.OpSet && op.Kind != wire.OpUnset && op.Kind != wire.OpZone && op.Kind != wire.OpReset {
 			d.plan(op.DO, op.Location.Parent, wire.AnyClass, step)
 		}
@@ -409,11 +417,15 @@ func (d *draft) checkStep(step int) *wire.Failed {
 	case wire.OpDelete:
 		if !s.moves.leaf(op.DO) || d.putsBelow(op.DO, step) {
 			if d.left == nil {
-				d.left = make(map[do.ID][]departure)
+				d.left = make(map[do.ID][]deletionStep)
 			}
-			d.left[op.DO] = append(d.left[op.DO], departure{step, len(d.moves)})
+			d.left[op.DO] = append(d.left[op.DO], deletionStep{step, len(d.moves)})
 		}
 		d.plan(op.DO, do.ID{}, 0, step)
+	case wire.OpLeave:
+		if o == nil || (op.Had != 0 && op.Had != uint32(o.inc)) {
+			return refused(wire.CodeNoObject, "")
+		}
 	case wire.OpUnset:
 		if _, _, code, text := unsetting(k, op.Fields.Numbers()); code != wire.CodeOK {
 			return refused(code, text)

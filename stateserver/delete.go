@@ -19,6 +19,9 @@ func (s *State) deleteRAM(m *wire.Message, b *wire.DeleteRAM, out *wire.Outbox) 
 	if b.Owned && o.owner() != m.From {
 		return s.fail(r, wire.CodeDenied, "the sender does not own it", out)
 	}
+	if s.departures.hold(m, o, out) {
+		return nil
+	}
 	how := removal{tellParent: true}
 	if b.Erase {
 		how = byGame
@@ -71,6 +74,7 @@ func (s *State) remove(o *object, from do.Channel, how removal, out *wire.Outbox
 	} else {
 		s.inactives.recentlyDeleted.add(o.id, struct{}{}, s.now)
 	}
+	s.departures.objectGone(o.id, out)
 	s.uniques.objectGone(o, out)
 	s.waits.beginWord(o.id)
 	if s.hasPlaces {
@@ -247,6 +251,7 @@ func (s *State) deleteAIObjects(m *wire.Message, b *wire.DeleteAIObjects, out *w
 		s.note(b.AI.ID)
 		delete(s.mailboxes, b.AI)
 		delete(s.turns, b.AI)
+		s.departures.forget(b.AI)
 	}
 	s.done(r, nil, out)
 	return nil

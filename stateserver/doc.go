@@ -28,6 +28,7 @@
 //
 // An object is active while it is in memory, and inactive while it has only its row (inactive.go). Only zones sleep and wake. After a
 // restart, objects are restored (restore.go). An AI between two processes has a mailbox, from RestAI until WakeAI (roles.go).
+// The object of a player who has left departs until its AI has run OnBeforeLeave (departures.go).
 //
 // # Places
 //

@@ -97,6 +97,7 @@ func (im *Images) known() []do.ID {
 	ids = slices.AppendSeq(ids, maps.Keys(s.closures.byObject))
 	ids = slices.AppendSeq(ids, maps.Keys(im.open))
 	ids = slices.AppendSeq(ids, maps.Keys(s.paging.byID))
+	ids = s.departures.appendKnown(ids)
 	ids = append(ids, s.refusals.order...)
 	ids = append(ids, s.participant.committed.ring...)
 	return slices.AppendSeq(ids, maps.Keys(im.others()))

@@ -233,6 +233,7 @@ func (im *Images) appendOpen(img *wire.Image, o *object) {
 	s, id := im.state, img.Entry.DO
 	s.refusals.appendOpen(img)
 	s.closures.appendOpen(img)
+	s.departures.appendOpen(img)
 	s.participant.appendOpen(img)
 	s.rewrite.appendOpen(img)
 	if s.paging.appendOpen(img); o != nil || s.paging.byID[id] != nil {
@@ -438,6 +439,8 @@ func (im *Images) goOnWith(id do.ID, m *wire.Message, out *wire.Outbox) {
 		s.note(s.refusals.add(refusedWrite{m.To[0], wire.Earlier{DO: b.DO, Context: b.Context}}))
 	case *wire.DBSet, *wire.DBDelete:
 		im.unsure[id] = m
+	case *wire.LeaveHook, *wire.DeleteRAM, *wire.Unload:
+		s.departures.goOnWith(id, m)
 	case *wire.AskLastWord:
 		s.waits.await(&lastWord{id: id, version: b.Version, ai: m.To[0]}, out)
 	case *wire.Call:

@@ -411,14 +411,21 @@ func (s *State) unload(m *wire.Message, b *wire.Unload, out *wire.Outbox) error 
 	if o == nil {
 		return s.fail(r, wire.CodeNoObject, "", out)
 	}
-	w := o.row()
-	if w == nil {
+	if o.row() == nil {
 		return s.fail(r, wire.CodeNotDB, errNoRow.Error(), out)
 	}
+	if !s.departures.hold(m, o, out) {
+		s.unloadNow(m, o, out)
+	}
+	return nil
+}
+
+// unloadNow does an Unload of an object with a row.
+func (s *State) unloadNow(m *wire.Message, o *object, out *wire.Outbox) {
+	w := o.row()
 	s.remove(o, m.From, removal{tellParent: true, unloaded: true}, out)
 	s.rows.hurry(w)
-	s.rows.commit(&commit{request: r, version: o.version()}, out, w)
-	return nil
+	s.rows.commit(&commit{request: requestOf(m), version: o.version()}, out, w)
 }
 
 // lastWord is awaited from the AI of a stored object that was deleted from memory. OnDelete or OnDisable may still be running

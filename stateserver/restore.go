@@ -51,16 +51,16 @@ func (r *Remains) Add(b *wire.Replica) {
 
 // Asleep returns the images from which the States of a new world restore it (wire.ImageAsleep). If the old one was killed, its sessions
 // had no time to take their objects with them: these are left out, and what is below them.
+// So are objects that still waited for OnBeforeLeave.
 func (r *Remains) Asleep(schema *do.Schema, killed bool) (*wire.Replica, error) {
 	if err := r.finishCommits(schema); err != nil {
 		return nil, err
 	}
 	var gone []do.ID
-	if killed {
-		for id, img := range r.images {
-			if img.Is.Has(wire.ImageAlive) && img.Entry.Owner.Kind == do.KindSession {
-				gone = append(gone, id)
-			}
+	for id, img := range r.images {
+		ofSession := killed && img.Entry.Owner.Kind == do.KindSession
+		if img.Is.Has(wire.ImageAlive) && (ofSession || departs(img)) {
+			gone = append(gone, id)
 		}
 	}
 	r.end(gone)

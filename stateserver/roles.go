@@ -249,6 +249,7 @@ func (s *State) wakeAI(m *wire.Message, b *wire.WakeAI, out *wire.Outbox) {
 	} else if !s.sendPage(m, b.AI, b.Context, b.Page, out) {
 		return
 	}
+	s.departures.processBegan(b.AI, b.Turn)
 	if r := s.mailboxes[b.AI]; r != nil {
 		s.note(b.AI.ID)
 		delete(s.mailboxes, b.AI)

@@ -198,6 +198,7 @@ func (s *Server) Run(ctx context.Context) error {
 				err = ErrHandedOver
 			} else {
 				s.state.rows.stop()
+				s.state.departures.stop()
 				err = s.take() // the last messages of participants that have left
 			}
 		case <-grace:

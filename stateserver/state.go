@@ -36,6 +36,7 @@ type State struct {
 	images    Images    // let another State go on where this one ends
 	restorer  restorer  // objects of an earlier daemon that wait for their AIs
 
+	departures  departures  // objects of players who have left, which wait for their AI
 	autoDeletes autoDeletes // objects that go when their last player has left
 	paging      paging      // the zones of this State's parents that wake and sleep
 	reads       zoneReads   // its part in those of all States
@@ -137,6 +138,7 @@ func New(cfg Config) (*State, error) {
 		world: &s.world, schemas: &s.schemas, paging: &s.paging,
 		crowded: make(map[do.Location]struct{}), reports: make(map[do.Location]crowdReport),
 	}
+	s.departures = newDepartures(s)
 	s.revivals = revivals{state: s, open: make(map[do.ID]*revival)}
 	if cfg.Schema != nil {
 		s.learn(cfg.Schema)
@@ -351,6 +353,10 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 		return s.queries.getOwner(m, b, out)
 	case *wire.OwnerAway:
 		s.ownerAway(m, b, out)
+	case *wire.LeaveHook:
+		s.departures.hook(m.From, b)
+	case *wire.AskLeave:
+		s.departures.giveUp(b, out)
 	case *wire.LastWord:
 		s.waits.wordSaid(b)
 	case *wire.AskAIEntered:
@@ -481,6 +487,7 @@ func (s *State) tick(now int64, out *wire.Outbox) {
 	s.coordinator.expire(out)
 	s.participant.expire(out)
 	s.waits.expire()
+	s.departures.tick(out)
 	s.refusals.sweep(s.now, s.waits.lines, s.note)
 	s.restorer.expire()
 	s.unloadIdle(out)
@@ -578,6 +585,9 @@ func (s *State) Next() int64 {
 	if s.cfg.IdleUnload > 0 && len(s.rows.all) > 0 {
 		at(s.nextIdle)
 	}
+	if due := &s.departures.due; due.Len() > 0 && !s.images.partial {
+		at(due.At(due.First()))
+	}
 	if words := &s.waits.words; words.Len() > 0 {
 		at(words.At(words.First()))
 	}
@@ -590,5 +600,6 @@ func (s *State) Written() bool { return s.rows.unsaved+len(s.requests.open) == 0
 // Idle reports whether nothing waits to be written, and no answer about writes is awaited from the database, an AI or another
 // State.
 func (s *State) Idle() bool {
-	return s.Written() && s.waits.words.Len()+len(s.coordinator.open)+len(s.participant.open) == 0
+	awaited := s.waits.words.Len() + len(s.departures.byID) + len(s.coordinator.open) + len(s.participant.open)
+	return s.Written() && awaited == 0
 }

@@ -15,7 +15,7 @@ type Op struct {
 	Location do.Location // OpMove, OpCreate
 	Reply    CallReply   // OpReply
 	Caller   do.Channel  // OpReply: the sender of the call
-	Had      uint32      // OpSet, OpUnset: as in SetFields; OpMove, OpDelete: see above. 0: not checked
+	Had      uint32      // OpSet, OpUnset: as in SetFields; OpMove, OpDelete, OpLeave: see above. 0: not checked
 	Class    uint32      // OpCreate
 	AI       do.Channel  // OpCreate
 	Owner    do.Channel  // OpCreate
@@ -25,7 +25,7 @@ type Op struct {
 }
 
 func (m *Op) code(c *coder) {
-	enum(c, "kind", &m.Kind, OpSet, OpReset)
+	enum(c, "kind", &m.Kind, OpSet, OpLeave)
 	c.id("do", &m.DO)
 	c.fields("fields", &m.Fields)
 	c.location("location", &m.Location)
@@ -59,13 +59,14 @@ const (
 	OpDelete OpKind = 6 // the object is deleted with everything below it, as with DeleteRAM. A persistent one loses its row
 	OpZone   OpKind = 7 // the hook of a ZoneState has run. Had is its Turn, Location its zone, and Class that of the mark if it has generated the zone
 	OpReset  OpKind = 8 // Rows has rows of the sleeping zone Location, with Final its last. Had is its Ticket
+	OpLeave  OpKind = 9 // the last step, in answer to AskLeave: the object leaves memory. Since BusProtocol 5
 )
 
-// String is "set", "move", "reply", "unset", "create", "delete", "zone" or "reset".
+// String is "set", "move", "reply", "unset", "create", "delete", "zone", "reset" or "leave".
 func (k OpKind) String() string {
 	return enumName(k, "op", []string{
 		OpSet: "set", OpMove: "move", OpReply: "reply", OpUnset: "unset", OpCreate: "create", OpDelete: "delete",
-		OpZone: "zone", OpReset: "reset",
+		OpZone: "zone", OpReset: "reset", OpLeave: "leave",
 	})
 }
 

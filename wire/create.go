@@ -174,6 +174,7 @@ type DeleteRAM struct {
 	Owned   bool // only if the sender is still the owner
 	Erase   bool // the game deletes a persistent object, so its row goes, too
 	By      []Cause
+	Logout  bool // its player leaves, as if a session had sent this: see LeaveHook. Since BusProtocol 5
 }
 
 func (*DeleteRAM) Type() Type       { return 2032 }
@@ -182,13 +183,18 @@ func (m *DeleteRAM) Facts() Facts   { return Facts{Request, m.Context, m.DO, Whi
 
 func (m *DeleteRAM) code(c *coder) {
 	c.about(&m.Context, &m.DO)
-	if c.optional(!m.Owned && !m.Erase && len(m.By) == 0) {
+	if c.optional(!m.Owned && !m.Erase && len(m.By) == 0 && !m.Logout) {
 		c.bool("owned", &m.Owned)
 	}
-	if c.optional(!m.Erase && len(m.By) == 0) {
+	if c.optional(!m.Erase && len(m.By) == 0 && !m.Logout) {
 		c.bool("erase", &m.Erase)
 	}
-	causedBy(c, &m.By)
+	if c.optional(len(m.By) == 0 && !m.Logout) {
+		list(c, "by", &m.By, 5, nest[*Cause])
+	}
+	if c.optional(!m.Logout) {
+		c.bool("logout", &m.Logout)
+	}
 }
 
 // Deleted tells location, owner and AI that an object is not in memory any more.

@@ -261,6 +261,8 @@ var messages = specs[Type, Body]{
 	of[Maintenance](),
 	of[DBTraces](),
 	of[DBTracesFound](),
+	of[LeaveHook](),
+	of[AskLeave](),
 	of[AddChannels](),
 	of[RemoveChannels](),
 	of[AddRanges](),

@@ -54,6 +54,7 @@
 //
 //	doubt.go         objects in doubt, and the held writes of ticks
 //	transit.go       objects on their way to another AI
+//	leaving.go       OnBeforeLeave, at a change of map and at a logout
 //	withdraw.go      stuck writes
 //
 // What a handler does, and how that is sent:

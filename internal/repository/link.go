@@ -139,6 +139,14 @@ func (s *State) Move(x *do.Object, to do.Location) error {
 	if err := s.mayMove(o, to); err != nil {
 		return fmt.Errorf("repository: move %s: %w", o.ID, err)
 	}
+	if o.runsLeaveHooks(to) {
+		return s.moveWithHooks(o, to)
+	}
+	return s.move(o, to)
+}
+
+// move is Move for an object that may move, and has no hooks to run.
+func (s *State) move(o *Object, to do.Location) error {
 	if f := o.Class.Marked(fields.Position); f != nil && o.At != to && s.port.MaySet(o, f) {
 		o.Instance.Touch(f.Number) // the agent checks the move by the position, even if that has not changed
 	}

@@ -34,6 +34,7 @@ type Object struct {
 	Deferred bool         // its OnGenerate waits for its turn
 
 	ungenerated bool // its OnGenerate was parked, and has not ended
+	departing   bool // a handler lets it leave memory: see leaving.go
 	hasCrossed  bool // it has been in another location since it came here
 
 	stray strayEntry

@@ -24,6 +24,7 @@ const (
 	OpInsert               // a new row: see rows.go
 	OpRemove               // the removal of a row
 	OpZone                 // the answer to the hook of a zone: see sleeping.go
+	OpLeave                // the end of a logout: see leaving.go
 	opNone                 // joined with another op
 	OpSend                 // a message to another channel, sent when the other ops are applied
 )
@@ -110,7 +111,7 @@ func (p *Op) undo() {
 	case OpMove:
 		p.Object.At = p.from
 		p.Object.UpdateTarget()
-	case OpDelete:
+	case OpDelete, OpLeave:
 		p.Object.setDeleting(false)
 	case OpCreate:
 		p.Object.remove()

@@ -93,9 +93,9 @@ func (o *Object) openWrites() *openWrites {
 	return o.open
 }
 
-// Reparents reports whether the op gives its object another parent, or deletes it.
+// Reparents reports whether the op gives its object another parent, or takes it out of the world.
 func (p *Op) Reparents() bool {
-	return p.Kind == OpDelete || p.Kind == OpMove && p.To.Parent != p.from.Parent
+	return p.Kind == OpDelete || p.Kind == OpLeave || p.Kind == OpMove && p.To.Parent != p.from.Parent
 }
 
 // leavesOtherShard reports whether the op takes a persistent object out of one in another shard, which the database decides.
@@ -105,7 +105,9 @@ func (p *Op) leavesOtherShard() bool {
 }
 
 // changesTree reports whether the write creates, moves or deletes something.
-func (w *Write) changesTree() bool { return w.has(OpCreate) || w.has(OpMove) || w.has(OpDelete) }
+func (w *Write) changesTree() bool {
+	return w.has(OpCreate) || w.has(OpMove) || w.has(OpDelete) || w.has(OpLeave)
+}
 
 // fleeting reports whether the write only has values and events of a tick. These are no transaction, and nothing depends on them.
 func (w *Write) fleeting() bool { return w.tick != nil && w.by == nil && !w.changesTree() }

@@ -204,6 +204,9 @@ func (a *Handler) mayWait() error {
 	if a.zone != nil && a.zone.Phase == wire.ZoneGenerating {
 		return errGenerateWaits
 	}
+	if a.s.leaveHooks.visited != nil {
+		return errLeaveWaits
+	}
 	return a.message.checkWait()
 }
 

@@ -116,6 +116,7 @@ type State struct {
 	Writes     writes
 	Shards     Shards // an AI's
 	followUps  followUps
+	leaveHooks leaveHooks
 	LastWriter lastWriter // nil on clients
 
 	MessageSender messagekind.Sender // the same
@@ -155,6 +156,7 @@ func (s *State) Setup(cfg Config, p port) {
 	s.byType, s.byZone, s.EverOwned = make(index[reflect.Type]), make(index[do.Location]), make(objectSet)
 	s.Writes.held, s.Writes.rows = make(objectSet), make(map[do.ID]*Object)
 	s.Writes.turns.lines = make(map[line][]*Handler)
+	s.leaveHooks.any = p.Bundles() && hasLeaveHook(cfg.Registry, cfg.Side)
 	s.places, s.found = make(places), make(map[reflect.Type][]*Object)
 	s.listings, s.advised = make(map[listing]bool), make(map[string]bool)
 	s.spills = make(spills)

@@ -21,7 +21,7 @@ func (ws *writes) track(w *Write) {
 	w.eachObject(func(o *Object, p *Op) {
 		o.book()
 		o.Unanswered = append(o.Unanswered, w)
-		if p != nil && p.Kind == OpDelete {
+		if p != nil && (p.Kind == OpDelete || p.Kind == OpLeave) {
 			o.awaitWrites(w.number - 1)
 		}
 		if p != nil && (p.isRow() || p.CreatesOrErases()) {

@@ -65,6 +65,8 @@ func (w *Write) Lead() *Object {
 		return w.Owner
 	case w.Commit != nil:
 		return w.Commit
+	case len(w.Ops) > 0 && w.Ops[len(w.Ops)-1].Kind == OpLeave: // its decision then precedes the removal of the children
+		return w.Ops[len(w.Ops)-1].Object
 	case len(w.Ops) > 0:
 		return w.Ops[0].Object
 	}
@@ -322,7 +324,7 @@ func (w *Write) revert(r Refusal) {
 				}
 				p.Object.UpdateTarget()
 			}
-		case OpDelete:
+		case OpDelete, OpLeave:
 			p.Object.setDeleting(false)
 		}
 	}

@@ -51,6 +51,8 @@ type AI struct {
 	failure error
 	onReady []func()
 
+	warnedOfLeaveHook bool // that the daemon is too old for it
+
 	earlyMessages []wire.Message // wait for the schema, or for Begin
 
 	ObjectsLost atomic.Uint64 // see lose; any goroutine may read it
@@ -231,6 +233,7 @@ func (a *AI) Step(m wire.Message, now int64) {
 func (a *AI) dispatch(m wire.Message) {
 	if b, ok := m.Body.(*wire.Shard); ok {
 		a.learnShard(b)
+		a.announceLeaveHook(m.From)
 		return
 	}
 	if m.From.Kind == do.KindObject && a.Shards.Heard(m.From.ID) {
@@ -308,6 +311,8 @@ func (a *AI) handle(m wire.Message) {
 		a.receiveZoneState(b)
 	case *wire.HeldZones:
 		a.HeldChanged(b)
+	case *wire.AskLeave:
+		a.receiveAskLeave(b)
 	case *wire.AskLastWord:
 		a.lastWrites.askLastWord(b)
 	case *wire.AIEntered:

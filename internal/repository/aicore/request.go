@@ -41,7 +41,7 @@ func (a *AI) requestOnce(ctx context.Context, what string, to do.Channel, body f
 
 	h, noHandler := a.Scheduler.Handler() // the request may leave later, while another one runs
 	x, err := a.SendRequest(ctx, what, to, a.Deadline(ctx), func(c uint32) (query bool, _ error) {
-		b := body(c)
+		b := a.forDaemon(body(c))
 		if noHandler == nil {
 			h.NoteRequest(b)
 			h.Credit(b)
@@ -85,7 +85,7 @@ func (a *AI) Offline(ctx context.Context, accounts []do.ID) (offline []do.ID, er
 
 // Send sends a message without waiting. Within a handler it leaves when the handler returns nil.
 func (a *AI) Send(to do.Channel, b wire.Body) error {
-	return a.sendLater(to, func() { a.send(to, b) })
+	return a.sendLater(to, func() { a.send(to, a.forDaemon(b)) })
 }
 
 // sendLater calls send when the running handler's changes are applied, or at once if there is no handler.

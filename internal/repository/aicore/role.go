@@ -165,6 +165,7 @@ func (r *role) take(turn uint64) {
 		r.a.control(&wire.AddChannels{Channels: []do.Channel{r.ai}})
 		r.a.schemas.claim()
 	}
+	r.a.announceLeaveHook(do.Control(do.RoleStateServer))
 	r.askStates(func(context uint32) wire.Body {
 		inherit := !r.loaded && r.a.Shards.Since(4)
 		return &wire.WakeAI{Context: context, AI: r.ai, Turn: turn, Page: r.a.firstPage(), Inherit: inherit}

@@ -60,6 +60,8 @@ func (a *AI) SendWrite(w *repository.Write) {
 			step.Kind, step.Location = wire.OpMove, p.To
 		case repository.OpDelete:
 			step.Kind = wire.OpDelete
+		case repository.OpLeave:
+			step.Kind = wire.OpLeave
 		case repository.OpZone:
 			step.Kind, step.Had, step.Location, step.Class = wire.OpZone, uint32(p.Row), p.To, p.Class
 			step.Mark = p.Channel.ID

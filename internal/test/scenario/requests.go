@@ -26,7 +26,7 @@ import (
 //	setai avatar1 ai=ai2 / setai avatar1 inherit / getai avatar1
 //	setowner avatar1 owner=client1 / getowner avatar1 / owneraway avatar1 away
 //	askheld avatar1 owner=client1 ai=ai1
-//	takerole ai1 again / leaverole ai1 grace=30s / restai ai1 gone / wakeai ai1
+//	takerole ai1 again / leaverole ai1 grace=30s / restai ai1 gone / wakeai ai1 / leavehook
 //	delete avatar1 owned / deletedisk avatar1 / deletechildren street / deletezones street zones=20,21 / deleteai ai1 to=avatar1
 //	count street zones=20,21 / childcount street / activezones street / getclass avatar1
 //	query street zones=20,21 / ask street zones=20 dos=avatar1 asker=agent1 / children street
@@ -34,7 +34,7 @@ import (
 //	seteach avatar1 phase=2/10 (a part of 50 ms), and below it: set avatar1 HP=3 had={HP:5}, whose contexts count from 1
 //	bundle avatar1 durable, and below it: set avatar1 HP=3 had={HP:5} / unset avatar1 Nick / move avatar1 to=street/20 /
 //	  create avatar2 class=Avatar at=street/20 Name=Sam / delete avatar2 / reply client1 Buy {Paid:3} call=1 /
-//	  insert letter1 class=Letter Gold=5 / remove letter1 row=1 /
+//	  insert letter1 class=Letter Gold=5 / remove letter1 row=1 / leave avatar1 /
 //	  expect chest1 Gold had={Gold:5} parent=boat1 / know boat1 children zones=1,2
 func (w *World) Request(cmd *Command) (m wire.Message, ok bool, err error) {
 	kind := requests[cmd.Name]
@@ -50,7 +50,7 @@ func (w *World) Request(cmd *Command) (m wire.Message, ok bool, err error) {
 	}
 	to := do.ObjectChannel(w.ID(cmd.Word(0)))
 	switch b := m.Body.(type) {
-	case *wire.RestAI, *wire.WakeAI:
+	case *wire.RestAI, *wire.WakeAI, *wire.LeaveHook:
 		to = do.Control(do.RoleStateServer)
 	case *wire.AskHeld:
 		if len(b.DOs) == 0 {
@@ -71,6 +71,8 @@ func (w *World) Request(cmd *Command) (m wire.Message, ok bool, err error) {
 // requests are the messages of the commands. Their arguments are the members of the message, with their names: see fill.
 var requests = map[string]wire.Body{
 	"generate": &wire.Create{}, "activate": &wire.Activate{}, "activated": &wire.GetActivated{}, "unload": &wire.Unload{},
+	"leavehook": &wire.LeaveHook{},
+
 	"delete": &wire.DeleteRAM{}, "deletedisk": &wire.DeleteDisk{}, "deletechildren": &wire.DeleteChildren{},
 	"deletezones": &wire.DeleteZones{}, "deleteai": &wire.DeleteAIObjects{},
 	"set": &wire.SetFields{}, "unset": &wire.DeleteFields{}, "bundle": &wire.Bundle{}, "seteach": &wire.SetEach{},
@@ -414,6 +416,8 @@ func (w *World) op(cmd *Command, bundle do.ID) (op wire.Op, err error) {
 		op.Kind, op.Class, op.Location, op.AI, op.Owner, op.Fields = wire.OpCreate, b.Class, b.Location, b.AI, b.Owner, b.Fields
 	case "delete":
 		op.Kind = wire.OpDelete
+	case "leave":
+		op.Kind = wire.OpLeave
 	case "move":
 		op.Kind, op.Within = wire.OpMove, cmd.Has("within")
 		to, _ := cmd.Get("to")

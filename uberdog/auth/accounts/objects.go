@@ -25,7 +25,8 @@ import (
 // place has NoAI: then the AI of the object's map runs it, from the login on and after each move to another map. While no process runs that
 // map, the login fails with the code NoAI.
 //
-// When the session ends, for whatever reason, OnDelete runs, or OnDisable for a persistent class, and changed db fields are written.
+// When the session ends, for whatever reason, OnBeforeLeave runs. Then OnDelete does, or OnDisable for a persistent
+// class, and changed db fields are written.
 // The account's next login waits for that, up to Config.ObjectsTime, even if another process ran the objects. An object that is still
 // owned by a session which has ended is removed in the same way by the next login.
 type Objects func(ctx context.Context, who auth.Identity) ([]ai.Place, error)
@@ -243,7 +244,15 @@ func (s *clusterSessions) deleteOrphan(ctx context.Context, owner do.Channel, id
 	if err != nil || now != owner {
 		return err
 	}
-	_, err = s.r.Request(ctx, do.ObjectChannel(id), func(c uint32) wire.Body { return &wire.DeleteRAM{Context: c, DO: id} })
+
+	limited, cancel := context.WithTimeout(ctx, agentTime)
+	defer cancel()
+	_, err = s.r.Request(limited, do.ObjectChannel(id), func(c uint32) wire.Body {
+		return &wire.DeleteRAM{Context: c, DO: id, Logout: true}
+	})
+	if errors.Is(err, ai.ErrUnanswered) { // its State waits for OnBeforeLeave, and the caller goes on looking
+		return nil
+	}
 	return err
 }
 
@@ -316,7 +325,7 @@ func (u *AuthUD) play(ctx context.Context, p ai.Place) error {
 			return err
 		}
 		// It leaves with the next wait, also if the session has ended meanwhile.
-		if err := u.repo.Send(do.ObjectChannel(old), &wire.DeleteRAM{DO: old}); err != nil {
+		if err := u.repo.Send(do.ObjectChannel(old), &wire.DeleteRAM{DO: old, Logout: true}); err != nil {
 			return err
 		}
 	}
