@@ -3,13 +3,16 @@ package otpdtest
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
 )
 
 var errLastCoffer = errors.New("one coffer has to keep its gold")
@@ -264,6 +267,39 @@ func TestASlowDatabaseLeavesTimeForFewerAttempts(t *testing.T) {
 		defer cancel()
 		return pay(ctx)
 	})
+	require.Equal(t, 2, calls)
+}
+
+// pedantic is a database for which no condition on an unchanged row holds, like one that has a value in another form
+// than it returns.
+type pedantic struct{ *database.Memory }
+
+func (b pedantic) Do(ctx context.Context, s *do.Schema, ops []database.Op) ([]database.Result, error) {
+	ops = slices.Clone(ops)
+	for i := range ops {
+		ops[i].Parts = slices.Clone(ops[i].Parts)
+		for j := range ops[i].Parts {
+			part := &ops[i].Parts[j]
+			if part.Fields.Len() == 0 && part.Equals.Len() > 0 {
+				part.Empty = slices.Collect(part.Equals.Numbers())
+				part.Equals = fields.MapOf()
+			}
+		}
+	}
+	return b.Memory.Do(ctx, s, ops)
+}
+
+func TestAConditionThatNeverHoldsDoesNotMakeATransactionFail(t *testing.T) {
+	t.Parallel()
+	w := newWreck(t, Database(pedantic{database.NewMemory()}))
+
+	calls := 0
+	pay := transactOver(w.rival, loadedCoffer, w.bag, w.barge, func(bag, _ *Coffer) error {
+		calls++
+		bag.Gold--
+		return nil
+	})
+	w.Do(w.rival, afterAWait(w.rival, pay))
 	require.Equal(t, 2, calls)
 }
 

@@ -35,7 +35,8 @@ const (
 type attempts struct {
 	failed   int             // because conditions differed
 	differed map[fieldOf]int // in how many of these each field did
-	hurried  bool            // there is only time for one more
+
+	nextIsLast bool // before maxAttempts
 
 	// Of the present attempt.
 	hasNext  bool       // another one may follow, so this one has conditions
@@ -71,7 +72,7 @@ func (ts *transactions) knows(p *transactionPart, f *do.Field) bool {
 
 // addConditions notes the values that the function has seen and left unchanged, and has the database compare them.
 func (ts *transactions) addConditions(h *repository.Handler, t *transaction) {
-	last := t.hurried || t.failed == maxAttempts-1
+	last := t.nextIsLast || t.failed == maxAttempts-1
 	changesOthers := h.HasChanges() // of objects that are not in the transaction, which another call would repeat
 	t.hasNext = !last && !changesOthers && ts.a.Shards.Since(conditionsProtocol)
 	if !t.hasNext {
@@ -153,14 +154,15 @@ func (t *transaction) differences(
 	return differ, conflict
 }
 
-// outdatedConditions returns the fields for which the database has refused an attempt, if another one can help.
-func (t *transaction) outdatedConditions(err error) []fieldOf {
+// outdatedConditions reports whether another attempt can help after an error, and returns the fields for which the
+// database has refused this one. There are none if it compares a value in another form than it returns.
+func (t *transaction) outdatedConditions(err error) (differ []fieldOf, again bool) {
 	if !errors.Is(err, wire.CodeConflict) || unsure(err) || !t.hasNext || t.removes(t.conflict) {
-		return nil
+		return nil, false
 	}
 	i := slices.IndexFunc(t.parts, func(p transactionPart) bool { return p.id == t.conflict })
 	if i < 0 {
-		return nil
+		return nil, false
 	}
 
 	p := &t.parts[i]
@@ -169,10 +171,7 @@ func (t *transaction) outdatedConditions(err error) []fieldOf {
 		value, _ := t.present.Get(n)
 		return value, expected || slices.Contains(p.where.Absent, n)
 	})
-	if conflict {
-		return nil
-	}
-	return differ
+	return differ, !conflict && len(differ)+len(p.unchanged) > 0
 }
 
 // removes reports whether the transaction removes a row. The database then compares the row's version instead.
@@ -187,7 +186,11 @@ func (t *transaction) removes(id do.ID) bool {
 func (ts *transactions) prepareAgain(
 	ctx context.Context, h *repository.Handler, t *transaction, fn func() error, refusal error,
 ) error {
-	differ := t.outdatedConditions(refusal)
+	differ, _ := t.outdatedConditions(refusal)
+	if len(differ) == 0 { // no refresh would meet that condition
+		t.nextIsLast = true
+	}
+
 	rows := ts.readAgain(ctx, h, t)
 	ts.decided(t, false)
 
@@ -303,6 +306,6 @@ func (ts *transactions) hurry(ctx context.Context, t *transaction, began int64) 
 	deadline, ok := ctx.Deadline()
 	now := ts.a.Now()
 	if ok && deadline.UnixNano()-now < maxAttempts*(now-began) {
-		t.hurried = true
+		t.nextIsLast = true
 	}
 }

@@ -82,7 +82,7 @@ func (ts *transactions) Transact(ctx context.Context, fn func() error, objects [
 		h.AwaitsTransaction = true
 		err = h.Attempt(func() error { return ts.decide(ctx, t) })
 		h.AwaitsTransaction = false
-		if len(t.outdatedConditions(err)) == 0 {
+		if _, again := t.outdatedConditions(err); !again {
 			break
 		}
 
