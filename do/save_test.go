@@ -59,3 +59,22 @@ func TestSaveInTheWrongPlace(t *testing.T) {
 	}
 	require.ErrorContains(t, do.NewRegistry().Class(Silo{}), `unknown word "save_without_latest"`)
 }
+
+func TestARunningGameCanAddSave(t *testing.T) {
+	const plain = `uint8 On required db; //! index type="bool"`
+	merged := func(cluster, game string) time.Duration {
+		a, err := siloSchema(cluster)
+		require.NoError(t, err)
+		b, err := siloSchema(game)
+		require.NoError(t, err)
+
+		both, err := do.Merge(a, b)
+		require.NoError(t, err)
+		return both.Class("Silo").Stored()[0].Save
+	}
+	with := func(word string) string { return strings.Replace(plain, "db", "db "+word, 1) }
+
+	require.Equal(t, 10*time.Second, merged(plain, with(`save="10s"`)))
+	require.Equal(t, 10*time.Second, merged(with(`save="10s"`), plain), "the longest time stays")
+	require.Zero(t, merged(with(`save="10s"`), with("awake")))
+}
