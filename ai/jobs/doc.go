@@ -1,13 +1,14 @@
-// Package jobs runs work that must not be lost. An AI adds a named job with arguments, and some process of the cluster runs it, at least
-// once, whatever crashes meanwhile.
+// Package jobs runs work outside of the world that must not be lost, such as a request to a service. An AI adds a named
+// job with arguments, and some process of the cluster runs it, at least once, whatever crashes meanwhile. Goods inside
+// the world travel by message instead, which takes effect exactly once (docs/games/messages.md).
 //
-//	added, err := jobs.Add(ctx, repo, "wages", avatar.String()+"/17", Wages{Avatar: avatar, Shift: 17})
+//	added, err := jobs.Add(ctx, repo, "welcome", account.String(), Email{To: address})
 //
 // When Add returns without error, the job is in the cluster's database. Its name and key are unique there, so after an unknown outcome
 // Add can simply be repeated. A process that runs such jobs has a worker:
 //
 //	w, err := jobs.NewWorker(repo, jobs.Config{})
-//	err = jobs.Handle(w, "wages", jobs.Policy{}, func(ctx context.Context, t jobs.Task, a Wages) error { ... })
+//	err = jobs.Handle(w, "welcome", jobs.Policy{}, func(ctx context.Context, t jobs.Task, e Email) error { ... })
 //	w.Start()
 //
 // [Insert] adds a job together with a handler's other changes, and [AddAt] adds one for later. [Move], [Schedule] and
@@ -18,10 +19,11 @@
 // To take a job, a worker writes its id and the end of its lease into the job's row, and extends the lease while the handler runs. If
 // the worker dies, the lease ends and another worker takes the job. If the handler fails, the job is repeated after a random pause whose
 // mean doubles each time. After the policy's number of attempts the job has failed, and waits for a person ([List], [Retry]). The death
-// of a worker counts as an attempt.
+// of a worker counts as an attempt. A conflict does not, if the run has saved, sent and offloaded nothing.
 //
-// So a handler may run twice, possibly at the same time, and has to be idempotent. The simplest way is to store the result and the fact
-// that it is there in the same row:
+// So a handler may run twice, possibly at the same time, and has to be idempotent. Give a service the job's key, by
+// which it can recognize a repeat. If the handler changes stored fields, store the result and the fact that it is there
+// in the same transaction:
 //
 //	if shift > a.PaidShift {
 //		a.Gold += wage

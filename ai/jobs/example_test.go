@@ -9,24 +9,26 @@ import (
 	"github.com/otpd/otpd/ai/jobs"
 )
 
-type Rent struct{ Gold int64 }
+// Email is the argument of a job.
+type Email struct{ To string }
 
 // The arguments of these examples.
 var (
-	ctx              context.Context // of a handler
-	repo             *ai.Repository
-	newEnd, midnight time.Time
+	ctx                context.Context // of a handler
+	repo               *ai.Repository
+	newStart, midnight time.Time
+	owner              string
 )
 
 func ExampleMove() {
-	was, err := jobs.Move(ctx, repo, "auction", "lot/7", newEnd)
+	was, err := jobs.Move(ctx, repo, "reminder", "raid/7", newStart)
 	if err == nil && was != jobs.Waiting {
-		log.Print("the auction had begun to close")
+		log.Print("the reminder may have been sent for the old time")
 	}
 }
 
 func ExampleRepeat() {
-	_, err := jobs.Repeat(ctx, repo, "rent", "inn", Rent{Gold: 5}, midnight, 24*time.Hour)
+	_, err := jobs.Repeat(ctx, repo, "report", "sales", Email{To: owner}, midnight, 24*time.Hour)
 	if err != nil {
 		log.Print(err)
 	}

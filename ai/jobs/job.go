@@ -51,7 +51,7 @@ type Job struct {
 	Args    string    `do:"required,db,maxlen=65536"`      // JSON
 	Created time.Time `do:"required,db"`
 	Due     time.Time `do:"required,db"` // when it may be taken; of a taken one the end of the lease
-	Tries   uint32    `do:"required,db"` // how often it was taken
+	Tries   uint32    `do:"required,db"` // how often it was taken, without the runs that gave their attempt back
 	Holder  do.ID     `do:"required,db"` // the worker that took it last
 	Error   string    `do:"required,db,maxlen=1000"`
 }
@@ -168,9 +168,12 @@ func AddAt[A any](ctx context.Context, r *ai.Repository, name, key string, args 
 // not wait. The job exists together with everything else that the handler did since its last wait, or none of that
 // happens. The job does not begin before the time at; the zero time means now.
 //
-//	hero.Gold -= price
-//	_, err := jobs.Insert(repo, "deliver", "", Order{Hero: hero.ID(), Item: item}, time.Time{})
+//	hero.Banned = true
+//	_, err := jobs.Insert(repo, "webhook", "", Report{Hero: hero.ID(), Reason: reason}, time.Time{})
 //	return err
+//
+// The job runs at least once, and may run twice. That suits work outside of the world. Do not deliver goods by it: a
+// message does that exactly once (docs/games/messages.md).
 //
 // If there is a job of that name and key already, the handler is undone with ai.CodeUnique.
 func Insert[A any](r *ai.Repository, name, key string, args A, at time.Time) (do.ID, error) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -25,8 +26,21 @@ type run struct {
 	pending bool                    // the lease is being prolonged
 	gone    bool                    // its row was removed: the job was moved or cancelled
 
+	attempt uint32 // Job.Tries since this worker took the job
+	spared  bool   // the run has met a conflict before it had any effect, and gives its attempt back
+
 	replanned bool  // the handler has moved or cancelled its own job
 	next      *plan // with replanned: what follows if it succeeds; nil: nothing
+}
+
+// detached returns the values of a row that was read. A run changes its job in other handlers, which dev mode would
+// blame on the handler that has read the row.
+func detached(row *Job) *Job {
+	o := do.New[Job]()
+	o.Key, o.Name, o.State, o.Args = row.Key, row.Name, row.State, row.Args
+	o.Created, o.Due, o.Tries = row.Created, row.Due, row.Tries
+	o.Holder, o.Error = row.Holder, row.Error
+	return o
 }
 
 // begin takes a job and runs it. It does not wait.
@@ -66,6 +80,7 @@ func (w *Worker) take(ctx context.Context, t *run) (mine bool, err error) {
 		return false, w.write(ctx, t, Failed.in(t.h.name), now)
 	}
 	t.job.Tries++
+	t.attempt = t.job.Tries
 	err = w.write(ctx, t, Taken.in(t.h.name), now.Add(w.cfg.Lease))
 	if err == nil {
 		t.until = now.Add(w.cfg.Lease)
@@ -81,6 +96,9 @@ func (w *Worker) take(ctx context.Context, t *run) (mine bool, err error) {
 // write stores the job with another state and time. If that ends it and another run follows, it stores that one instead.
 func (w *Worker) write(ctx context.Context, t *run, state string, due time.Time) (err error) {
 	t.job.State, t.job.Due, t.job.Holder = state, stamp(due), w.id
+	if t.spared {
+		t.job.Tries = t.attempt - 1
+	}
 	if p := t.following(stateOf(state), due); p != nil {
 		next := p.row(t.h.name, t.key(), due)
 		next.Object.Error = t.job.Error
@@ -123,11 +141,14 @@ func (w *Worker) perform(t *run) {
 		Last: int(t.job.Tries) >= t.h.policy.Attempts, Created: t.job.Created,
 	}
 	args := t.job.Args
+	effects := &repository.JobRun{Name: task.Name, Key: task.Key, Args: args}
 	t.h.stats.running.Add(1)
 	err := w.r.DoThen(limited, func(ctx context.Context) error {
 		t.replanned = false // after a conflict the handler runs again
+		effects.Attach(ctx)
 		return t.h.run(ctx, task, args)
 	}, func(err error) {
+		t.spared = isConflict(err) && !effects.HasActed()
 		if cause := context.Cause(parent); err != nil && cause != nil {
 			err = fmt.Errorf("%w: %w", cause, err)
 		}
@@ -156,8 +177,12 @@ func (w *Worker) end(ctx context.Context, t *run, failure error) {
 	}
 	now := w.r.Now()
 	state, due := doneOn(t.h.name, now), now
-	t.job.Error = ""
-	if failure != nil {
+	switch {
+	case failure == nil:
+		t.job.Error = ""
+	case t.spared:
+		state, due = Retried.in(t.h.name), now.Add(w.noteConflict(t, failure))
+	default:
 		t.job.Error = cut(failure.Error(), maxError)
 		state = Failed.in(t.h.name)
 		if int(t.job.Tries) < t.h.policy.Attempts && !errors.Is(failure, ErrPermanent) {
@@ -248,10 +273,11 @@ func (w *Worker) reload(ctx context.Context, t *run) (mine bool, err error) {
 	case err != nil:
 		return false, err
 	}
-	if now.Object.Holder != w.id || now.Object.Tries != t.job.Tries {
+	gaveBack := t.spared && stateOf(now.Object.State) == Retried && now.Object.Tries == t.attempt-1
+	if now.Object.Holder != w.id || now.Object.Tries != t.attempt && !gaveBack {
 		return false, nil // writes with its old version would always be refused
 	}
-	t.row, t.job = now.Version, now.Object
+	t.row, t.job = now.Version, detached(now.Object)
 	return true, nil
 }
 

@@ -94,6 +94,12 @@ func NewWorker(r *ai.Repository, cfg Config) (*Worker, error) {
 // policy's timeout, when the lease is lost (ErrLease is its cause), or with the repository. A job whose arguments are not an
 // A fails at once.
 //
+// f can run twice for one job, even at the same time: after a crash, and when the database is slow. So use jobs for
+// work outside of the world, and send goods by a message, which takes effect exactly once. If f changes a stored
+// amount, it must record that in the same transaction, and look for the record first. Dev mode warns if it finds none.
+//
+// If f returns ai.CodeConflict before it has saved, sent or offloaded anything, the run does not count as an attempt.
+//
 // A member of A with was= in its do tag gets the value that a waiting job has under that name, and so does the earlier
 // member after a rollback. The log warns of what looks like a rename without that tag. See docs/games/jobs.md.
 func Handle[A any](w *Worker, name string, p Policy, f func(ctx context.Context, t Task, args A) error) error {
@@ -230,7 +236,7 @@ func (w *Worker) lookAt(ctx context.Context, h *handler, s State) error {
 	// Each worker begins at another job, since several look at once.
 	random().Shuffle(len(rows), func(i, j int) { rows[i], rows[j] = rows[j], rows[i] })
 	for _, row := range rows {
-		w.found = append(w.found, &run{h: h, id: row.ID, row: row.Version, job: row.Object})
+		w.found = append(w.found, &run{h: h, id: row.ID, row: row.Version, job: detached(row.Object)})
 	}
 	return nil
 }

@@ -71,6 +71,7 @@
 //	lane.go          the fast path for ticks and inputs
 //	ledger.go        a write's cause, for the ledger
 //	message.go       what the method of a durable message may do
+//	jobrun.go        what the run of a job has done, and advice on that
 //	reach.go         what a handler has touched in other processes
 //
 // Timers, ticks and inputs:

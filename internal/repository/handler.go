@@ -610,6 +610,9 @@ func (a *Handler) take() []Op {
 		a.s.zoneClasses.noteSpawned(a.ops)
 	}
 	a.noteSending(a.ops)
+	if a.job != nil {
+		a.s.AdviseOfJob(nil, a.ops)
+	}
 	ops := deletionsOf(a.ops).setsFirst(a.s.setsBeforeTransit(a.ops))
 	a.ops = nil
 	a.takes++
@@ -668,7 +671,9 @@ func (a *Handler) sendAndWait(ops []Op, w *Write, wait *Waiter) error {
 			a.NoteSaved(f.id, f.number)
 		}
 	}
-	if err = retryable(err); errors.Is(err, errStale) {
+	err = retryable(err)
+	a.job.noteActed(len(ops) > 0 && !errors.Is(err, errStale))
+	if errors.Is(err, errStale) {
 		a.sent = before
 		if builtOnRefused(err) && a.repeatable() { // the game may take the error for that of its request, and replace it
 			a.mustRetry = err

@@ -253,9 +253,10 @@ func (s *State) callRequest(ctx context.Context, o *Object, f *do.Field, arg []b
 	if _, given := ctx.Deadline(); f.Timeout > 0 && (!given || deadline > s.now+int64(f.Timeout)) {
 		deadline = s.now + int64(f.Timeout)
 	}
-	return request{what: callName(o, f), to: o.Channel(), deadline: deadline, ask: func(context uint32) (bool, error) {
+	ask := func(context uint32) (bool, error) {
 		return false, s.port.SendCall(context, o, f, bytes.Clone(arg), deadline)
-	}}
+	}
+	return request{what: callName(o, f), to: o.Channel(), deadline: deadline, ask: ask, isCall: true}
 }
 
 // CallObject is Call for a record, which need not be in the table.

@@ -60,6 +60,7 @@ type run struct {
 	// Who follows it.
 	observer Observer // nil: nobody traces it
 	reach    *Reach   // nil: nobody has asked for it
+	job      *JobRun  // nil: it is no job
 }
 
 // use adds the object to those of the running handler, whose changes leave together.
@@ -158,6 +159,7 @@ func (a *Handler) HasChanges() bool {
 
 // Query runs fn, whose requests change nothing, so that the handler can still run again.
 func (a *Handler) Query(fn func()) {
+	defer a.job.setActed(a.job.HasActed())
 	sent, tentative := a.sent, a.sendsTentatively()
 	fn()
 	a.tentative = tentative

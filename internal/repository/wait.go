@@ -204,6 +204,7 @@ type request struct {
 	deadline int64
 	ask      func(context uint32) (query bool, err error)
 	mark     func() uint32 // for AddMarked, called after the save point; nil: none
+	isCall   bool          // its handler may have had an effect, whatever the answer is
 }
 
 func (s *State) send(ctx context.Context, r request) (any, error) {
@@ -231,7 +232,9 @@ func (s *State) send(ctx context.Context, r request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.Scheduler.await(w, deadline)
+	answer, err := s.Scheduler.await(w, deadline)
+	a.job.noteActed(!query && (r.isCall || !errors.Is(err, wire.CodeConflict)))
+	return answer, err
 }
 
 // SendRequests is SendRequest for several sessions or processes, which are asked at once. It returns the error of each request.
@@ -244,6 +247,7 @@ func (s *State) SendRequests(ctx context.Context, what string, to []do.Channel, 
 		return nil, err
 	}
 	a.sent = true
+	a.job.setActed(true)
 	waiters, contexts := make([]Waiter, len(to)), make([]uint32, len(to))
 	for i, c := range to {
 		waiters[i] = Waiter{what: what, To: c, ctx: ctx, delivery: s.port.Delivery(c)}

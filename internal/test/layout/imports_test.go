@@ -41,7 +41,7 @@ database/databasetest : database internal/testpg do fields wire                 
 database/...        : internal/messagedirector internal/migration wire do fields    # siblings meet on channels, never by import
 ai                  : internal/repository internal/repository/aicore internal/messagedirector internal/routes wire do fields # joins the cluster's bus; no server role
 tracing             : ai internal/repository wire do    # OpenTelemetry, for otpd and the games that import it
-ai/jobs             : ai wire do fields                 # durable jobs, as a game could have written them
+ai/jobs             : ai internal/repository wire do fields # durable jobs; the repository says what a run has done
 ai/groups           : ai do                             # groups of accounts, as a game could have written them
 client              : internal/repository internal/repository/clientcore internal/link wire do fields              # a game client carries no bus and no server
 uberdog/...         : ai internal/belongings internal/repository internal/messagedirector wire do fields         # global objects, served by an AI process

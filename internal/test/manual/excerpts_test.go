@@ -207,34 +207,26 @@ var _ = func(repo *ai.Repository, game struct{ Matchmaker do.ID }, matchmaker *D
 
 // jobs.md
 
-type Wages struct {
-	Avatar do.ID
-	Shift  int
-}
+type Email struct{ To string }
 
-var _ = func(ctx context.Context, repo *ai.Repository, id do.ID) error {
-	_, err := jobs.Add(ctx, repo, "wages", "flippy/17", Wages{Avatar: id, Shift: 17})
+var _ = func(ctx context.Context, repo *ai.Repository, account do.ID, address string) error {
+	_, err := jobs.Add(ctx, repo, "welcome", account.String(), Email{To: address})
 	return err
 }
 
-type Order struct {
-	Hero  do.ID
-	Price int64
-}
-
-var _ = func(repo *ai.Repository, hero *Hero, price int64) error {
+var _ = func(repo *ai.Repository, hero *Hero, price int64, address string) error {
 	hero.Gold -= price
-	_, err := jobs.Insert(repo, "deliver", "", Order{Hero: hero.ID(), Price: price}, time.Time{})
+	_, err := jobs.Insert(repo, "postcard", "", Email{To: address}, time.Time{})
 	return err
 }
 
-var _ = func(repo *ai.Repository, pay func(context.Context, Wages) error) error {
+var _ = func(repo *ai.Repository, mailer interface{ Send(key string, e Email) error }) error {
 	w, err := jobs.NewWorker(repo, jobs.Config{})
 	if err != nil {
 		return err
 	}
-	err = jobs.Handle(w, "wages", jobs.Policy{Attempts: 5}, func(ctx context.Context, t jobs.Task, a Wages) error {
-		return pay(ctx, a)
+	err = jobs.Handle(w, "welcome", jobs.Policy{Attempts: 5}, func(ctx context.Context, t jobs.Task, e Email) error {
+		return repo.Offload(ctx, "send email", func() error { return mailer.Send(t.Key, e) })
 	})
 	w.Start()
 	return err
