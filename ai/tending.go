@@ -68,7 +68,7 @@ func (r *Repository) ResetZones(ctx context.Context, parent do.ID, zones ...do.Z
 
 // PruneZones is [Repository.ResetZones] for those of some zones that have not changed since they were generated, or for
 // all such zones if none is given. It is safe while people play: a zone is checked and removed in one transaction.
-// Zones with more than 10,000 things are spared.
+// Zones with more than 10,000 things are spared, and so are those with a thing for which a message is stored.
 func (r *Repository) PruneZones(ctx context.Context, parent do.ID, zones ...do.Zone) ([]do.Zone, error) {
 	m, err := r.core.Tending(ctx, "prune zones", parent)
 	if err != nil {

@@ -17,6 +17,8 @@ type contents struct {
 	rows   []*row // all others that would be deleted with the zone, each after its parent
 	digest Digest // of rows
 	pinned bool   // one of them has a true awake field. After a crash, it may not have woken the zone yet
+
+	awaited bool // a message is stored for one of them. Only a pruning looks
 }
 
 // row is a row without its values.

@@ -26,8 +26,9 @@ type Reason string
 const (
 	Held    Reason = "held"
 	Changed Reason = "changed"
-	Busy    Reason = "busy"  // it was used during each attempt
-	Large   Reason = "large" // it has more than MaxPruned things
+	Awaited Reason = "messages" // one of its things has a message
+	Busy    Reason = "busy"     // it was used during each attempt
+	Large   Reason = "large"    // it has more than MaxPruned things
 )
 
 // Outcome says what was done to a zone.
@@ -121,6 +122,11 @@ func (j *job) attempt(zones []do.Zone) error {
 	if err != nil {
 		return err
 	}
+	if j.mode == Prune {
+		if err := j.m.noteMessages(all); err != nil {
+			return err
+		}
+	}
 
 	var removals []removal
 	var awake []do.Zone
@@ -128,6 +134,8 @@ func (j *job) attempt(zones []do.Zone) error {
 		switch {
 		case j.mode == Prune && c.changed():
 			j.spare(c.at.Zone, Changed)
+		case c.awaited:
+			j.spare(c.at.Zone, Awaited)
 		case j.mode == Prune && len(c.rows) > MaxPruned:
 			j.spare(c.at.Zone, Large)
 		case j.dryRun && c.status.Held, c.pinned && c.status.Phase != wire.ZoneTooLarge:
