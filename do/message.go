@@ -207,7 +207,7 @@ func messageRowDecl() ClassDecl {
 	add("Error", text, long)
 	add("Sender", id, "")
 	add("SenderHandler", text, long)
-	add("SenderAccount", id, "")
+	add("SenderAccount", id, ",index")
 	return class
 }
 

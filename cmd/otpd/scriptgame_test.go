@@ -131,6 +131,9 @@ func runScriptGame() {
 		if os.Getenv("SOUK") != "" {
 			game = withSouk(game)
 		}
+		if os.Getenv("POST") != "" {
+			game = withPost(game)
+		}
 		whole.Main(withLoginClasses(game))
 	case forestProgram:
 		whole.Main(new(forest).game())

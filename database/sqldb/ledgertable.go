@@ -198,14 +198,16 @@ func keyText(e *ledger.Entry) pgtype.Text {
 	return pgtype.Text{String: storable(*e.Key), Valid: true}
 }
 
-// callerKinds are the channels that mean something to an operator. Any other is part of the server.
-var callerKinds = []do.Kind{do.KindAI, do.KindSession}
+// callerKinds are the channels that mean something to an operator. Any other is part of the server, and so
+// is that of an object, unless the object has sent a message.
+var callerKinds = []do.Kind{do.KindAI, do.KindSession, do.KindObject}
 
 func callerText(e *ledger.Entry) pgtype.Text {
-	if !slices.Contains(callerKinds, e.By.Caller.Kind) {
+	kind := e.By.Caller.Kind
+	if !slices.Contains(callerKinds, kind) || (kind == do.KindObject && e.Sender().IsZero()) {
 		return pgtype.Text{}
 	}
-	return nullText(e.By.Caller.Kind.String() + " " + uuid.UUID(e.By.Caller.ID).String())
+	return nullText(kind.String() + " " + uuid.UUID(e.By.Caller.ID).String())
 }
 
 func othersText(e *ledger.Entry) pgtype.Text {

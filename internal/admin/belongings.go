@@ -190,8 +190,14 @@ func (s *Server) deleteAccount(r *Request) (any, error) {
 		return nil, err
 	}
 
+	messages, err := w.MessagesTo(append(belongings.IDs(set.Rows), a.id))
+	if err != nil {
+		return nil, err
+	}
+	deletion.Messages = r.showMessages(w.Schema, messages)
+
 	if dry == "true" {
-		search, err := r.findReferences(w, a, set.Rows)
+		search, err := r.findReferences(w, a, set.Rows, deletion.Messages)
 		if err != nil {
 			return nil, err
 		}
@@ -208,6 +214,9 @@ func (s *Server) deleteAccount(r *Request) (any, error) {
 
 	// The log must not keep what was to be deleted.
 	old := map[string]any{"id": a.ID, "objects": len(set.Rows)}
+	if len(messages) > 0 {
+		old["messages"] = len(messages)
+	}
 	change := Change{Action: "account delete", Target: a.Name, Old: old}
 	if len(set.Foreign) > 0 {
 		change.New = map[string]any{"spared": belongings.IDs(set.Foreign)}

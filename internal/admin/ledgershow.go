@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 
 	"github.com/otpd/otpd/database"
@@ -79,6 +80,26 @@ func authorText(e *ledger.Entry, caller string) string {
 	return cmp.Or(e.By.Handler, caller, "unknown")
 }
 
+// deliveryText says which message has caused an entry, and who has sent it.
+func deliveryText(e *ledger.Entry, sender api.ObjectRef, by api.Author) string {
+	var senders []string
+	if !sender.ID.IsZero() {
+		text := strings.TrimSpace(sender.Class + " " + sender.ID.String())
+		if sender.Name != "" {
+			text += " " + strconv.Quote(sender.Name)
+		}
+		senders = append(senders, text)
+	}
+	if by.Account != "" {
+		senders = append(senders, "player "+cmp.Or(by.Name, by.Account))
+	}
+
+	if len(senders) == 0 {
+		return e.By.Handler
+	}
+	return e.By.Handler + ", sent by " + strings.Join(senders, " for ")
+}
+
 // showEntries returns entries with the names that can be found in time.
 func (r *Request) showEntries(schema *do.Schema, entries []ledger.Entry) []api.LedgerEntry {
 	shown := make([]api.LedgerEntry, len(entries))
@@ -88,6 +109,9 @@ func (r *Request) showEntries(schema *do.Schema, entries []ledger.Entry) []api.L
 		shown[i] = showEntry(schema, e)
 		refs[e.Object] = api.ObjectRef{ID: e.Object, Class: e.Class}
 		for _, id := range e.Others {
+			refs[id] = cmp.Or(refs[id], api.ObjectRef{ID: id})
+		}
+		if id := e.Sender(); !id.IsZero() {
 			refs[id] = cmp.Or(refs[id], api.ObjectRef{ID: id})
 		}
 	}
@@ -115,6 +139,9 @@ func (r *Request) showEntries(schema *do.Schema, entries []ledger.Entry) []api.L
 			caller = "player " + cmp.Or(s.By.Name, s.By.Account)
 		}
 		s.By.Text = authorText(e, caller)
+		if e.IsDelivery() {
+			s.By.Text = deliveryText(e, refs[e.Sender()], s.By)
+		}
 	}
 	return shown
 }

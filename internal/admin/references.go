@@ -44,11 +44,17 @@ type tableScan struct {
 	rows   int
 }
 
-func (r *Request) findReferences(w *belongings.World, a account, rows []*belongings.Row) (*referenceSearch, error) {
+// findReferences leaves out the rows and the messages that the deletion removes.
+func (r *Request) findReferences(
+	w *belongings.World, a account, rows []*belongings.Row, messages []api.Message,
+) (*referenceSearch, error) {
 	ids := append(belongings.IDs(rows), a.id)
 	s := &referenceSearch{r: r, gone: map[do.ID]bool{}}
 	for _, id := range ids {
 		s.gone[id] = true
+	}
+	for _, m := range messages {
+		s.gone[m.ID] = true
 	}
 
 	s.lookFor(a.id, a.Name)

@@ -351,6 +351,8 @@ func (x *restore) report(plan *belongings.Plan) api.Restoration {
 		ID: x.id.String(), Name: belongings.NameOf(plan.Account.New), Deleted: plan.Account.Old == nil,
 		Logins: plan.Logins, Notes: plan.Notes, Warnings: plan.Losses, Obstacles: plan.Obstacles,
 		Sums: x.sums(append([]belongings.Change{plan.Account}, plan.Changes...)),
+
+		Messages: plan.Messages,
 	}
 
 	for _, it := range plan.Items {

@@ -133,6 +133,7 @@ func Subjects() []Subject {
 		historySubject(),
 		ledgerSubject(),
 		zoneSubject(),
+		messageSubject(),
 
 		operatorSubject(),
 		replSubject(),

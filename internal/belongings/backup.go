@@ -9,6 +9,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/messagerow"
 	"github.com/otpd/otpd/internal/secret"
 )
 
@@ -70,6 +71,9 @@ func (w *World) links(names []string) (all []link, err error) {
 		if base == nil || !isLink(base.FieldByName(fieldName)) {
 			return nil, fmt.Errorf("%q is no stored field that holds an id: write CLASS.FIELD", name)
 		}
+		if messagerow.Is(base) {
+			return nil, fmt.Errorf("%q: messages are listed in any case, and never restored", name)
+		}
 
 		for _, class := range w.Schema.Classes() {
 			if class.IsA(base) {
@@ -95,7 +99,7 @@ func (w *World) unlisted(l link, account do.ID, listed []*Row) ([]*Row, error) {
 func (w *World) Omitted(account do.ID, set *Set) (omitted []api.OmittedRows, err error) {
 	for _, class := range w.Schema.Classes() {
 		for _, f := range StoredFields(class) {
-			if !isLink(f) || !IsIndexed(f) || f == class.AccountField() || secret.Is(f) {
+			if !isLink(f) || !IsIndexed(f) || f == class.AccountField() || secret.Is(f) || messagerow.Is(class) {
 				continue
 			}
 

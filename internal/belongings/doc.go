@@ -6,6 +6,7 @@
 //   - A row belongs to the account that its field Account names. The game may list others, or leave some out.
 //   - So does each persistent object inside of these, at any depth, unless it names an account itself.
 //   - A restore keeps the ids. So it never makes a second copy of an object, and repeating it changes nothing.
+//   - Messages to these objects are exported and deleted with them, and never restored.
 //   - A restore is one bundle: steps for the objects in memory, and writes with versions for the other rows.
 //
 // The package only sends requests and waits for their answers, so nothing is left to clean up if its process dies.

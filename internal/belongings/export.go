@@ -21,6 +21,11 @@ func (w *World) ExportAll(account do.ID, set *Set, now time.Time) (api.AccountEx
 	}
 
 	export := w.Export(row, set, now, false)
+	export.Messages, err = w.MessagesOf(account, IDs(set.Rows))
+	if err != nil {
+		return api.AccountExport{}, err
+	}
+
 	err = w.addTraces(&export, account, set.Rows)
 	return export, err
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/messagerow"
 	"github.com/otpd/otpd/internal/secret"
 	"github.com/otpd/otpd/wire"
 )
@@ -25,6 +26,8 @@ type Plan struct {
 	Notes     []string
 	Losses    []string // what cannot be restored as it was
 	Obstacles []string // why it cannot be committed
+
+	Messages []api.RestoredMessage
 }
 
 // Item is what a restore does to one object. If it leaves the object alone, Old and New are the same, and may be nil.
@@ -98,6 +101,9 @@ func (w *World) PlanRestore(source *Source, present *Set, options api.RestoreOpt
 		}
 	}
 	if err := p.planMarks(); err != nil {
+		return nil, err
+	}
+	if err := p.planMessages(); err != nil {
 		return nil, err
 	}
 
@@ -378,7 +384,7 @@ func (p *planner) planNewer() (err error) {
 
 // mayLack reports whether the source could lack a row even though the player had it then.
 func (p *planner) mayLack(row *Row) bool {
-	if slices.Contains(p.source.partial, row.Class) {
+	if slices.Contains(p.source.partial, row.Class) || messagerow.Is(row.Class) {
 		return true
 	}
 	return !p.source.typed && row.Class.ComesWithZone() && row.Account().IsZero()

@@ -12,6 +12,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/messagerow"
 	"github.com/otpd/otpd/internal/migration"
 	"github.com/otpd/otpd/internal/secret"
 	"github.com/otpd/otpd/wire"
@@ -27,6 +28,8 @@ type Source struct {
 	typed    bool        // it describes its classes
 	password bool        // the account had one
 	partial  []*do.Class // some of the account's rows of these classes may be missing
+
+	messages []api.Message // they are only listed
 }
 
 // Saved is an object in a Source.
@@ -65,7 +68,7 @@ type sourceColumn struct {
 // ReadSource converts an export by the rules of migrations. An error says that the export is damaged, and quotes no
 // value.
 func ReadSource(schema *do.Schema, e *api.AccountExport) (*Source, error) {
-	s := &Source{typed: e.Stored != nil, password: e.Account.Password}
+	s := &Source{typed: e.Stored != nil, password: e.Account.Password, messages: e.Messages}
 	stored := e.Stored
 	if stored == nil {
 		stored = guessForm(schema, e)
@@ -99,6 +102,8 @@ func ReadSource(schema *do.Schema, e *api.AccountExport) (*Source, error) {
 		case seen[saved.ID]:
 			return nil, fmt.Errorf("object %d: %s is listed twice", i+1, saved.ID)
 		case saved.Class == nil:
+		case messagerow.Is(saved.Class): // a game has listed it among the belongings. It would take effect again
+			s.Notes = append(s.Notes, "the message "+saved.ID.String()+" is left out: no message is ever restored")
 		case saved.Class.Name() == "Account" || isMark(saved.Class):
 			return nil, fmt.Errorf("object %d: no %s can belong to an account", i+1, saved.Class)
 		default:

@@ -256,7 +256,8 @@ func (b *Book) compare(class *do.Class, before, after row, note *wire.Note) {
 		e.Owner = cmp.Or(before.owner, after.owner)
 		e.At = cmp.Or(note.At, before.at, after.at)
 		e.By, e.Others, e.Merged = note.By, with, note.Merged
-		if !e.By.Account.IsZero() || e.By.Operator != "" { // the channel would add nothing, and outlive an erasure
+		isNamed := !e.By.Account.IsZero() || e.By.Operator != ""
+		if isNamed && e.Sender().IsZero() { // the channel would add nothing, and outlive an erasure
 			e.By.Caller = do.Channel{}
 		}
 	}

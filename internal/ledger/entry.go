@@ -9,6 +9,7 @@ import (
 	"encoding/binary"
 	"hash/fnv"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/otpd/otpd/do"
@@ -58,6 +59,18 @@ func TimeOf(id do.ID) time.Time { return time.Unix(0, int64(binary.BigEndian.Uin
 func FirstID(t time.Time) (id do.ID) {
 	binary.BigEndian.PutUint64(id[:], uint64(max(t.UnixNano(), 0)))
 	return id
+}
+
+// IsDelivery reports whether a durable message has made the change. Its handler is then named together with that of
+// the sender, as in "Hero.Pay from Hero.Give".
+func (e *Entry) IsDelivery() bool { return strings.Contains(e.By.Handler, " from ") }
+
+// Sender returns the object that has sent the message which has made the change. It is zero if there is none.
+func (e *Entry) Sender() do.ID {
+	if !e.IsDelivery() || e.By.Caller.Kind != do.KindObject {
+		return do.ID{}
+	}
+	return e.By.Caller.ID
 }
 
 // entryID returns the id of a note's n-th entry. It is the same whenever the note is written.

@@ -73,7 +73,7 @@ const (
 	FieldError
 	FieldSender
 	FieldSenderHandler
-	FieldSenderAccount
+	FieldSenderAccount // index
 )
 
 // ClassIn returns the class of messages in a schema, or nil. A game without messages may use the name for its own.

@@ -83,6 +83,8 @@ type AccountExport struct {
 	Account  Account          `json:"account"`
 	Objects  []ExportedObject `json:"objects"`
 
+	Messages []Message `json:"messages,omitempty"` // to the objects, and those that the player has caused
+
 	SetAside []json.RawMessage `json:"set_aside,omitempty"` // each has object, class, field, why and value
 	Ledger   []json.RawMessage `json:"ledger,omitempty"`    // each has time, kind, object, class and what has changed
 	Stored   *StoredForm       `json:"stored,omitempty"`    // with ?stored=true
@@ -105,6 +107,8 @@ type AccountDeletion struct {
 	Account Account `json:"account"`
 	Objects []Seen  `json:"objects"`
 	Deleted bool    `json:"deleted"`
+
+	Messages []Message `json:"messages,omitempty"` // to the objects. They are removed
 
 	Spared     []SparedObject `json:"spared"`
 	References []Reference    `json:"references"` // only in a dry run

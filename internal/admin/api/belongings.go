@@ -84,6 +84,8 @@ type Restoration struct {
 	Warnings  []string         `json:"warnings"`
 	Obstacles []string         `json:"obstacles"`
 	Restored  bool             `json:"restored"`
+
+	Messages []RestoredMessage `json:"messages,omitempty"`
 }
 
 // RestoredObject says what a restore does to an object.

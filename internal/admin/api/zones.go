@@ -42,7 +42,7 @@ type TendedZones struct {
 // TendedZone is one of these.
 type TendedZone struct {
 	Zone    do.Zone `json:"zone"`
-	Spared  string  `json:"spared,omitempty"` // held, changed, busy, large or empty. None: it was reset
+	Spared  string  `json:"spared,omitempty"` // held, changed, messages, busy, large or empty. None: it was reset
 	Removed int     `json:"removed"`          // things
 	Kept    int     `json:"kept"`             // things that stay because of an account
 }

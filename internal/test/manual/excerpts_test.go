@@ -220,7 +220,9 @@ var _ = func(repo *ai.Repository, hero *Hero, price int64, address string) error
 	return err
 }
 
-var _ = func(repo *ai.Repository, mailer interface{ Send(key string, e Email) error }) error {
+var _ = func(repo *ai.Repository, mailer interface {
+	Send(key string, e Email) error
+}) error {
 	w, err := jobs.NewWorker(repo, jobs.Config{})
 	if err != nil {
 		return err

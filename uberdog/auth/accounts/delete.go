@@ -72,6 +72,10 @@ func (u *AuthUD) deleteBelongings(ctx context.Context, a *account) error {
 				return err
 			}
 		}
+
+		if err := removeMessages(w, a.id, traced, owned.Set); err != nil {
+			return err
+		}
 		traced = owned.Rows
 
 		ids := slices.DeleteFunc(owned.listed, func(id do.ID) bool { return deleted[id] })
@@ -85,6 +89,24 @@ func (u *AuthUD) deleteBelongings(ctx context.Context, a *account) error {
 			return err
 		}
 	}
+}
+
+// removeMessages removes the messages to an account's objects. before has the rows of the last round, and left what is
+// still there. Messages go before their target, because a repeated call would not know that any more, and again after
+// it, because more may have come. An object that another player may yet buy or carry off keeps them until it is gone.
+func removeMessages(w *belongings.World, account do.ID, before []*belongings.Row, left *belongings.Set) error {
+	containers := w.Containers(left)
+	certain := []do.ID{account}
+	for _, row := range left.Rows {
+		if containers[row.ID] == nil && !row.Class.ComesWithZone() {
+			certain = append(certain, row.ID)
+		}
+	}
+
+	if err := w.RemoveUndeliverable(belongings.IDs(before)); err != nil {
+		return err
+	}
+	return w.RemoveMessages(certain)
 }
 
 // deleteListed deletes objects of a set, last to first, and adds them to deleted. It stops at one that another player

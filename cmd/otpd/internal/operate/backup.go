@@ -148,6 +148,10 @@ func exportFromBackup(
 		return export, err
 	}
 	export = w.Export(account, set, time.Now(), secrets)
+	export.Messages, err = w.MessagesOf(account.ID, belongings.IDs(set.Rows))
+	if err != nil {
+		return export, err
+	}
 	export.Stored.Omitted, err = w.Omitted(account.ID, set)
 	return export, err
 }

@@ -105,6 +105,11 @@ func printDeletion(p *Printer, d api.AccountDeletion) {
 		spared(o.Object, o.Account, cmp.Or(o.To, "no location"))
 	}
 
+	message := p.Section("MESSAGE THAT IS REMOVED", "TO", "ARGUMENT", "SENT BY", "DUE")
+	for _, m := range d.Messages {
+		message(m.Kind, m.Target, argumentOf(&m), m.Handler, m.Due)
+	}
+
 	reference := p.Section("STILL POINTS TO THE PLAYER", "IN", "BY")
 	for _, ref := range d.References {
 		field := cmp.Or(ref.Field, "(location)")
@@ -224,6 +229,12 @@ func printRestoration(p *Printer, r *api.Restoration) {
 			}
 			p.Linef("%15s%s: %s", "", change.Field, value)
 		}
+	}
+
+	message := p.Section("MESSAGE", "ID", "TO", "ARGUMENT", "SENT BY", "DUE", "FATE")
+	for _, restored := range r.Messages {
+		m := &restored.Message
+		message(m.Kind, m.ID, m.Target, argumentOf(m), m.Handler, m.Due, restored.Fate)
 	}
 
 	sum := p.Section("SUM", "ADDS")

@@ -40,6 +40,8 @@ type Commands struct {
 	Costs   costsCmd   `cmd:"" help:"Show the fields and zones that send most."`
 	AIs     aisCmd     `cmd:"" name:"ais" help:"Show what each AI runs, and its slow handlers and panics."`
 
+	Messages messagesCmd `cmd:"" help:"List, retry or drop durable messages."`
+
 	// The operators.
 	Console  consoleCmd  `cmd:"" help:"Print the link to the console of a daemon on this machine."`
 	Operator operatorCmd `cmd:"" help:"Manage who may log in to the console and the admin API."`

@@ -43,6 +43,9 @@ function Export({ account, name }) {
 /** @param {T.ObjectRef} object */
 const named = object => html`<bdi title=${object.id}>${title(object)}</bdi>`
 
+/** @type {(m: T.Message) => Content[]} */
+const messageRow = m => [m.kind, named(m.target), m.hidden ? `(${m.hidden})` : html`<bdi>${brief(m.args)}</bdi>`]
+
 /** @param {{account: string, name: string}} props */
 function Delete({ account, name }) {
   const { data, error } = usePoll([account], () => api.previewDeletion(account), 0)
@@ -63,6 +66,7 @@ function Delete({ account, name }) {
 function deletion(d) {
   const classes = [...Map.groupBy(d.objects, o => o.class)].map(([of, all]) => [of, count(all.length)])
   const spared = d.spared.map(s => [named(s.object), html`<bdi>${s.account}</bdi>`, s.to || 'no location'])
+  const removed = (d.messages ?? []).slice(0, listed).map(messageRow)
   const references = d.references.map(r => [
     `${r.class}.${r.field || '(location)'}`, r.by, count(r.rows), r.objects.slice(0, 3).map(o => [named(o), ' ']),
   ])
@@ -70,6 +74,7 @@ function deletion(d) {
   return [
     section('Deleted with the account', grid(['Class', '#Objects'], classes)),
     spared.length > 0 && section('Moved out and kept', grid(['Object', 'Belongs to', 'Goes to'], spared)),
+    removed.length > 0 && section('Messages that are removed', grid(['Message', 'To', 'Argument'], removed)),
     section('Still points to the player', grid(['In', 'By', '#Rows', 'Such as'], references, 'Nothing was found.')),
     d.unsearched.map(why => note('warn', `More rows may point to the player in ${why}.`)),
   ]
@@ -93,9 +98,9 @@ async function readExport(file) {
     throw new Error(`That file is not JSON in UTF-8 or UTF-16: ${api.refusal(error).message}`, { cause: error })
   }
 
-  const { exported, account, objects, stored } = parsed ?? {}
+  const { exported, account, objects, messages, stored } = parsed ?? {}
   if (!account?.id || !objects) throw new Error('That file is no export of an account.')
-  return { exported, account, objects, stored }
+  return { exported, account, objects, messages, stored }
 }
 
 /** @type {[keyof T.RestoreOptions, string][]} */
@@ -177,5 +182,7 @@ const restoration = r => [
   r.sums.length > 0 && grid(['Sum', '#Adds'], r.sums.map(s => [s.name, s.error ?? `${s.adds > 0 ? '+' : ''}${s.adds}`])),
   grid(['Object', 'Fate', 'Details'], r.objects.slice(0, listed).map(restoredRow), 'No object changes.'),
   r.objects.length > listed && note('', `${count(r.objects.length - listed)} more: see otpd account restore.`),
+  r.messages && grid(['Message', 'To', 'Argument', 'Fate'],
+    r.messages.slice(0, listed).map(m => [...messageRow(m.message), m.fate])),
   r.notes.map(text => note('', sentence(text))),
 ]

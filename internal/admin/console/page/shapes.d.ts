@@ -62,6 +62,7 @@ export type AccountDeletion = {
   account: Account
   objects: Seen[]
   deleted: boolean
+  messages?: Message[]
   spared: SparedObject[]
   references: Reference[]
   unsearched: string[]
@@ -71,6 +72,7 @@ export type AccountExport = {
   exported: string
   account: Account
   objects: ExportedObject[]
+  messages?: Message[]
   set_aside?: unknown[]
   ledger?: unknown[]
   stored?: StoredForm
@@ -198,6 +200,11 @@ export type Changed = {
   object: ObjectRef
   old: Record<string, Value>
   new: Record<string, Value>
+}
+
+export type ChangedMessages = {
+  messages: Message[]
+  skipped: SkippedMessage[]
 }
 
 export type Class = {
@@ -506,6 +513,35 @@ export type Member = {
   type: Type | null
 }
 
+export type Message = {
+  id: string
+  kind: string
+  target: ObjectRef
+  args?: unknown
+  hidden?: Hidden
+  sent: string
+  due: string
+  sender?: string
+  handler?: string
+  account?: string
+  state?: string
+  tries?: number
+  next?: string
+  error?: string
+}
+
+export type MessageFate = string
+
+export type Messages = {
+  messages: Message[]
+  next?: string
+}
+
+export type MessagesRequest = {
+  ids: string[]
+  state?: string
+}
+
 export type Mute = {
   reason: string
   until?: string
@@ -685,6 +721,7 @@ export type Restoration = {
   warnings: string[]
   obstacles: string[]
   restored: boolean
+  messages?: RestoredMessage[]
 }
 
 export type RestoreOptions = {
@@ -700,6 +737,11 @@ export type RestoreOptions = {
 export type RestoreRequest = RestoreOptions & {
   from: AccountExport
   dry_run?: boolean
+}
+
+export type RestoredMessage = {
+  message: Message
+  fate: MessageFate
 }
 
 export type RestoredObject = {
@@ -823,6 +865,11 @@ export type Silent = {
   id: string
   name: string
   reason: string
+}
+
+export type SkippedMessage = {
+  id: string
+  why: string
 }
 
 export type SlowHandler = {
