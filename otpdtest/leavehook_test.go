@@ -46,6 +46,14 @@ func (p *pannierAI) OnBeforeLeave(to do.Location) error {
 	return p.game.drop(&p.Ore)
 }
 
+// muleAI takes one ore from a heap before it leaves.
+type muleAI struct {
+	Mule
+	game *haulGame
+}
+
+func (m *muleAI) OnBeforeLeave(do.Location) { ai.FindAll[OreHeap](m.game.Repository)[0].Ore-- }
+
 var provinceNames = map[do.ID]string{eastID: "east", westID: "west", {}: "nowhere"}
 
 func (l *leavers) note(who string, g *haulGame, to do.Location) {
@@ -56,6 +64,7 @@ func (l *leavers) behave(r *do.Registry, g *haulGame) error {
 	return errors.Join(
 		r.Behave(func() *leavingCarterAI { return &leavingCarterAI{carterAI{game: g}, l} }),
 		r.Behave(func() *pannierAI { return &pannierAI{game: g, hooks: l} }),
+		r.Behave(func() *muleAI { return &muleAI{game: g} }),
 	)
 }
 
@@ -424,4 +433,110 @@ func TestALeaveHookCanMoveOrDeleteItsOwnObject(t *testing.T) {
 	}
 	w.Disconnect("player")
 	require.Equal(t, oreTally{heaps: 100}, w.ore())
+}
+
+func TestATickNeedsNoAtomicForALeaveHook(t *testing.T) {
+	withEachNumberOfShards(t, func(t *testing.T, shards Option) {
+		w, _ := newLeavers(t, dropTen, shards)
+		mule := &muleAI{game: w.east}
+		w.Do(w.east, func(context.Context) error {
+			err := w.east.CreateAs(mule, ai.Place{At: inside(eastID), NoAI: true})
+			return errors.Join(err, w.east.drop(new(int32(7))))
+		})
+		ai.TickEach(w.east.Repository, 100*time.Millisecond, func(_ context.Context, m *Mule, _ time.Duration) error {
+			return m.Move(inside(westID))
+		})
+
+		require.Equal(t, oreTally{carter: 100, heaps: 6}, w.ore())
+		require.True(t, w.west.Runs(mule.ID()))
+	})
+}
+
+func TestALeaveHookSendsMessages(t *testing.T) {
+	withEachDeparture(t, func(t *testing.T, shards Option, leave func(*haulage)) {
+		var docket do.ID
+		w, _ := newLeavers(t, func(_ context.Context, g *haulGame, c *Carter, _ do.Location) error {
+			c.Ore -= 10
+			return ai.To[OreDocket](g.Repository, docket).Add.Send(10)
+		}, shards)
+		w.Do(w.logins, func(context.Context) (err error) {
+			docket, err = ai.Insert(w.logins, new(OreDocket))
+			return err
+		})
+		leave(w)
+
+		require.Equal(t, oreTally{carter: 90, dockets: 10}, w.ore())
+	})
+}
+
+// newLeaversWithDepot returns a world whose carter adds to a heap in a sleeping zone before he leaves.
+func newLeaversWithDepot(t *testing.T, options ...Option) *haulage {
+	w, _ := newLeavers(t, func(_ context.Context, g *haulGame, c *Carter, _ do.Location) error {
+		c.Ore -= 10
+		for _, depot := range ai.In[OreHeap](g.Repository, islandID, 5) {
+			depot.Ore += 10
+		}
+		return nil
+	}, options...)
+
+	w.Do(w.east, func(ctx context.Context) error {
+		return w.east.CreateWait(ctx, &Island{Cells: islandCells}, ai.Place{ID: islandID})
+	})
+	w.Do(w.east, func(context.Context) error { return w.east.Create(new(OreHeap), cell(5)) })
+	w.Advance(10 * time.Second)
+	require.Empty(t, ai.FindAll[OreHeap](w.east.Repository))
+	return w
+}
+
+func TestALeaveHookWakesTheZonesThatItNeeds(t *testing.T) {
+	withEachDeparture(t, func(t *testing.T, shards Option, leave func(*haulage)) {
+		w := newLeaversWithDepot(t, shards)
+		leave(w)
+		require.Equal(t, oreTally{carter: 90, heaps: 10}, w.ore())
+	})
+}
+
+func TestALeaveHookThatCannotWaitForAZoneDoesNotHoldUpTheMove(t *testing.T) {
+	t.Parallel()
+	w := newLeaversWithDepot(t)
+	w.Expect("the object leaves without them")
+	w.Do(w.east, func(ctx context.Context) error {
+		c := ai.Find[Carter](w.east.Repository, w.carter)
+		c.Tired = true
+		return errors.Join(c.Commit(ctx), c.Move(inside(westID)))
+	})
+
+	require.Equal(t, oreTally{carter: 100}, w.ore())
+	require.True(t, w.west.Runs(w.carter))
+}
+
+func TestALogoutWaitsForItsTransactionWhenTheDatabaseStalls(t *testing.T) {
+	t.Parallel()
+	w, _ := newLeavers(t, dropTen, Shards(3))
+	w.SetDatabaseLink(Link{Loss: 1})
+	w.Disconnect("player")
+	w.Advance(40 * time.Second)
+	w.SetDatabaseLink(Link{})
+	w.Advance(time.Second)
+
+	require.False(t, w.active())
+	require.Equal(t, oreTally{carter: 90, heaps: 10}, w.ore())
+}
+
+func TestALogoutRightAfterTheLoginRunsTheHooksOfWhatIsStillLoading(t *testing.T) {
+	withEachNumberOfShards(t, func(t *testing.T, shards Option) {
+		w, hooks := newLeavers(t, dropTen, shards)
+		w.pack(t)
+		w.Disconnect("player")
+		w.Advance(time.Second)
+
+		hooks.ran = nil
+		w.SetDatabaseLink(Link{RoundTrip: 200 * time.Millisecond})
+		w.Client("player", logInCarter)
+		w.Disconnect("player")
+		w.Advance(5 * time.Second)
+
+		require.Equal(t, oreTally{carter: 80, heaps: 30}, w.ore())
+		require.Contains(t, hooks.ran, "pannier: east to nowhere")
+	})
 }

@@ -41,7 +41,13 @@ type OreHeap struct {
 type OreDocket struct {
 	do.Object
 	Ore int32 `do:"required,db"`
+	Add do.Message[int32]
 }
+
+func (d *OreDocket) OnAdd(ore int32) { d.Ore += ore }
+
+// Mule is only in memory.
+type Mule struct{ do.Object }
 
 // haulGame is one process of a province.
 type haulGame struct {
@@ -97,7 +103,7 @@ func haulClasses(t *testing.T, g *haulGame, behave func(*do.Registry, *haulGame)
 	r := do.NewRegistry()
 	require.NoError(t, errors.Join(
 		auth.Register(r), accounts.Register(r), r.Class(Province{}), r.Class(OreHeap{}), r.Class(OreDocket{}),
-		behave(r, g),
+		r.Class(Island{}), r.Class(Mule{}), behave(r, g),
 	))
 	return r
 }

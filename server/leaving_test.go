@@ -217,7 +217,7 @@ func TestLeaveHooksTakeEffectOnceThroughAFailover(t *testing.T) {
 		data, admin = t.TempDir(), linktest.FreeAddr(t)
 		flags := freePorts(data, "--cluster", "--db", db, "--bus-token=a-token-of-this-test", "--migrate=auto",
 			"--bus="+linktest.FreeAddr(t), "--node-name", name, "--shards=2", "--admin="+admin)
-		return run(t, []string{asQuarry + "=1"}, self, flags...).says("The console is at"), data, admin
+		return run(t, []string{asQuarry + "=1"}, self, flags...).says(`"msg":"ready"`), data, admin
 	}
 	alpha, _, alphaAdmin := start("alpha")
 	_, data, betaAdmin := start("beta")
