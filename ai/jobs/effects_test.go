@@ -228,6 +228,7 @@ func TestAJobThatWouldPayTwiceGetsAdvice(t *testing.T) {
 			_, _ = t.Audit.SendAt(time.Date(2250, 1, 1, 0, 0, 0, 0, time.UTC), true)
 		}},
 		{"with its shift", "", func(t *Treasury) { t.Gold, t.Shift = t.Gold+25, 17 }},
+		{"with its first shift", "", func(t *Treasury) { t.Gold, t.Fame = t.Gold+3, 17 }},
 		{"with a flag", "", func(t *Treasury) { t.Gold, t.Closed = t.Gold+1, true }},
 		{"what was pending", "", func(t *Treasury) { t.Gold, t.Pending = t.Gold+t.Pending, 0 }},
 		{"only a flag", "", func(t *Treasury) { t.Closed = true }},

@@ -95,15 +95,15 @@ func (s *State) AdviseOfJob(changes []FieldChange, ops []Op) {
 		findings = append(findings, c.judge(known)...)
 	}
 
-	isRecord := func(f finding) bool { return f.record }
-	for i, f := range findings {
-		if f.amount && !slices.ContainsFunc(findings[:i], isRecord) && !slices.ContainsFunc(findings[i+1:], isRecord) {
-			s.Advise(fmt.Sprintf("the job %q changes %s, and nothing by which a second run would notice that. A job "+
-				"can run twice, after a crash or when the database is slow. Send a message instead of the job: it "+
-				"takes effect exactly once. Or record in the same transaction that the work is done", job.Name, f.field))
-			return
-		}
+	// A change that may be either is taken for the record of the others. If there are none, it is an amount.
+	i := slices.IndexFunc(findings, func(f finding) bool { return f.amount })
+	if i < 0 || (len(findings) > 1 && slices.ContainsFunc(findings, func(f finding) bool { return f.record })) {
+		return
 	}
+
+	s.Advise(fmt.Sprintf("the job %q changes %s, and nothing by which a second run would notice that. A job can run "+
+		"twice, after a crash or when the database is slow. Send a message instead of the job: it takes effect "+
+		"exactly once. Or record in the same transaction that the work is done", job.Name, findings[i].field))
 }
 
 // AdviseOfJobsStore is AdviseOfJob for a row that is about to be stored.
