@@ -465,6 +465,28 @@ func TestRenameOfAnActiveObjectIgnoresCase(t *testing.T) {
 	})
 }
 
+func TestNobodyPaysForANameThatIsTaken(t *testing.T) {
+	withPost(t, func(t *testing.T, p *post) {
+		buy := func(name string) func(context.Context) error {
+			return func(context.Context) error {
+				ann, bob := ai.Find[TraderAI](p.game, p.ann.ID()), ai.Find[TraderAI](p.game, p.bob.ID())
+				ann.Name = name
+				ann.Gold -= 5
+				bob.Gold += 5
+				return nil
+			}
+		}
+		before := p.bob.Gold
+
+		require.ErrorIs(t, p.try(buy("BOB")), ai.CodeUnique)
+		require.Equal(t, "Ann", p.ann.Name)
+		require.Equal(t, before, p.bob.Gold)
+
+		require.NoError(t, p.try(buy("Cy")))
+		require.Equal(t, before+5, p.bob.Gold)
+	})
+}
+
 func TestLogoutWhileALetterIsTaken(t *testing.T) {
 	withPost(t, func(t *testing.T, p *post) {
 		p.SetLink("game", otpdtest.Link{RoundTrip: 20 * time.Millisecond})
