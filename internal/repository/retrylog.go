@@ -122,6 +122,9 @@ func (w *Write) refusedPart(r Refusal) (*Object, []string) {
 	var set []string
 	for i := range w.Ops {
 		p := &w.Ops[i]
+		if p.isRow() && p.Object.ID == r.ID {
+			return p.Object, nil
+		}
 
 		var contested []string
 		for _, old := range first(p.Old) {

@@ -19,6 +19,12 @@ func (a *Handler) tear(err error) {
 	}
 }
 
+// Refuse returns err, and makes sure that the handler's present transaction is undone even if the game ignores it.
+func (a *Handler) Refuse(err error) error {
+	a.tear(err)
+	return err
+}
+
 // gatherBeforeWait is gatherToSend for a handler that goes on after an error. It then undoes all changes since the last
 // wait, as the refusal of a State does.
 func (a *Handler) gatherBeforeWait() error {

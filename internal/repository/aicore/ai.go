@@ -464,6 +464,7 @@ func (a *AI) receiveFailed(b *wire.Failed) {
 		if len(r.Expect) > 0 && b.Code == wire.CodeConflict {
 			a.takePresentValues(b)
 		}
+		a.courier.noteRefusal(r, b)
 		a.Writes.Refuse(r, repository.Refusal{Err: err, ID: b.DO, Fields: b.Fields})
 		if r.Commit != nil && keptInMemory(b.Code) {
 			a.reloads.reloadWritten(r)

@@ -52,6 +52,7 @@ type courier struct {
 	sent     sequence
 	nextWake int64 // when the next zone may be woken
 	failures failures
+	missing  map[do.ID]bool // messages that a handler has tried to cancel, and that are gone
 
 	// Counts can be read on any goroutine.
 	Counts MessageCounts

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -180,7 +181,10 @@ func (c *courier) announceAll(sent []wire.DueTarget) {
 
 // CancelMessage adds the removal of a message to the running handler.
 func (a *AI) CancelMessage(id do.ID) error {
-	_, class, err := a.courier.handlerFor("cancel messages")
+	h, class, err := a.courier.handlerFor("cancel messages")
+	if err == nil && a.courier.missing[id] && !a.InTransaction {
+		err = h.Refuse(errNoMessage)
+	}
 	if err == nil {
 		err = a.RemoveRow(id, class, 0)
 	}
@@ -188,6 +192,34 @@ func (a *AI) CancelMessage(id do.ID) error {
 		return fmt.Errorf("repository: cancel the message %s: %w", id, err)
 	}
 	return nil
+}
+
+// The database refuses the whole transaction that cancels a message which is gone, and each further run would meet the
+// same refusal. So the next run gets the error from Cancel itself. It then says what is wrong, and fails only the
+// Atomic or the OnBeforeLeave that has called it.
+
+var errNoMessage = repository.ClusterError(&wire.Error{
+	Code: wire.CodeConflict, Text: "it was delivered, canceled or dropped",
+})
+
+// missingFor is how long a process remembers that a message is gone.
+const missingFor = time.Minute
+
+// noteRefusal remembers the message that a refused write has canceled, if that is why it was refused.
+func (c *courier) noteRefusal(w *repository.Write, b *wire.Failed) {
+	cancels := func(p repository.Op) bool {
+		return p.Kind == repository.OpRemove && p.Row == 0 && p.Object.ID == b.DO && messagerow.Is(p.Object.Class)
+	}
+	if b.Code != wire.CodeConflict || b.Text == wire.EarlierRefused || !slices.ContainsFunc(w.Ops, cancels) {
+		return
+	}
+
+	if c.missing == nil {
+		c.missing = make(map[do.ID]bool)
+	}
+	id := b.DO
+	c.missing[id] = true
+	c.a.Timers.After(missingFor, func() { delete(c.missing, id) })
 }
 
 // HasMessage reports whether the database has a message.

@@ -340,6 +340,10 @@ func (v *visit) deliverSome(
 		return nil, 0, err
 	case isRace(err) && v.conflicts < maxConflicts:
 		return nil, 0, errStartAnew
+	case isRace(err) && at.active && !v.inMemory && c.a.Objects[v.target].TakesMessages(): // a test has chosen its row
+		v.inMemory = true
+		v.conflicts = 0
+		return nil, 0, errStartAnew
 	case len(b.messages) > 1:
 		v.singly = true
 		return page, 0, nil
