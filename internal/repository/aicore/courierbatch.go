@@ -3,6 +3,7 @@ package aicore
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -145,6 +146,9 @@ func (b *batch) runMethods(ctx context.Context, target, row *do.Instance, check 
 		b.actFor(i)
 		run := repository.MessageRun{Row: row, MayRead: b.methods[i].Reads}
 		err := h.RunMessage(run, func() error { return call(ctx, b.methods[i], target, m) })
+		if err == nil && h.Removes(m.ID) {
+			err = errCancelsItself
+		}
 		if err == nil {
 			more, err = check()
 		}
@@ -154,14 +158,15 @@ func (b *batch) runMethods(ctx context.Context, target, row *do.Instance, check 
 		}
 
 		b.ran++
-		if !h.Removes(m.ID) {
-			if err := b.a.RemoveRow(m.ID, b.rowClass, m.Version); err != nil {
-				return err
-			}
+		if err := b.a.RemoveRow(m.ID, b.rowClass, m.Version); err != nil {
+			return err
 		}
 	}
 	return nil
 }
+
+// errCancelsItself keeps a message from being both delivered and cancelled, which would pay its goods twice.
+var errCancelsItself = errors.New("the method has cancelled its own message: clear the stored id before cancelling")
 
 // methodError marks the error of a method, as opposed to that of its transaction.
 type methodError struct{ error }
