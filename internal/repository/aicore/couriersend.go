@@ -54,6 +54,8 @@ func (c *courier) insert(to do.ID, kind *messagekind.Kind, arg any, at time.Time
 
 	if now := time.Unix(0, a.Now()); at.Before(now) {
 		at = now
+	} else { // databases keep microseconds, and the message must not come early
+		at = at.Add(time.Microsecond - 1).Truncate(time.Microsecond)
 	}
 	row := messagerow.Row{
 		Target: to, TargetClass: kind.Class, Kind: kind.Name, Args: string(text),
