@@ -340,6 +340,7 @@ func (o *Object) runLifeHandler(l Life) (runs bool) {
 	a.cause = o.causeOfLife(l)
 	if o.Gone {
 		a.deadline = o.s.now + int64(LastTime)
+		a.lastSets = o.lastSets()
 	}
 	o.s.Spawn(a)
 	return true

@@ -62,6 +62,7 @@
 //	link.go          Save, Commit, Move, Delete, events and calls
 //	op.go            ops, and how changed fields become ops
 //	rows.go          inserted and removed rows, copies of rows, and objects that are gone
+//	lastvalues.go    the values with which OnDisable and OnDelete begin
 //	expect.go        what a deletion expects of its objects
 //	strays.go        untracked changes
 //	torn.go          transactions that have lost a change

@@ -358,7 +358,8 @@ func (a *Handler) awaitDoomed() {
 	}
 	var doomed []earlier
 	for _, x := range slices.Compact(slices.Clone(a.Object.Unanswered)) {
-		if x.by != nil && !x.has(OpDelete) && slices.ContainsFunc(x.Ops, func(p Op) bool { return p.Object != a.Object }) {
+		withOthers := slices.ContainsFunc(x.Ops, func(p Op) bool { return p.Object != a.Object })
+		if (x.by != nil && !x.has(OpDelete) && withOthers) || a.lastSets.mayBeRefused(x) {
 			doomed = append(doomed, earlier{Write: x})
 		}
 	}
@@ -368,6 +369,9 @@ func (a *Handler) awaitDoomed() {
 		whenSettled([]*Write{a.s.Writes.post(w)}, func(error) { a.s.Scheduler.wake(wait, nil, nil) })
 		_, _ = a.s.Scheduler.await(wait, a.s.now+int64(LastTime)/5) // it runs in any case
 	}
+
+	a.lastSets.dropRefusedValues()
+	a.lastSets = nil
 }
 
 // ended is called when the changes of the handler were applied or undone. It answers the caller of the handler, or runs the
