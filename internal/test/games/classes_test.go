@@ -33,22 +33,43 @@ type Hero struct {
 	Account   do.ID                    `do:"required,db"`
 	Stock     []string                 `do:"required,db,ledger,ownrecv"`
 	Tank      []string                 `do:"required,db,latest,save=10s,broadcast"`
+	Silo      []string                 `do:"required,db,save=10s,ledger"`
 	Blind     string                   `do:"required,db"` // the stamp of a Look that found no stone
 	Act       do.Call[int32, []string] `do:"ownsend"`     // runs the order with this number, and returns its stamps
+	Gain      do.Message[Parcel]
+	Visit     do.Message[Parcel] // its method takes a context, and runs a script
+
+	Badge string `do:"required,db,unique,max=4000"` // always one token
+	Name  string `do:"required,db,unique,max=20"`
 
 	Stick  do.Input[Stick] `do:"rate=100"`
 	Body   Body            `do:"required,broadcast,predicted"`
 	Facing uint32          `do:"required,ownrecv"`
 }
 
-// Chest lies in a cell, in another chest, or on a hero's back. Its fields are those of a Hero, and Holds.
+// Chest lies in a cell, in another chest, or on a hero's back. It has the first fields of a Hero, and Holds.
 type Chest struct {
 	do.Object `do:"persistent"`
 	Stock     []string                 `do:"required,db,ledger,broadcast"`
 	Tank      []string                 `do:"required,db,latest,save=10s,broadcast"`
+	Silo      []string                 `do:"required,db,save=10s,ledger,broadcast"`
 	Blind     string                   `do:"required,db"`
 	Act       do.Call[int32, []string] `do:"ai"`
-	Holds     bool                     `do:"required,db,awake"`
+	Gain      do.Message[Parcel]
+	Visit     do.Message[Parcel]
+	Holds     bool `do:"required,db,awake"`
+}
+
+// Treasury has no place. It is in either process, or only a row. Since it has no latest field, otpdtest can deliver
+// messages to its row while it is in memory.
+type Treasury struct {
+	do.Object
+	Stock []string                 `do:"required,db,ledger"`
+	Silo  []string                 `do:"required,db,save=10s,ledger"`
+	Blind string                   `do:"required,db"`
+	Act   do.Call[int32, []string] `do:"ai"`
+	Gain  do.Message[Parcel]
+	Visit do.Message[Parcel]
 }
 
 // Letter is a row without a place.
@@ -64,20 +85,23 @@ func cellAt(n int) do.Location {
 	return do.Location{Parent: realmID(n % cells / cellsOfRealm), Zone: do.Zone(n % cellsOfRealm)}
 }
 
-// holder is a Hero or a Chest.
+// holder is a Hero, a Chest or the Treasury.
 type holder struct {
 	*do.Object
-	stock, tank *[]string
-	blind       *string
-	act         *do.Call[int32, []string]
+	stock, tank, silo *[]string
+	blind             *string
+	act               *do.Call[int32, []string]
+	gain, visit       *do.Message[Parcel]
 }
+
+func (h *holder) is(class string) bool { return h.Class().Name() == class }
 
 func (h *Hero) holder() *holder {
 	if h == nil {
 		return nil
 	}
 
-	return &holder{&h.Object, &h.Stock, &h.Tank, &h.Blind, &h.Act}
+	return &holder{&h.Object, &h.Stock, &h.Tank, &h.Silo, &h.Blind, &h.Act, &h.Gain, &h.Visit}
 }
 
 func (c *Chest) holder() *holder {
@@ -85,17 +109,28 @@ func (c *Chest) holder() *holder {
 		return nil
 	}
 
-	return &holder{&c.Object, &c.Stock, &c.Tank, &c.Blind, &c.Act}
+	return &holder{&c.Object, &c.Stock, &c.Tank, &c.Silo, &c.Blind, &c.Act, &c.Gain, &c.Visit}
 }
 
-// behaviour is what heroes and chests do in an AI: they run the scripts of the game.
+// holder gives the silo in place of the tank, too.
+func (t *Treasury) holder() *holder {
+	if t == nil {
+		return nil
+	}
+
+	return &holder{&t.Object, &t.Stock, &t.Silo, &t.Silo, &t.Blind, &t.Act, &t.Gain, &t.Visit}
+}
+
+// behaviour is what holders do in an AI: they run the scripts of the game.
 type behaviour struct {
 	p     *process
 	hooks map[Event]*order // of this stay in the process
+
+	logout *order // of the OnBeforeLeave that ends this stay
 }
 
 // hook runs the script for an event. A repeated run is one of the same order, so it must not take effect twice.
-func (b *behaviour) hook(ctx context.Context, event Event, me *holder) error {
+func (b *behaviour) hook(ctx context.Context, event Event, s scope) error {
 	if b.hooks == nil {
 		b.hooks = map[Event]*order{}
 	}
@@ -104,7 +139,7 @@ func (b *behaviour) hook(ctx context.Context, event Event, me *holder) error {
 		b.hooks[event] = b.p.t.hookOrder(event)
 	}
 
-	_, err := b.p.perform(ctx, b.hooks[event], scope{me: me, last: event == HeroDisable})
+	_, err := b.p.perform(ctx, b.hooks[event], s)
 
 	return err
 }
@@ -115,10 +150,12 @@ type heroAI struct {
 }
 
 func (h *heroAI) OnGenerate(ctx context.Context) error {
-	return h.b.hook(ctx, HeroGenerate, h.holder())
+	return h.b.hook(ctx, HeroGenerate, scope{me: h.holder()})
 }
 
-func (h *heroAI) OnDisable(ctx context.Context) error { return h.b.hook(ctx, HeroDisable, h.holder()) }
+func (h *heroAI) OnDisable(ctx context.Context) error {
+	return h.b.hook(ctx, HeroDisable, scope{me: h.holder(), last: true, handedOver: h.hasChangedMaps()})
+}
 
 func (h *heroAI) OnAct(ctx context.Context, n int32) ([]string, error) {
 	return h.b.p.perform(ctx, h.b.p.t.orders[n], scope{me: h.holder()})
@@ -134,11 +171,20 @@ func (c *chestAI) OnGenerate(ctx context.Context) error {
 		c.pry()
 	}
 
-	return c.b.hook(ctx, ChestGenerate, c.holder())
+	return c.b.hook(ctx, ChestGenerate, scope{me: c.holder()})
 }
 
 func (c *chestAI) OnAct(ctx context.Context, n int32) ([]string, error) {
 	return c.b.p.perform(ctx, c.b.p.t.orders[n], scope{me: c.holder()})
+}
+
+type treasuryAI struct {
+	Treasury
+	b behaviour
+}
+
+func (t *treasuryAI) OnAct(ctx context.Context, n int32) ([]string, error) {
+	return t.b.p.perform(ctx, t.b.p.t.orders[n], scope{me: t.holder()})
 }
 
 type realmAI struct {
@@ -164,17 +210,17 @@ func (r *realmAI) OnZoneGenerate(zone do.Zone) error {
 	}
 
 	made := 0
-	filledChest := func() *chestAI {
-		c := r.p.newChest()
+	filledChest := func() (any, *Chest) {
+		obj, c := r.p.newChest()
 		c.Stock, c.Tank = r.p.t.ledger.vein(at, made)
 		made++
 
-		return c
+		return obj, c
 	}
 
 	for i := range chests {
-		outer := filledChest()
-		if err := r.p.create(outer, at); err != nil {
+		obj, outer := filledChest()
+		if err := r.p.create(obj, at); err != nil {
 			return err
 		}
 
@@ -182,7 +228,8 @@ func (r *realmAI) OnZoneGenerate(zone do.Zone) error {
 			continue
 		}
 
-		if err := r.p.create(filledChest(), do.Location{Parent: outer.ID()}); err != nil {
+		inner, _ := filledChest()
+		if err := r.p.create(inner, do.Location{Parent: outer.ID()}); err != nil {
 			return err
 		}
 	}
@@ -213,16 +260,26 @@ func (r *realmAI) hook(ctx context.Context, event Event, zone do.Zone) error {
 func classes(p *process) (*do.Registry, error) {
 	r := do.NewRegistry()
 	err := errors.Join(
-		r.Class(Realm{}), r.Class(Stone{}), r.Class(Hero{}), r.Class(Chest{}), r.Class(Letter{}), jobs.Register(r),
+		r.Class(Realm{}), r.Class(Stone{}), r.Class(Hero{}), r.Class(Chest{}), r.Class(Letter{}),
+		r.Class(Treasury{}), jobs.Register(r),
 	)
 
 	if err != nil || p == nil {
 		return r, err
 	}
 
+	b := behaviour{p: p}
+	hero, chest := any(func() *heroAI { return &heroAI{b: b} }), any(func() *chestAI { return &chestAI{b: b} })
+
+	if p.t.hasLeaveHooks {
+		hero = func() *leavingHeroAI { return &leavingHeroAI{heroAI{b: b}} }
+		chest = func() *leavingChestAI { return &leavingChestAI{chestAI{b: b}} }
+	}
+
 	return r, errors.Join(
 		r.Behave(func() *realmAI { return &realmAI{p: p} }),
-		r.Behave(func() *heroAI { return &heroAI{b: behaviour{p: p}} }),
-		r.Behave(p.newChest),
+		r.Behave(func() *treasuryAI { return &treasuryAI{b: b} }),
+		r.Behave(hero),
+		r.Behave(chest),
 	)
 }

@@ -17,8 +17,8 @@ const (
 
 // replay is what the entries of the ledger say of the rows.
 type replay struct {
-	taken  map[do.ID]bool   // entries
-	stocks map[do.ID]string // of the rows that exist, as JSON
+	taken  map[do.ID]bool              // entries
+	values map[do.ID]map[string]string // of the rows that exist, by field, as JSON
 }
 
 // auditEntries applies the entries of the last transaction. Each must begin where the one before it has ended, and
@@ -34,16 +34,23 @@ func (l *ledger) auditEntries(rows []row) {
 		}
 	}
 
-	if len(rows) != len(l.stocks) {
-		l.t.accuse(entriesDiffer, "it has %d rows, and the database %d", len(l.stocks), len(rows))
+	if len(rows) != len(l.values) {
+		l.t.accuse(entriesDiffer, "it has %d rows, and the database %d", len(l.values), len(rows))
 	}
-	for _, r := range rows {
-		stock, err := json.Marshal(append([]string{}, r.stock...))
-		l.t.must(err)
 
-		if l.stocks[r.id] != string(stock) {
-			l.t.accuse(entriesDiffer, "it ends with %s for %s, which has %s", l.stocks[r.id], r, stock)
-		}
+	for _, r := range rows {
+		l.compareEntries(r, "Stock", r.stock)
+		l.compareEntries(r, "Silo", r.silo)
+	}
+}
+
+func (l *ledger) compareEntries(r row, field string, tokens []string) {
+	stored, err := json.Marshal(append([]string{}, tokens...))
+	l.t.must(err)
+
+	values, exists := l.values[r.id]
+	if !exists || cmp.Or(values[field], "[]") != string(stored) {
+		l.t.accuse(entriesDiffer, "it ends with %v for %s, which has the %s %s", values, r, field, stored)
 	}
 }
 
@@ -52,16 +59,19 @@ func (l *ledger) takeEntry(e *entries.Entry) {
 		l.t.accuse(noCause, "%+v", *e)
 	}
 
-	want := cmp.Or(e.Old, "[]")
-	if e.Kind == entries.Create && e.Field == "" {
-		want = ""
-	}
-	if l.stocks[e.Object] != want {
-		l.t.accuse(entriesDiffer, "%+v follows %q", *e, l.stocks[e.Object])
-	}
+	values, exists := l.values[e.Object]
+	creates, deletes := e.Kind == entries.Create && e.Field == "", e.Kind == entries.Delete && e.Field == ""
 
-	l.stocks[e.Object] = cmp.Or(e.New, "[]")
-	if e.Kind == entries.Delete && e.Field == "" {
-		delete(l.stocks, e.Object)
+	switch {
+	case exists == creates, cmp.Or(values[e.Field], "[]") != cmp.Or(e.Old, "[]"), deletes && len(values) > 0:
+		l.t.accuse(entriesDiffer, "%+v follows %v", *e, values)
+	case creates:
+		l.values[e.Object] = map[string]string{}
+	case deletes:
+		delete(l.values, e.Object)
+	case cmp.Or(e.New, "[]") == "[]":
+		delete(values, e.Field)
+	default:
+		values[e.Field] = e.New
 	}
 }

@@ -60,6 +60,12 @@ var found = map[string]Game{
 		Tick{Do: Instant{Give{From: Me, To: Me}}},
 		Logout{},
 	}},
+	"the method of a message cancels that message": {Steps: []Step{
+		Call{Do: Script{Send{From: Me, To: Me, Visit: true, Do: Instant{Recall{To: Me}}}}},
+	}},
+	"a message is sent for a time between two microseconds": {Lag: [2]Millis{8, 0}, Steps: []Step{
+		Call{Do: Script{Send{From: Me, To: Bob, Later: true, In: 100}}},
+	}},
 	"one side of a transfer between tanks is written": {Lag: [2]Millis{8, 0}, Steps: []Step{
 		Call{Do: Script{Give{From: Me, To: First, FromTank: true, ToTank: true}}},
 		Call{Do: Script{Post{From: Me}}},
@@ -68,12 +74,16 @@ var found = map[string]Game{
 
 func TestFound(t *testing.T) {
 	for name, g := range found {
-		t.Run(name, func(t *testing.T) {
-			if r := play(t, g); r.fault != "" {
-				t.Errorf("%s: %s\n%s", r.fault, r.detail, r.story())
-			} else if *trace {
-				t.Log("\n" + r.story())
-			}
-		})
+		t.Run(name, func(t *testing.T) { playKept(t, g) })
+	}
+}
+
+func playKept(t *testing.T, g Game) {
+	t.Helper()
+
+	if r := play(t, g); r.fault != "" {
+		t.Fatalf("%s: %s\n%s\n%s", r.fault, r.detail, goText(g), r.story())
+	} else if *trace {
+		t.Log("\n" + r.story())
 	}
 }

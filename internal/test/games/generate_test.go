@@ -18,10 +18,19 @@ type kind[T any] struct {
 	waits  bool // it is a verb that ends the transaction, so an Instant cannot have it
 }
 
+// vocabulary is what games are made of.
+type vocabulary struct {
+	verbs   []kind[Verb]
+	steps   []kind[Step]
+	whos    Who      // the first that is not used
+	without []string // the names of members that stay zero
+}
+
 // generator draws a game, which consists of acts. Each act has only a few of the verbs, steps, objects and codes, so
 // these meet often. With all of them in each act, any given combination would be rare ("swarm testing").
 type generator struct {
 	*rand.Rand
+	all   vocabulary
 	depth int // of the script that is being drawn
 
 	// Of the present act.
@@ -43,11 +52,16 @@ const (
 )
 
 // generate returns the game of a seed.
-func generate(seed uint64) Game { return generateFrom(seed, verbs, steps) }
+func generate(seed uint64) Game {
+	game := generateFrom(seed, vocabulary{verbs: verbs, steps: steps, whos: whos})
+	game.InMemory = seed/2%2 == 0
 
-// generateFrom returns the game that a seed makes of some verbs and steps.
-func generateFrom(seed uint64, verbs []kind[Verb], steps []kind[Step]) Game {
-	g := &generator{Rand: rand.New(rand.NewPCG(seed, 0))}
+	return game
+}
+
+// generateFrom returns the game that a seed makes of a vocabulary.
+func generateFrom(seed uint64, all vocabulary) Game {
+	g := &generator{Rand: rand.New(rand.NewPCG(seed, 0)), all: all}
 
 	game := Game{Seed: seed, MoreShards: pick(g, []int{0, 0, 1, 2}), DatabaseLag: pick(g, []Millis{0, 2, 8, 30})}
 	for i := range game.Lag {
@@ -59,7 +73,7 @@ func generateFrom(seed uint64, verbs []kind[Verb], steps []kind[Step]) Game {
 	}
 
 	for range acts {
-		g.beginAct(verbs, steps)
+		g.beginAct()
 
 		for range 12 + g.IntN(20) {
 			game.Steps = append(game.Steps, draw(g, g.steps))
@@ -72,15 +86,15 @@ func generateFrom(seed uint64, verbs []kind[Verb], steps []kind[Step]) Game {
 }
 
 // beginAct chooses what the next steps are made of.
-func (g *generator) beginAct(verbs []kind[Verb], steps []kind[Step]) {
+func (g *generator) beginAct() {
 	// Without a verb that moves tokens, the oracle would have little to judge.
-	g.verbs = someKinds(g, verbs, 2+g.IntN(4))
+	g.verbs = someKinds(g, g.all.verbs, 2+g.IntN(4))
 	for !slices.ContainsFunc(instant(g.verbs), func(k kind[Verb]) bool { return k.pays }) {
-		g.verbs = someKinds(g, verbs, 2+g.IntN(4))
+		g.verbs = someKinds(g, g.all.verbs, 2+g.IntN(4))
 	}
 
-	g.steps = someKinds(g, steps, 1+g.IntN(5))
-	g.whos = append(some(g, whos, g.IntN(3)), Me, First)
+	g.steps = someKinds(g, g.all.steps, 1+g.IntN(5))
+	g.whos = append(some(g, g.all.whos, g.IntN(3)), Me, First)
 	g.wheres = some(g, wheres, 1+g.IntN(2))
 	g.players = pick(g, []int{1, 2, 2, players})
 	g.pace = pick(g, [][]int{{3, 10}, {3, 10, 40}, {3, 10, 40, 200, 1500}})
@@ -134,7 +148,9 @@ func weighted[T any](g *generator, kinds []kind[T]) kind[T] {
 func draw[T any](g *generator, kinds []kind[T]) T {
 	v := reflect.New(reflect.TypeOf(weighted(g, kinds).zero)).Elem()
 	for f := range v.NumField() {
-		v.Field(f).Set(reflect.ValueOf(g.member(v.Type().Field(f))))
+		if member := v.Type().Field(f); !slices.Contains(g.all.without, member.Name) {
+			v.Field(f).Set(reflect.ValueOf(g.member(member)))
+		}
 	}
 
 	return v.Interface().(T)
@@ -164,7 +180,7 @@ func (g *generator) member(f reflect.StructField) any {
 	case Map:
 		return pick(g, []Map{0, 0, 1})
 	case Event:
-		return Event(g.IntN(int(events)))
+		return Event(g.IntN(int(BeforeLeave)))
 	case Script:
 		return g.script(g.verbs)
 	case Instant:

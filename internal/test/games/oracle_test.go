@@ -13,6 +13,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/messagerow"
 )
 
 // fault is a promise of the manual that a game has seen broken. Shrinking keeps it.
@@ -36,15 +37,19 @@ const (
 	panicked     fault = "a panic"
 )
 
-// row is a hero, chest or letter, in the database or in memory. A token in it is a name, followed by the stamps of the
-// verbs that have moved it.
+// row is a holder, a letter or a message, in the database or in memory. A token in it is a name, followed by the stamps
+// of the verbs that have moved it.
 type row struct {
 	id          do.ID
 	class       string
 	place       string
 	stock, tank []string
+	silo, badge []string
 	blind       string
 }
+
+// isOnlyRow reports whether handlers never change an object of the row.
+func (r row) isOnlyRow() bool { return r.class == "Letter" || r.class == messagerow.Class }
 
 func (r row) String() string { return fmt.Sprintf("%s %s", r.class, r.id) }
 
@@ -59,14 +64,16 @@ type ledger struct {
 	opened bool            // all tokens have been stored
 
 	// As of the last transaction.
-	rows   []row
-	stamps map[string]bool
+	rows     []row
+	stamps   map[string]bool
+	messages []message
+	audits   int // counts the transactions
 }
 
 func newLedger(t *table) *ledger {
 	return &ledger{
 		Memory: database.NewMemory(), t: t, tokens: map[string]bool{},
-		replay:  replay{taken: map[do.ID]bool{}, stocks: map[do.ID]string{}},
+		replay:  replay{taken: map[do.ID]bool{}, values: map[do.ID]map[string]string{}},
 		terrain: terrain{veins: map[do.Location][]row{}, marks: map[do.Location]map[do.ID]bool{}},
 	}
 }
@@ -112,27 +119,31 @@ func writes(op database.Op) bool {
 func (l *ledger) audit() {
 	var rows []row
 
-	for _, name := range []string{"Hero", "Chest", "Letter"} {
-		class := l.schema.Class(name)
-		list := []database.Op{{Kind: database.OpList, Class: class, All: true}}
-
-		results, err := l.Memory.Do(context.Background(), l.schema, list)
-		l.t.must(err)
-		l.t.must(results[0].Err)
-
-		for _, r := range results[0].Rows {
-			rows = append(rows, decodeRow(class, r))
+	for _, name := range []string{"Hero", "Chest", "Letter", "Treasury"} {
+		for _, r := range l.list(name) {
+			rows = append(rows, decodeRow(l.schema.Class(name), r))
 		}
 	}
 
+	l.audits++
 	l.auditEntries(rows)
-	l.rows = reachable(rows)
+	l.rows = append(reachable(rows), l.auditMessages()...)
 	before, coming := l.stamps, l.auditTerrain()
 	l.stamps = l.count("the database", slices.Concat(l.rows, coming))
 
 	if len(coming) > 0 {
 		l.checkStampsStay(before)
 	}
+}
+
+// list returns the rows of a class.
+func (l *ledger) list(class string) []database.Row {
+	list := []database.Op{{Kind: database.OpList, Class: l.schema.Class(class), All: true}}
+	results, err := l.Memory.Do(context.Background(), l.schema, list)
+	l.t.must(err)
+	l.t.must(results[0].Err)
+
+	return results[0].Rows
 }
 
 // reachable leaves out the chests below a deleted one, whose rows are removed in the background.
@@ -174,7 +185,7 @@ func (l *ledger) count(where string, rows []row) map[string]bool {
 			l.t.accuse(sawNothing, "in %s, %s has the mark of %s, which found no stone", where, r, r.blind)
 		}
 
-		for _, token := range slices.Concat(r.stock, r.tank) {
+		for _, token := range slices.Concat(r.stock, r.tank, r.silo, r.badge) {
 			name, trail, _ := strings.Cut(token, " ")
 			if other, ok := found[name]; ok {
 				l.t.accuse(tokenDoubled, "in %s, %s has %q and %s has %q", where, other.in, other.token, r, token)
@@ -245,6 +256,7 @@ func (t *table) judge() {
 	// Handlers, timers and jobs have ended when no script has run for longer than anything waits.
 	for lines := -1; lines != len(t.trace); {
 		lines = len(t.trace)
+		t.await(func() bool { return t.undelivered() == nil })
 		t.w.Advance(11 * time.Second)
 	}
 
@@ -257,6 +269,8 @@ func (t *table) judge() {
 
 	t.checkAnswers(stamps)
 	t.checkJobs()
+	t.checkMessages()
+	t.checkErrands(stamps)
 	t.releaseHolders(holders)
 
 	for player := range Player(players) {
@@ -277,24 +291,29 @@ func (t *table) await(done func() bool) {
 	}
 }
 
-// census brings all heroes and chests into memory, and returns them as their AIs see them, with the letters' rows.
+// census brings all heroes and chests into memory, and returns them as their AIs see them, with the other rows.
 func (t *table) census() []row {
-	for player := range Player(players) {
-		if s := t.sessions[player]; s != nil && !t.isActive(t.heroes[player]) {
-			Logout{player}.take(t)
-		}
+	t.loginAll()
 
-		t.login(player)
+	// A hero whose session has ended while it was loading has no holder, so it may just have left with its cell.
+	if slices.ContainsFunc(t.heroes[:], func(id do.ID) bool { return !t.isActive(id) }) {
+		t.loginAll()
 	}
 
-	t.w.Advance(200 * time.Millisecond)
-
-	all := slices.DeleteFunc(slices.Clone(t.ledger.rows), func(r row) bool { return r.class != "Letter" })
+	all := slices.DeleteFunc(slices.Clone(t.ledger.rows), func(r row) bool {
+		inactiveTreasury := r.id == t.treasury && !t.isActive(r.id)
+		return !r.isOnlyRow() && !inactiveTreasury
+	})
 
 	for _, p := range t.processes {
 		var rows []row
 		t.w.Do(p.repo, func(context.Context) error {
 			rows = p.below(realmID(p.realm), 0, 1)
+			if p.repo.Runs(t.treasury) {
+				b := ai.Find[Treasury](p.repo, t.treasury)
+				rows = append(rows, row{id: b.ID(), class: "Treasury", stock: b.Stock, silo: b.Silo, blind: b.Blind})
+			}
+
 			return nil
 		})
 
@@ -304,8 +323,20 @@ func (t *table) census() []row {
 	return all
 }
 
-func (t *table) isActive(hero do.ID) bool {
-	return t.processes[0].repo.Runs(hero) || t.processes[1].repo.Runs(hero)
+func (t *table) loginAll() {
+	for player := range Player(players) {
+		if s := t.sessions[player]; s != nil && !t.isActive(t.heroes[player]) {
+			Logout{player}.take(t)
+		}
+
+		t.login(player)
+	}
+
+	t.w.Advance(200 * time.Millisecond)
+}
+
+func (t *table) isActive(id do.ID) bool {
+	return t.processes[0].repo.Runs(id) || t.processes[1].repo.Runs(id)
 }
 
 // below returns the heroes and chests below a parent, at any depth.
@@ -321,7 +352,12 @@ func (p *process) below(parent do.ID, zones ...do.Zone) []row {
 
 	var rows []row
 	for _, h := range holders {
-		rows = append(rows, row{id: h.ID(), class: h.Class().Name(), stock: *h.stock, tank: *h.tank, blind: *h.blind})
+		r := row{id: h.ID(), class: h.Class().Name(), stock: *h.stock, tank: *h.tank, silo: *h.silo, blind: *h.blind}
+		if hero := ai.Find[Hero](p.repo, h.ID()); hero != nil {
+			r.badge = []string{hero.Badge}
+		}
+
+		rows = append(rows, r)
 		rows = append(rows, p.below(h.ID())...)
 	}
 
@@ -338,7 +374,7 @@ func (t *table) checkAnswers(stamps map[string]bool) {
 				t.accuse(effectLost, "the answer to %s has the stamp %s, but no token has", a.order, stamp)
 			}
 
-			if !told && !sent && stamps[stamp] {
+			if !told && !sent && stamps[stamp] && !slices.Contains(a.stamps, perhaps+stamp) {
 				t.accuse(effectStays, "a token has the stamp %s, but the answer to %s has not", stamp, a.order)
 			}
 		}
@@ -371,10 +407,16 @@ func decodeRow(class *do.Class, stored database.Row) row {
 	place, _, _ = fields.ReadString(place)
 	blind, _, _ := fields.ReadString(value("Blind"))
 
-	return row{
-		id: stored.ID, class: class.Name(), place: string(place),
-		stock: decode(value("Stock")), tank: decode(value("Tank")), blind: string(blind),
+	r := row{
+		id: stored.ID, class: class.Name(), place: string(place), blind: string(blind),
+		stock: decode(value("Stock")), tank: decode(value("Tank")), silo: decode(value("Silo")),
 	}
+
+	if badge, _, _ := fields.ReadString(value("Badge")); len(badge) > 0 {
+		r.badge = []string{string(badge)}
+	}
+
+	return r
 }
 
 func decode(value []byte) []string {

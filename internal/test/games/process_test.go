@@ -17,6 +17,7 @@ type process struct {
 	realm  int
 	repo   *ai.Repository
 	worker *jobs.Worker // nil in a game without jobs
+	mover  *handler     // that is inside of Move, where OnBeforeLeave runs; nil: none
 }
 
 // start starts the process of a map, unless it runs, and returns it.
@@ -77,7 +78,17 @@ func (p *process) work() {
 	p.worker.Start()
 }
 
-func (p *process) newChest() *chestAI { return &chestAI{b: behaviour{p: p}} }
+// newChest returns a behaviour to create, and the chest in it.
+func (p *process) newChest() (any, *Chest) {
+	if p.t.hasLeaveHooks {
+		c := &leavingChestAI{chestAI{b: behaviour{p: p}}}
+		return c, &c.Chest
+	}
+
+	c := &chestAI{b: behaviour{p: p}}
+
+	return c, &c.Chest
+}
 
 // create spreads objects over the partitions, and so over the shards.
 func (p *process) create(obj any, at do.Location) error {

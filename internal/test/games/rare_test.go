@@ -15,7 +15,7 @@ func TestRareGames(t *testing.T) {
 	}
 
 	for _, seed := range seeds {
-		g := generateFrom(seed, rareVerbs, rareSteps)
+		g := generateFrom(seed, rare)
 		r := play(t, g)
 
 		if *trace {
@@ -31,6 +31,8 @@ func TestRareGames(t *testing.T) {
 // The rare games were found with these verbs and steps. Do not change the lists: another entry, order or weight makes
 // other games of the same seeds.
 var (
+	rare = vocabulary{verbs: rareVerbs, steps: rareSteps, whos: Cy + 1, without: []string{"FromSilo", "ToSilo"}}
+
 	rareVerbs = []kind[Verb]{
 		{zero: Give{}, weight: 4, pays: true},
 		{zero: Build{}, weight: 2, pays: true},

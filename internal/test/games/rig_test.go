@@ -44,6 +44,21 @@ func TestTheOracleNoticesEachFault(t *testing.T) {
 		restless: {cheat(func(h *handler, _ *holder) {
 			h.repo.Every(time.Second, func(ctx context.Context) error { return h.repo.WakeZones(ctx, realmID(0), 1) })
 		})},
+		messageStays: {cheat(func(h *handler, me *holder) {
+			h.p.t.must(h.send(Send{}, me.address(), address{"Hero", h.find(First).ID()}, h.take(me.stock)))
+		})},
+		messageEarly: {Send{From: Me, To: Bob}, cheat(func(h *handler, _ *holder) {
+			h.p.t.parcels[0].due = h.repo.Now().Add(time.Second)
+		})},
+		messageOrder: {
+			Send{From: Me, To: Bob, Later: true, In: 100},
+			Send{From: Me, To: Bob, Later: true, In: 200},
+			Commit{},
+			cheat(func(h *handler, _ *holder) { h.p.t.must(ai.Cancel(h.repo, h.p.t.ledger.messages[1].ID)) }),
+		},
+		errandDropped: {Carry{From: Me, To: First}, cheat(func(h *handler, _ *holder) {
+			h.p.t.errands[0].order.script = nil
+		})},
 		effectLost:  {cheat(func(h *handler, _ *holder) { h.stamped("nothing") })},
 		effectStays: {Give{From: Me, To: First}, cheat(func(h *handler, _ *holder) { h.stamps = nil })},
 		notStored:   {Give{From: Me, To: First}, cheat(func(h *handler, _ *holder) { h.lastPut = "9.9" }), Commit{}},

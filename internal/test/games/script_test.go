@@ -2,8 +2,10 @@ package games
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
@@ -27,9 +29,10 @@ type order struct {
 	cell   do.Location // of a job
 
 	runs    int
-	crashes int             // of the daemon, before the order was given
-	made    map[string]bool // the stamps of all runs. True if a wait followed, which sends the changes so far
-	timers  map[int]*timer  // by the number of their verb: the newest one
+	crashes int               // of the daemon, before the order was given
+	made    map[string]bool   // the stamps of all runs. True if a wait followed, which sends the changes so far
+	timers  map[int]*timer    // by the number of their verb: the newest one
+	hooks   map[string]*order // of the OnBeforeLeave that its verbs have caused, by stamp and object
 }
 
 func (o *order) String() string { return fmt.Sprintf("order %d (%s)", o.number, o.what) }
@@ -38,6 +41,7 @@ func (t *table) order(what string, script Script) *order {
 	o := &order{number: int32(len(t.orders)), what: what, script: script, crashes: t.crashes}
 	o.made = map[string]bool{}
 	o.timers = map[int]*timer{}
+	o.hooks = map[string]*order{}
 	t.orders = append(t.orders, o)
 
 	return o
@@ -48,6 +52,14 @@ type scope struct {
 	me   *holder     // its own object; nil: none
 	cell do.Location // where one without an object works
 	last bool        // its object has left memory, so only Transact can change that together with others
+
+	// handedOver says that its object has left for the other map. A script may change that like any other: otpd then
+	// has to refuse all of its changes.
+	handedOver bool
+	// nested says that the script is only a part of its transaction, as in Atomic.
+	nested bool
+	// mover is the handler whose Move has run this script; nil: none.
+	mover *handler
 }
 
 // handler is one run of a script.
@@ -59,13 +71,19 @@ type handler struct {
 	order *order
 
 	verb    int      // counts the verbs that have begun
-	stamps  []string // that it has put on tokens
+	stamps  []string // that it has put on tokens. Those of its hooks, which may be undone alone, begin with perhaps
 	sent    int      // how many of these it had at its last wait
 	changed *holder  // the last holder that got a token since the last wait
 	lastPut string   // the stamp on that token
 	deleted []do.ID
 	strayed bool // it has waited or moved its object, so it cannot assume that this process runs the map around it
 }
+
+// perhaps marks a stamp that takes effect only with its handler, but need not.
+const perhaps = "?"
+
+// errReturn ends a script without an error.
+var errReturn = errors.New("return")
 
 // maxRuns is more than any order needs, however often its handler is undone.
 const maxRuns = 200
@@ -89,7 +107,9 @@ func (p *process) perform(ctx context.Context, o *order, s scope) ([]string, err
 	p.t.note("%s runs %s", p.name, o)
 
 	h := &handler{scope: s, ctx: ctx, p: p, repo: p.repo, order: o}
-	if err := h.run(o.script); err != nil {
+	defer s.mover.adopt(h)
+
+	if err := h.run(o.script); err != nil && !errors.Is(err, errReturn) {
 		h.note("returns %v", err)
 		return nil, err
 	}
@@ -158,7 +178,7 @@ func (h *handler) put(tokens []string, to *holder, field *[]string) {
 // waits is called before anything that waits, and so ends the transaction.
 func (h *handler) waits() {
 	for _, stamp := range h.stamps {
-		h.order.made[stamp] = true
+		h.order.made[strings.TrimPrefix(stamp, perhaps)] = true
 	}
 
 	h.sent = len(h.stamps)
@@ -166,7 +186,7 @@ func (h *handler) waits() {
 	h.strayed = true
 }
 
-// Who names a hero or a chest, as a handler sees it.
+// Who names a holder, as a handler sees it.
 type Who int
 
 const (
@@ -179,17 +199,30 @@ const (
 	Ann                 // the heroes of the players, wherever they are
 	Bob
 	Cy
+	Bank // the treasury, wherever it is
 	whos
 )
 
 func (w Who) GoString() string {
-	return [...]string{"Me", "First", "Second", "Inner", "Carried", "NextDoor", "Ann", "Bob", "Cy"}[w]
+	return [...]string{"Me", "First", "Second", "Inner", "Carried", "NextDoor", "Ann", "Bob", "Cy", "Bank"}[w]
+}
+
+// idOf returns the id of a holder that any process knows, or zero.
+func (t *table) idOf(who Who) do.ID {
+	switch who {
+	case Ann, Bob, Cy:
+		return t.heroes[who-Ann]
+	case Bank:
+		return t.treasury
+	}
+
+	return do.ID{}
 }
 
 // find returns a holder that is in this process, or nil.
 func (h *handler) find(who Who) *holder {
 	found := h.search(who)
-	if found == nil || slices.Contains(h.deleted, found.ID()) || (who == Me && h.last) {
+	if found == nil || slices.Contains(h.deleted, found.ID()) || (who == Me && h.last && !h.handedOver) {
 		return nil
 	}
 
@@ -202,6 +235,8 @@ func (h *handler) search(who Who) *holder {
 		return h.me
 	case Ann, Bob, Cy:
 		return ai.Find[Hero](h.repo, h.p.t.heroes[who-Ann]).holder()
+	case Bank:
+		return ai.Find[Treasury](h.repo, h.p.t.treasury).holder()
 	case Carried:
 		return h.chestIn(h.me)
 	case Inner:
@@ -306,7 +341,7 @@ func (h *handler) place(where Where) do.Location {
 }
 
 func inside(parent *holder) do.Location {
-	if parent == nil {
+	if parent == nil || parent.is("Treasury") {
 		return do.Location{}
 	}
 

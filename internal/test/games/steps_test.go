@@ -30,7 +30,10 @@ var steps = []kind[Step]{
 	{zero: Tick{}, weight: 2},
 	{zero: On{}, weight: 2},
 	{zero: Travel{}, weight: 3},
+	{zero: Summon{}, weight: 1},
 	{zero: Logout{}, weight: 2},
+	{zero: Leave{}, weight: 5},
+	{zero: Open{}, weight: 1},
 	{zero: Rest{}, weight: 1},
 	{zero: Pry{}, weight: 2},
 	{zero: Edit{}, weight: 2},
@@ -93,6 +96,29 @@ func (s Call) take(t *table) {
 type Travel struct{ Player Player }
 
 func (s Travel) take(t *table) { Call{s.Player, Script{Move{Who: Me, To: OtherMap}}}.take(t) }
+
+// Summon has an operator move a hero to a cell. If that is on the other map, the hero's AI is the last to know.
+type Summon struct {
+	Player Player
+	Cell   Cell
+}
+
+func (s Summon) take(t *table) {
+	id := t.heroes[s.Player]
+	if !t.restored[s.Cell/cellsOfRealm] {
+		return
+	}
+
+	t.must(t.operator.Do(func(ctx context.Context) error {
+		_, err := t.operator.Request(ctx, do.ObjectChannel(id), func(context uint32) wire.Body {
+			return &wire.SetLocation{Context: context, DO: id, Location: cellAt(int(s.Cell))}
+		})
+		t.note("the operator has moved %s: %v", id, err)
+
+		return nil
+	}))
+	t.w.Settle()
+}
 
 // session is one connection of a player.
 type session struct {
@@ -217,11 +243,12 @@ const (
 	ChestGenerate
 	ZoneWake
 	ZoneSleep
+	BeforeLeave // of a hero or a chest. It cannot wait, so Leave has a script for it, and On has not
 	events
 )
 
 func (e Event) GoString() string {
-	return [...]string{"HeroGenerate", "HeroDisable", "ChestGenerate", "ZoneWake", "ZoneSleep"}[e]
+	return [...]string{"HeroGenerate", "HeroDisable", "ChestGenerate", "ZoneWake", "ZoneSleep", "BeforeLeave"}[e]
 }
 
 // On has the next few events of a kind run a script. They are few, because a script may cause further ones.
@@ -250,7 +277,7 @@ type Edit struct{ Row int }
 
 func (s Edit) take(t *table) {
 	rows := slices.DeleteFunc(slices.Clone(t.ledger.rows), func(r row) bool {
-		return len(r.stock) == 0 || r.class == "Letter"
+		return len(r.stock) == 0 || r.isOnlyRow()
 	})
 	if len(rows) == 0 {
 		return
@@ -269,6 +296,23 @@ func (s Edit) take(t *table) {
 		t.answered(h.order, h.stamps, err)
 
 		return nil
+	}))
+	t.w.Settle()
+}
+
+// Open has the process of a map activate the treasury, or unload it if it runs it.
+type Open struct{ Map Map }
+
+func (s Open) take(t *table) {
+	repo := t.start(int(s.Map)).repo
+	t.must(repo.Do(func(ctx context.Context) error {
+		if repo.Runs(t.treasury) {
+			return repo.Unload(ctx, t.treasury)
+		}
+
+		_, err := repo.Activate(ctx, t.treasury, ai.Place{})
+
+		return err
 	}))
 	t.w.Settle()
 }

@@ -25,6 +25,7 @@ type Game struct {
 	DatabaseLag Millis
 	Homes       [players]Cell // where the heroes first log in
 	Beats       bool          // the agent works in beats after any input
+	InMemory    bool          // see otpdtest.DeliverInMemory
 	Steps       []Step
 }
 
@@ -40,12 +41,19 @@ type table struct {
 	restored  [realms]bool // the map has been created since the last crash
 	sessions  [players]*session
 	heroes    [players]do.ID
+	treasury  do.ID
 	hooks     [events][]Script
 	prying    bool // see Pry
+
+	hasLeaveHooks bool // see Leave
+	hasSummons    bool
 
 	orders  []*order
 	answers []answer
 	jobs    []*order // that were added
+	parcels []*parcel
+	errands []*errand
+	smashed map[do.ID]bool // by any run, even one that was undone
 	names   int
 	created int
 	crashes int
@@ -80,7 +88,7 @@ func (r result) story() string {
 func play(tb *testing.T, g Game) result {
 	cryptotest.SetGlobalRandom(tb, g.Seed) // workers draw the pauses between a job's attempts from it
 
-	t := &table{game: g}
+	t := &table{game: g, hasLeaveHooks: uses[Leave](g), hasSummons: uses[Summon](g), smashed: map[do.ID]bool{}}
 	world := &worldTest{TB: tb, t: t}
 
 	// The goroutine is for Fatalf, which ends it.
@@ -112,8 +120,16 @@ func (t *table) setUp(tb testing.TB) {
 	t.must(err)
 
 	t.ledger = newLedger(t)
-	t.w = otpdtest.New(tb, registry, otpdtest.Beats(t.game.Beats),
-		otpdtest.Seed(t.game.Seed), otpdtest.Shards(1+t.game.MoreShards), otpdtest.Database(t.ledger))
+	options := []otpdtest.Option{
+		otpdtest.Beats(t.game.Beats), otpdtest.Seed(t.game.Seed), otpdtest.Shards(1 + t.game.MoreShards),
+		otpdtest.Database(t.ledger),
+	}
+
+	if t.game.InMemory {
+		options = append(options, otpdtest.DeliverInMemory())
+	}
+
+	t.w = otpdtest.New(tb, registry, options...)
 	t.began = t.w.Now()
 
 	t.operator = t.w.AI("operator", func(_ context.Context, r *ai.Repository) (err error) {
@@ -121,13 +137,20 @@ func (t *table) setUp(tb testing.TB) {
 			hero := do.New[Hero]()
 			hero.Stock = t.ledger.mint("gold", 8)
 			hero.Tank = t.ledger.mint("oil", 2)
+			hero.Silo = t.ledger.mint("corn", 2)
+			hero.Badge = t.ledger.mint("badge", 1)[0]
+			hero.Name = heroName(i)
 
 			if t.heroes[i], err = ai.Insert(r, hero); err != nil {
 				return err
 			}
 		}
 
-		return nil
+		treasury := do.New[Treasury]()
+		treasury.Stock = t.ledger.mint("gold", 8)
+		t.treasury, err = ai.Insert(r, treasury)
+
+		return err
 	})
 
 	for realm := range realms {
@@ -136,6 +159,7 @@ func (t *table) setUp(tb testing.TB) {
 		t.w.Do(p.repo, func(ctx context.Context) error { return p.repo.WakeZones(ctx, realmID(realm), 0, 1) })
 	}
 
+	Open{}.take(t)
 	t.w.Advance(50 * time.Millisecond)
 	t.ledger.open()
 	t.w.SetDatabaseLink(link(t.game.DatabaseLag))

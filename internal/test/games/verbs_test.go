@@ -1,9 +1,11 @@
 package games
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/do"
 )
 
 // verbs lists what game code is made of. The generator fills in the members of a verb by their types. It also
@@ -12,6 +14,10 @@ var verbs = []kind[Verb]{
 	{zero: Give{}, weight: 4, pays: true},
 	{zero: Build{}, weight: 2, pays: true},
 	{zero: Smash{}, weight: 3, pays: true},
+	{zero: Wear{}, weight: 2, pays: true},
+	{zero: Send{}, weight: 6, pays: true},
+	{zero: Recall{}, weight: 2},
+	{zero: Carry{}, weight: 3, pays: true},
 	{zero: Move{}, weight: 4},
 	{zero: Look{}, weight: 2},
 	{zero: Post{}, weight: 3, pays: true},
@@ -26,6 +32,8 @@ var verbs = []kind[Verb]{
 	{zero: Wake{}, weight: 1, waits: true},
 	{zero: Collect{}, weight: 2, pays: true, waits: true},
 	{zero: Transact{}, weight: 3, pays: true, waits: true},
+	{zero: Wire{}, weight: 2, pays: true, waits: true},
+	{zero: Crate{}, weight: 3, waits: true},
 	{zero: Mail{}, weight: 1, pays: true, waits: true},
 	{zero: Redeem{}, weight: 2, pays: true, waits: true},
 	{zero: Prune{}, weight: 1, waits: true},
@@ -40,19 +48,33 @@ var verbs = []kind[Verb]{
 	{zero: Job{}, weight: 1, waits: true},
 }
 
-// Give moves a token by two assignments. A tank is a field with save=.
+// Give moves a token by two assignments. A silo is a field with save=, and a tank is also latest.
 type Give struct {
 	From, To         Who
 	FromTank, ToTank bool
+	FromSilo, ToSilo bool
 }
 
 func (v Give) run(h *handler) error {
 	from, to := h.find(v.From), h.find(v.To)
+	if h.last && v.From == Me && v.To == Me { // after a logout, its row is written by itself
+		from, to = h.me, h.me
+	}
+
 	if from == nil || to == nil {
 		return nil
 	}
 
-	source, target := h.field(from, v.FromTank), h.field(to, v.ToTank)
+	source, target := from.source(v.FromSilo), to.target(v.ToSilo)
+
+	if v.FromTank && h.mayUseTank(from) {
+		source = from.tank
+	}
+
+	if v.ToTank && h.mayUseTank(to) {
+		target = to.tank
+	}
+
 	tokens := h.take(source)
 	h.put(tokens, to, target)
 	h.note("gives %q from %s to %s", tokens, from.ID(), to.ID())
@@ -60,14 +82,55 @@ func (v Give) run(h *handler) error {
 	return nil
 }
 
-// field returns the stock of a holder, or its tank. Only an object's AI is sure to have its latest values.
-func (h *handler) field(of *holder, tank bool) *[]string {
-	if tank && h.repo.Runs(of.ID()) {
-		return of.tank
+// mayUseTank reports whether nobody else can change a tank, which is latest and so has no conflicts. When an operator
+// moves a hero, its old and its new AI may both set it.
+func (h *handler) mayUseTank(of *holder) bool { return h.repo.Runs(of.ID()) && !h.p.t.hasSummons }
+
+// source returns the stock, or the silo unless that is empty.
+func (h *holder) source(silo bool) *[]string { return h.target(silo && len(*h.silo) > 0) }
+
+// target returns the stock, or the silo.
+func (h *holder) target(silo bool) *[]string {
+	if silo {
+		return h.silo
 	}
 
-	return of.stock
+	return h.stock
 }
+
+// Wear swaps a token for a hero's badge, which is a unique value. Rename also gives the hero one of four names, so that
+// the database often refuses the handler.
+type Wear struct {
+	Hero, From Who
+	Rename     bool
+	Name       int
+}
+
+func (v Wear) run(h *handler) error {
+	wearer, from := h.find(v.Hero), h.find(v.From)
+	if wearer == nil || from == nil || len(*from.stock) == 0 {
+		return nil
+	}
+
+	hero := ai.Find[Hero](h.repo, wearer.ID())
+	if hero == nil {
+		return nil
+	}
+
+	old := hero.Badge
+	hero.Badge = h.take(from.stock)[0]
+	h.put([]string{old}, from, from.stock)
+
+	if v.Rename {
+		hero.Name = heroName(v.Name % (players + 1))
+	}
+
+	h.note("swaps %q of %s for the badge %q of %s, named %s", hero.Badge, from.ID(), old, hero.ID(), hero.Name)
+
+	return nil
+}
+
+func heroName(n int) string { return fmt.Sprint("name", n) }
 
 // Build creates a chest, with a token if there is one.
 type Build struct {
@@ -81,9 +144,9 @@ func (v Build) run(h *handler) error {
 		return nil
 	}
 
-	chest := h.p.newChest()
+	obj, chest := h.p.newChest()
 	chest.Stock = h.take(from.stock)
-	err := h.p.create(chest, at)
+	err := h.p.create(obj, at)
 	h.note("builds %s at %s with %q", chest.ID(), at, chest.Stock)
 
 	return err
@@ -96,8 +159,11 @@ type Smash struct {
 }
 
 func (v Smash) run(h *handler) error {
-	chest, to := h.find(v.Chest), h.find(v.To)
-	if chest == nil || to == nil || chest.Class().Name() != "Chest" || !h.repo.Runs(chest.ID()) {
+	return h.smash(h.find(v.Chest), h.find(v.To), v.Empty)
+}
+
+func (h *handler) smash(chest, to *holder, empty bool) error {
+	if chest == nil || to == nil || !chest.is("Chest") || !h.repo.Runs(chest.ID()) {
 		return nil
 	}
 
@@ -114,19 +180,73 @@ func (v Smash) run(h *handler) error {
 
 	var tokens []string
 	for _, part := range parts {
-		tokens = slices.Concat(tokens, *part.stock, *part.tank)
-		h.deleted = append(h.deleted, part.ID())
+		tokens = slices.Concat(tokens, *part.stock, *part.tank, *part.silo)
+	}
 
-		if v.Empty {
+	if len(tokens) == 0 && (len(parts) > 1 || !h.mayPayNothing()) {
+		return nil
+	}
+
+	for _, part := range parts {
+		h.deleted = append(h.deleted, part.ID())
+		h.p.t.smashed[part.ID()] = true
+
+		if empty {
 			*part.stock = nil
 			*part.tank = nil
+			*part.silo = nil
 		}
 	}
 
 	h.put(h.stamped(tokens...), to, to.stock)
 	h.note("smashes %s with %d chests in it, and gives %q to %s", chest.ID(), len(parts)-1, tokens, to.ID())
 
-	return chest.Delete()
+	if err := chest.Delete(); err != nil || len(tokens) > 0 {
+		return err
+	}
+
+	return errReturn // a deletion that pays nothing is not checked if a wait sends it
+}
+
+// mayPayNothing reports whether the payout of an empty chest would be checked for conflicts. The manual promises that
+// only for a handler that can run again, and not in a tick.
+func (h *handler) mayPayNothing() bool {
+	return h.me != nil && h.order.runs == 1 && !h.strayed && !h.last && !h.nested
+}
+
+// Crate uses an empty chest in the handler's cell, and builds one if there is none. With Fill it puts a token in by
+// Transact. Otherwise it smashes the chest, whose payout changes nothing.
+type Crate struct{ Fill bool }
+
+func (v Crate) run(h *handler) error {
+	me, at := h.find(Me), h.here()
+	if me == nil || at.IsZero() {
+		return nil
+	}
+
+	crate := h.emptyChest(at)
+	switch {
+	case crate == nil:
+		obj, chest := h.p.newChest()
+		err := h.p.create(obj, at)
+		h.note("builds the empty %s", chest.ID())
+
+		return err
+	case v.Fill:
+		return Transact{}.between(h, me, crate)
+	}
+
+	return h.smash(crate, me, false)
+}
+
+func (h *handler) emptyChest(at do.Location) *holder {
+	for _, c := range ai.In[Chest](h.repo, at.Parent, at.Zone) {
+		if len(c.Stock)+len(c.Tank)+len(c.Silo) == 0 && c.ID() != h.me.ID() {
+			return c.holder()
+		}
+	}
+
+	return nil
 }
 
 // Move moves a chest anywhere, or a hero to a cell.
@@ -141,12 +261,16 @@ func (v Move) run(h *handler) error {
 		return nil
 	}
 
-	if who.Class().Name() == "Hero" && !to.Parent.IsWellKnown() {
+	if who.is("Treasury") || (who.is("Hero") && !to.Parent.IsWellKnown()) {
 		return nil
 	}
 
 	h.strayed = true
 	h.note("moves %s to %s", who.ID(), to)
+
+	outer := h.p.mover
+	h.p.mover = h
+	defer func() { h.p.mover = outer }()
 
 	return who.Move(to)
 }

@@ -104,7 +104,7 @@ type Ask struct {
 
 func (v Ask) run(h *handler) error {
 	callee := h.find(v.Who)
-	if callee == nil && v.Who >= Ann {
+	if callee == nil && v.Who >= Ann && v.Who <= Cy {
 		h.waits()
 
 		hero, err := ai.Remote[Hero](h.ctx, h.repo, h.p.t.heroes[v.Who-Ann])
@@ -153,8 +153,11 @@ type Instant Script
 
 func (v Atomic) run(h *handler) error {
 	before := *h
+	h.nested = true
 
 	err := ai.Atomic(h.ctx, func(context.Context) error { return h.run(Script(v.Do)) })
+	h.nested = before.nested
+
 	if err != nil {
 		*h = before
 		h.verb += count(v.Do)

@@ -91,11 +91,12 @@ func (h *handler) firstLetter() (*ai.Row[Letter], error) {
 	return &letters[0], nil
 }
 
-// Transact moves a token by Repository.Transact. It takes the row of a hero who is not in this process. With Rows it
-// takes the rows of the others, too.
+// Transact moves a token by Repository.Transact. It takes the row of a hero or treasury that is not in this process.
+// With Rows it takes the rows of the others, too.
 type Transact struct {
-	From, To Who
-	Rows     bool
+	From, To         Who
+	Rows             bool
+	FromSilo, ToSilo bool
 }
 
 var errEmpty = errors.New("there is no token")
@@ -106,15 +107,18 @@ func (v Transact) run(h *handler) error {
 		return err
 	}
 
-	from, to := sides[0], sides[1]
+	return v.between(h, sides[0], sides[1])
+}
 
+func (v Transact) between(h *handler, from, to *holder) error {
 	return h.transact(func() error {
-		if len(*from.stock) == 0 {
+		source, target := from.source(v.FromSilo), to.target(v.ToSilo)
+		if len(*source) == 0 {
 			return errEmpty
 		}
 
-		tokens := h.take(from.stock)
-		*to.stock = append(*to.stock, tokens...)
+		tokens := h.take(source)
+		*target = append(*target, tokens...)
 		h.note("transacts %q from %s to %s", tokens, from.ID(), to.ID())
 
 		return nil
@@ -206,8 +210,10 @@ func (h *handler) sides(rows bool, whos ...Who) ([]*holder, error) {
 		switch live := h.find(who); {
 		case who == Me && h.last:
 			sides[i] = h.me
-		case who >= Ann && (live == nil || rows):
-			sides[i], err = h.load("Hero", h.p.t.heroes[who-Ann])
+		case who == Bank && live == nil:
+			sides[i], err = h.load("Treasury", h.p.t.treasury)
+		case who >= Ann && live == nil:
+			sides[i], err = h.load("Hero", h.p.t.idOf(who))
 		case live != nil && rows:
 			sides[i], err = h.load(live.Class().Name(), live.ID())
 		}
@@ -233,8 +239,12 @@ func (h *handler) sides(rows bool, whos ...Who) ([]*holder, error) {
 func (h *handler) load(class string, id do.ID) (*holder, error) {
 	h.waits()
 
-	if class == "Hero" {
+	switch class {
+	case "Hero":
 		row, err := ai.Load[Hero](h.ctx, h.repo, id)
+		return row.Object.holder(), err
+	case "Treasury":
+		row, err := ai.Load[Treasury](h.ctx, h.repo, id)
 		return row.Object.holder(), err
 	}
 

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/wire"
 )
@@ -128,13 +127,8 @@ func (l *ledger) vein(at do.Location, n int) (stock, tank []string) {
 
 // byPlace returns the ids of the rows of a class.
 func (l *ledger) byPlace(class string) map[do.Location][]do.ID {
-	list := []database.Op{{Kind: database.OpList, Class: l.schema.Class(class), All: true}}
-	results, err := l.Memory.Do(context.Background(), l.schema, list)
-	l.t.must(err)
-	l.t.must(results[0].Err)
-
 	ids := map[do.Location][]do.ID{}
-	for _, r := range results[0].Rows {
+	for _, r := range l.list(class) {
 		at := wire.StoredAt(r.Fields)
 		ids[at] = append(ids[at], r.ID)
 	}
