@@ -21,8 +21,7 @@ import (
 func To[T any](r *Repository, id do.ID) *T {
 	obj := do.New[T]()
 	in, _ := do.Bind(obj) // New has done the same
-	in.Attach(id, nil, nil)
-	in.SetSender(r.core)
+	r.core.AttachCopy(in, id, nil)
 	if r.dev {
 		r.core.NoteCopy(in, "it is from To; send it a message")
 	}

@@ -213,10 +213,10 @@ func rowOf[T any](r *Repository, o *wire.DBObject) (Row[T], error) {
 	if class == nil || !repository.IsA(class, want.Name()) {
 		return row, fmt.Errorf("ai: load %s: %w: it is of class %d, not %s", o.DO, &wire.Error{Code: wire.CodeNoClass}, o.Class, want)
 	}
-	if in.Attach(o.DO, class, nil); class.Traits().Persistent {
+	r.core.AttachCopy(in, o.DO, class)
+	if class.Traits().Persistent {
 		in.SetLocation(wire.StoredAt(o.Fields))
 	}
-	in.SetSender(r.core)
 	it := o.Fields.Iter()
 	for it.Next() {
 		if _, _, err := in.Apply(it.Number(), it.Value()); err != nil {

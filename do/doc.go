@@ -44,6 +44,7 @@
 //   - State field: a value of an object. It is required, ram or db, or a combination.
 //   - Event ([Event]): a message that is delivered but not stored.
 //   - Call ([Call]): a request with exactly one answer: a result, an error, "gone" or "outcome unknown".
+//   - Durable message ([Message]): a stored request to a stored object, which takes effect exactly once.
 //   - Input ([Input]): the owner's controls during one step of the game. The AI applies each input once, in order.
 //   - Molecular field ([Molecular]): a name for several fields that are set together.
 //   - Gone ([Gone]): the placeholder for a removed field, which keeps the numbers of later fields unchanged.

@@ -34,7 +34,7 @@ type Instance struct {
 	owner     Channel
 	version   Version
 	link      Link
-	sender    messagekind.Sender // nil: no messages can be sent through it
+	sender    messagekind.Sender // the last link that was one, which outlasts Detach; nil: there was none
 }
 
 // slot is the state of a state field besides its Go value.
@@ -131,6 +131,9 @@ func (in *Instance) GoType() reflect.Type { return in.plan.rt }
 // of the Go type. With nil the class of the Go type is kept.
 func (in *Instance) Attach(id ID, c *Class, link Link) {
 	in.id, in.link = id, link
+	if sender, ok := link.(messagekind.Sender); ok {
+		in.sender = sender
+	}
 	in.SetClass(c)
 }
 

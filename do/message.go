@@ -147,9 +147,6 @@ func (in *Instance) bindMessages() {
 	}
 }
 
-// SetSender lets messages be sent through the object. They still can be after Detach.
-func (in *Instance) SetSender(s messagekind.Sender) { in.sender = s }
-
 // Assign gives a state field the Go value of an encoding that it has had, as an assignment by the game would.
 func (in *Instance) Assign(n fields.Number, value []byte) { in.decode(in.plan.find(n), value) }
 
@@ -176,8 +173,8 @@ func (b *Behaviour) matchMessage(method reflect.Method, name string) (ok bool, e
 	return true, nil
 }
 
-// Messages returns the On methods of messages. The caller must not change the list.
-func (b *Behaviour) Messages() []messagekind.Method { return b.messages }
+// Messages returns the On methods of messages, in a form that only the core of an AI reads.
+func (b *Behaviour) Messages() any { return b.messages }
 
 // messageRowDecl declares the class of stored messages. Package messagerow says what its fields mean. Programs of
 // several releases share it, so it may only grow at its end.

@@ -42,7 +42,12 @@ type Method struct {
 	Call func(ctx context.Context, target any, arg reflect.Value) error
 }
 
-// Sender adds messages to the running handler. Its ids are those of package do, which imports this one.
+// MethodsOf returns the methods of a do.Behaviour. The caller must not change the list.
+func MethodsOf(behaviour interface{ Messages() any }) []Method {
+	return behaviour.Messages().([]Method)
+}
+
+// Sender is a do.Link that adds messages to the running handler. Its ids are those of package do.
 type Sender interface {
 	// SendMessage sends a value of kind.Arg that is within its limits. A time in the past means now.
 	SendMessage(to [16]byte, kind *Kind, arg any, at time.Time) (id [16]byte, err error)

@@ -259,7 +259,6 @@ func (o *Object) Attach(in *do.Instance, b *do.Behaviour) {
 	o.s.attached++
 	o.Instance, o.Behaviour, o.attached = in, b, o.s.attached
 	in.Attach(o.ID, o.Class, o.s)
-	in.SetSender(o.s.MessageSender)
 	o.s.byType.add(in.GoType(), o)
 	clear(o.s.found)
 	if o.s.port.Bundles() && !o.UberDOG {

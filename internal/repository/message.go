@@ -4,8 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/messagekind"
 )
 
 // The On method of a durable message runs inside a handler that also removes the message's row. A wait would send the
@@ -29,6 +31,14 @@ var ErrNeedsObject = errors.New("the target of the message is not in memory, so 
 
 var errMessageWaits = errors.New("the method of a message is one transaction, so it cannot wait; " +
 	"if it takes a context, it may query the database before it changes or sends anything")
+
+// SendMessage implements messagekind.Sender for the objects of this side.
+func (s *State) SendMessage(to [16]byte, kind *messagekind.Kind, arg any, at time.Time) ([16]byte, error) {
+	if s.MessageSender == nil {
+		return do.ID{}, fmt.Errorf("repository: send %s: %w: only AIs send messages", kind, ErrDenied)
+	}
+	return s.MessageSender.SendMessage(to, kind, arg, at)
+}
 
 // RunMessage calls the method of a message within the handler. A panic is its error.
 func (a *Handler) RunMessage(run MessageRun, method func() error) error {

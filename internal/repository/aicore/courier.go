@@ -87,7 +87,7 @@ func (a *AI) StartCourier() {
 		if b == nil {
 			continue
 		}
-		for _, m := range b.Messages() {
+		for _, m := range messagekind.MethodsOf(b) {
 			c.learn(m.Kind)
 		}
 	}

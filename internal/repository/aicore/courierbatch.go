@@ -69,7 +69,7 @@ func (b *batch) mayShare(x, y *messagerow.Row) bool {
 // methodFor returns the method of a message, or the state of a message without one.
 func (b *batch) methodFor(m *messagerow.Row) (*messagekind.Method, messagerow.State, error) {
 	if b.behaviour != nil {
-		methods := b.behaviour.Messages()
+		methods := messagekind.MethodsOf(b.behaviour)
 		i := slices.IndexFunc(methods, func(x messagekind.Method) bool {
 			return (x.Name == m.Kind || x.Was == m.Kind) && (x.Class == m.TargetClass || x.ClassWas == m.TargetClass)
 		})
@@ -243,8 +243,8 @@ func (b *batch) instance() (*do.Instance, error) {
 	}
 
 	row := b.at.row
+	b.a.AttachCopy(in, row.DO, b.class)
 	in.Attach(row.DO, b.class, rowLink{b})
-	in.SetSender(b.a)
 	in.SetLocation(wire.StoredAt(row.Fields))
 	for it := row.Fields.Iter(); it.Next(); {
 		if _, _, err := in.Apply(it.Number(), it.Value()); err != nil {

@@ -26,6 +26,17 @@ func (a *AI) SendMessage(to [16]byte, kind *messagekind.Kind, arg any, at time.T
 	return id, nil
 }
 
+// SendMessage lets messages be sent through the copy of an object.
+func (r remote) SendMessage(to [16]byte, kind *messagekind.Kind, arg any, at time.Time) ([16]byte, error) {
+	return r.a.SendMessage(to, kind, arg, at)
+}
+
+// AttachCopy gives an id to a Go object that stays outside of the repository. Only messages can be sent through it.
+func (a *AI) AttachCopy(in *do.Instance, id do.ID, class *do.Class) {
+	in.Attach(id, class, remote{a})
+	in.Detach()
+}
+
 // lastDue is a little before unix nanoseconds overflow, in 2262.
 var lastDue = time.Unix(0, math.MaxInt64).AddDate(-1, 0, 0)
 

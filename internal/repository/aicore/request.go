@@ -209,7 +209,6 @@ func (a *AI) Remote(ctx context.Context, id do.ID, in *do.Instance) error {
 		return fmt.Errorf("repository: %s: %w: it is no %s", what, &wire.Error{Code: wire.CodeNoClass}, a.Declared(in))
 	}
 	in.Attach(id, class, remote{a})
-	in.SetSender(a)
 	in.SetLocation(e.Location)
 	in.SetOwner(e.Owner)
 	in.SetVersion(e.Version)
