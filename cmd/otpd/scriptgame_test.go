@@ -135,6 +135,8 @@ func runScriptGame() {
 			game = withPost(game)
 		}
 		whole.Main(withLoginClasses(game))
+	case economyProgram:
+		whole.Main(economyGame())
 	case forestProgram:
 		whole.Main(new(forest).game())
 	}

@@ -396,7 +396,7 @@ func TestAnotherProcessTakesOverTheRows(t *testing.T) {
 		w := newWorld(t, nil)
 		hero := w.newHero()
 		w.Kill(roleOf(land))
-		w.Do(w.tool, func(context.Context) error { return ai.To[Hero](w.tool, hero).Pay.Send(1) })
+		w.Do(w.tool, func(context.Context) error { return PaySeller(w.tool, hero, 1) })
 		w.Advance(4*time.Second + soon)
 		require.EqualValues(t, 1001, w.hero(hero).Gold)
 	}

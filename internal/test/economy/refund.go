@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/do"
 )
 
 const fee = 10
@@ -27,6 +28,11 @@ func (h *HeroAI) OnAsk(ctx context.Context, question string) (string, error) {
 	}
 	h.Answers = append(h.Answers, answer)
 	return answer, ai.Cancel(h.repo, refund)
+}
+
+// PaySeller pays a player who may be offline.
+func PaySeller(repo *ai.Repository, seller do.ID, price int64) error {
+	return ai.To[Hero](repo, seller).Pay.Send(price)
 }
 
 // OnPay puts gold into the purse.
