@@ -155,11 +155,7 @@ func TestOrdersAreAnsweredOrRefunded(t *testing.T) {
 
 			s.Advance(5 * time.Minute)
 			require.Equal(t, 100-price+earned, s.stored(id).Gems)
-			s.Do(s.game.repo, func(ctx context.Context) error {
-				open, err := ai.Count[Order](ctx, s.game.repo)
-				require.Zero(t, open)
-				return err
-			})
+			require.Equal(t, silence, s.stored(id).Prophecy, "the refunds come last")
 		})
 	}
 }

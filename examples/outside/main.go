@@ -38,6 +38,7 @@ type Hero struct {
 
 	Ask      do.Call[string, struct{}] `do:"ownsend,max=200,rate=5"`
 	Prophecy string                    `do:"required,db,ownrecv,max=1000"`
+	Settle   do.Message[Verdict]
 
 	WalkTo do.Call[Tile, bool] `do:"ownsend,rate=5"`
 	At     Tile                `do:"required,broadcast,ownrecv"`
@@ -68,7 +69,7 @@ func (g *game) server() server.Game {
 func (g *game) classes(r *do.Registry) error {
 	return errors.Join(
 		auth.Register(r), accounts.Register(r), jobs.Register(r),
-		r.Class(Town{}), r.Class(Receipt{}), r.Class(Order{}),
+		r.Class(Town{}), r.Class(Receipt{}),
 		r.Behave(func() *HeroAI { return &HeroAI{game: g} }),
 	)
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"net/http"
 	"strings"
 	"time"
@@ -17,33 +16,44 @@ import (
 
 const (
 	price       = 10 // gems
-	oracleTries = 3
+	refundAfter = 3 * time.Minute
 	oracleTime  = 10 * time.Second
 	maxProphecy = 1000 // bytes, as in Hero
 	silence     = "The oracle is silent, and returns your gems."
 )
 
-// Order is a question that was paid for, and is neither answered nor refunded yet.
+// Order is a question that was paid for.
 type Order struct {
-	do.Object
-	Hero     do.ID  `do:"required,db"`
-	Question string `do:"required,db,max=200"`
-	Paid     int64  `do:"required,db"`
+	Hero     do.ID
+	Question string
+	Refund   do.ID // the message that returns the fee
 }
 
-// OnAsk takes the fee, and stores an order and its job in the same transaction. The answer arrives in Prophecy.
+// Verdict is how an order ends.
+type Verdict struct {
+	Prophecy string
+	Refund   int64
+}
+
+// OnAsk takes the fee, sends its refund for later, and adds a job, all in one transaction.
 func (h *HeroAI) OnAsk(question string) (struct{}, error) {
 	if h.Gems < price {
 		return struct{}{}, errors.New("not enough gems")
 	}
 	h.Gems -= price
 
-	order, err := ai.Insert(h.game.repo, &Order{Hero: h.ID(), Question: question, Paid: price})
+	refund, err := h.Settle.SendAt(h.game.repo.Now().Add(refundAfter), Verdict{silence, price})
 	if err != nil {
 		return struct{}{}, err
 	}
-	_, err = jobs.Insert(h.game.repo, "oracle", "", order, time.Time{})
+	_, err = jobs.Insert(h.game.repo, "oracle", "", Order{h.ID(), question, refund}, time.Time{})
 	return struct{}{}, err
+}
+
+// OnSettle brings the answer or the refund, also to a player who is offline.
+func (h *HeroAI) OnSettle(v Verdict) {
+	h.Prophecy = v.Prophecy
+	h.Gems += v.Refund
 }
 
 func (g *game) startOracle() error {
@@ -52,8 +62,7 @@ func (g *game) startOracle() error {
 		return err
 	}
 
-	// The job never gives up, because its later attempts are the refund.
-	err = jobs.Handle(worker, "oracle", jobs.Policy{Attempts: math.MaxInt32}, g.consult)
+	err = jobs.Handle(worker, "oracle", jobs.Policy{}, g.consult)
 	if err != nil {
 		return err
 	}
@@ -61,47 +70,24 @@ func (g *game) startOracle() error {
 	return nil
 }
 
-// consult is one attempt to fulfill an order.
-func (g *game) consult(ctx context.Context, task jobs.Task, id do.ID) error {
-	order, err := ai.Load[Order](ctx, g.repo, id)
-	if errors.Is(err, ai.CodeNoObject) {
-		return nil // an earlier attempt has settled it
-	}
-	if err != nil {
-		return err
-	}
-
-	if task.Attempt > oracleTries {
-		return g.settle(ctx, order, silence, order.Object.Paid)
+// consult asks the oracle, and replaces the refund by its answer.
+func (g *game) consult(ctx context.Context, _ jobs.Task, order Order) error {
+	open, err := ai.Pending(ctx, g.repo, order.Refund)
+	if err != nil || !open {
+		return err // it is refunded, or an earlier attempt has answered it
 	}
 
 	var prophecy string
-	question := order.Object.Question
 	err = g.repo.Offload(ctx, "ask the oracle", func() (err error) {
-		prophecy, err = g.askOracle(id.String(), question)
+		prophecy, err = g.askOracle(order.Refund.String(), order.Question)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	return g.settle(ctx, order, prophecy, 0)
-}
 
-// settle ends an order. Its row can be removed only once, so it is answered or refunded, and never both.
-func (g *game) settle(ctx context.Context, order ai.Row[Order], prophecy string, refund int64) error {
-	hero, err := ai.Load[Hero](ctx, g.repo, order.Object.Hero)
-	if errors.Is(err, ai.CodeNoObject) {
-		return ai.Remove(g.repo, order) // the account was deleted
-	}
-	if err != nil {
-		return err
-	}
-
-	return g.repo.Transact(ctx, func() error {
-		hero.Object.Prophecy = prophecy
-		hero.Object.Gems += refund
-		return ai.Remove(g.repo, order)
-	}, &hero.Object.Object)
+	hero := ai.To[Hero](g.repo, order.Hero)
+	return errors.Join(ai.Cancel(g.repo, order.Refund), hero.Settle.Send(Verdict{Prophecy: prophecy}))
 }
 
 // askOracle makes the request. The key lets the service recognize a repeat, so that it charges the game only once.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/messagerow"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -152,7 +153,12 @@ func (a *Handler) AdviseOfRows() {
 	}
 
 	verb := "Insert"
-	if a.ops[i].Kind == OpRemove {
+	switch isMessage := messagerow.Is(a.ops[i].Object.Class); {
+	case isMessage && a.ops[i].Kind == OpRemove:
+		verb = "Cancel"
+	case isMessage:
+		verb = "Send"
+	case a.ops[i].Kind == OpRemove:
 		verb = "Remove"
 	}
 	a.s.Advise(fmt.Sprintf("%s calls %s for a %s right before Transact%s: that row is written first, and stays so if "+

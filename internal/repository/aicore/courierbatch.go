@@ -322,7 +322,8 @@ func (l rowLink) Save(x *do.Object) error { return l.checkRunning("save", x) }
 
 func (l rowLink) checkRunning(verb string, x *do.Object) error {
 	if h, _ := l.b.a.Scheduler.Handler(); h != l.b.handler {
-		return fmt.Errorf("repository: %s %s: %w: it was a row in the method of a message", verb, x.ID(), do.ErrDetached)
+		return fmt.Errorf("repository: %s %s: %w: it was a row in the method of a message",
+			verb, x.ID(), do.ErrDetached)
 	}
 	return nil
 }
