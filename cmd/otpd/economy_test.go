@@ -68,7 +68,15 @@ type steward struct {
 func (s *steward) join(at *server) {
 	s.repo = joined(s.t, at.join, "steward", registered(s.t, economy.Hero{}, economy.House{}, economy.Town{}), 0)
 	drive(s.t, s.repo.Run)
-	at.until(func() bool { return len(at.truth()) >= 3 }, "the maps and the town")
+	for _, root := range []do.ID{economy.East, economy.West, economy.TownID} {
+		at.until(func() (active bool) {
+			s.do(func(ctx context.Context) (err error) {
+				active, err = s.repo.IsActive(ctx, root)
+				return err
+			})
+			return active
+		}, "the maps and the town")
+	}
 }
 
 func (s *steward) do(fn func(ctx context.Context) error) {

@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/ai"
-	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/messagerow"
 	"github.com/otpd/otpd/otpdtest"
@@ -35,7 +34,7 @@ type world struct {
 func newWorld(t *testing.T, more func(*Game, *do.Registry) error, options ...otpdtest.Option) *world {
 	t.Helper()
 	w := &world{t: t, more: more, games: make(map[do.ID]*Game), holds: make(map[do.ID]ai.Interest)}
-	w.World = otpdtest.New(t, nil, append(options, otpdtest.Database(database.NewMemory()))...)
+	w.World = otpdtest.New(t, nil, append(options, otpdtest.FailOnAdvice())...)
 	w.start(East)
 	w.start(West)
 
