@@ -71,6 +71,8 @@ func TestWrongMessagesAreRefused(t *testing.T) {
 		require.ErrorContains(t, err, want)
 	}
 
-	require.ErrorContains(t, NewRegistry().Behave(func() *payeeView { return nil }), "only AIs get the message payee.Pay")
-	require.ErrorContains(t, NewRegistry().Behave(func() *payeeAI { return nil }), "want func([context.Context,] int64)")
+	err := NewRegistry().Behave(func() *payeeView { return nil })
+	require.ErrorContains(t, err, "only AIs get the message payee.Pay")
+	err = NewRegistry().Behave(func() *payeeAI { return nil })
+	require.ErrorContains(t, err, "want func([context.Context,] int64)")
 }

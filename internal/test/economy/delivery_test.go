@@ -129,7 +129,8 @@ func (w *world) plant(to do.ID, kind, args string) {
 	w.Do(w.tool, func(ctx context.Context) error {
 		_, err := w.tool.Request(ctx, do.Control(do.RoleDatabase), func(c uint32) wire.Body {
 			class := messagerow.ClassIn(w.tool.Schema()).Number()
-			return &wire.DBCreate{Context: c, DO: do.NewID(1, w.Now().UnixMilli(), 0), Class: class, Fields: row.Fields()}
+			id := do.NewID(1, w.Now().UnixMilli(), 0)
+			return &wire.DBCreate{Context: c, DO: id, Class: class, Fields: row.Fields()}
 		})
 		return err
 	})
@@ -266,7 +267,8 @@ func TestMessageWithoutATargetStays(t *testing.T) {
 			require.Equal(t, messagerow.Gone, m.State)
 			causes[m.Args] = m.Error
 		}
-		require.Equal(t, map[string]string{"1": "there is no such object", "2": "the object with that id is a Hero"}, causes)
+		want := map[string]string{"1": "there is no such object", "2": "the object with that id is a Hero"}
+		require.Equal(t, want, causes)
 		require.EqualValues(t, 2, w.metric("gone"))
 	})
 }
@@ -302,7 +304,9 @@ func TestMethodMayQueryOnlyBeforeItChanges(t *testing.T) {
 	active, row := w.newVault(true), w.newVault(false)
 	w.Expect("cannot wait")
 	for _, vault := range []do.ID{active, row} {
-		w.send(vault, func(v *Vault) error { return errors.Join(v.Put.Send(7), v.Count.Send(true), v.Count.Send(false)) })
+		w.send(vault, func(v *Vault) error {
+			return errors.Join(v.Put.Send(7), v.Count.Send(true), v.Count.Send(false))
+		})
 	}
 	require.Equal(t, []int32{7, 2}, w.log(active))
 	require.Equal(t, []int32{7}, w.log(row), "Atomic could not undo the changes of a row")
@@ -418,4 +422,35 @@ func TestMessageWaitsForTheMapOfItsTarget(t *testing.T) {
 	w.start(West)
 	w.Advance(3 * time.Second)
 	require.EqualValues(t, 100, w.hero(tenant.ID()).Bag["ore"])
+}
+
+// The houses of 400 sleeping zones get a message at the same moment.
+func TestMessagesWakeZonesAtALimitedRate(t *testing.T) {
+	w := newWorld(t, nil)
+	tenant := w.newHero()
+	for zone := range do.Zone(400) {
+		w.Do(w.west, func(context.Context) error {
+			house := &HouseAI{House: House{Tenant: tenant, Ore: 1}}
+			if err := w.west.Create(house, do.Location{Parent: West, Zone: zone}); err != nil {
+				return err
+			}
+			_, err := house.Evict.SendAt(w.Now().Truncate(time.Minute).Add(time.Minute), none{})
+			return err
+		})
+	}
+
+	w.Advance(w.Now().Truncate(time.Minute).Add(time.Minute).Sub(w.Now()) + time.Second)
+	require.InDelta(t, 300, w.hero(tenant).Bag["ore"], 15)
+	w.Advance(2 * time.Second)
+	require.EqualValues(t, 500, w.hero(tenant).Bag["ore"])
+}
+
+func TestMessageForNextMorning(t *testing.T) {
+	w := newWorld(t, nil)
+	h := w.online(East)
+	h.CraftTime = 8 * time.Hour
+	call(w, h, &h.Craft, none{})
+	w.logOut(h.ID())
+	w.Advance(h.CraftTime + soon)
+	require.EqualValues(t, 1, w.hero(h.ID()).Bag["sword"])
 }

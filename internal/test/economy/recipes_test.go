@@ -177,11 +177,14 @@ func TestFeeComesBackWithoutAnAnswer(t *testing.T) {
 // Four recipes are under way while something fails. Whatever is answered or not, no goods are lost or doubled.
 func TestRecipesHoldThroughFailures(t *testing.T) {
 	hazards := map[string]func(w *world, heroes []*HeroAI){
-		"logout":  func(w *world, heroes []*HeroAI) { w.logOut(heroes[0].ID()); w.logOut(heroes[1].ID()) },
-		"east":    func(w *world, _ []*HeroAI) { w.Kill("east"); w.Advance(time.Second); w.start(East) },
-		"west":    func(w *world, _ []*HeroAI) { w.Kill("west"); w.Advance(time.Second); w.start(West) },
-		"daemon":  func(w *world, _ []*HeroAI) { w.RestartDaemon() },
-		"stalled": func(w *world, _ []*HeroAI) { w.SetDatabaseLink(otpdtest.Link{Loss: 1}); w.Advance(40 * time.Second) },
+		"logout": func(w *world, heroes []*HeroAI) { w.logOut(heroes[0].ID()); w.logOut(heroes[1].ID()) },
+		"east":   func(w *world, _ []*HeroAI) { w.Kill("east"); w.Advance(time.Second); w.start(East) },
+		"west":   func(w *world, _ []*HeroAI) { w.Kill("west"); w.Advance(time.Second); w.start(West) },
+		"daemon": func(w *world, _ []*HeroAI) { w.RestartDaemon() },
+		"stalled": func(w *world, _ []*HeroAI) {
+			w.SetDatabaseLink(otpdtest.Link{Loss: 1})
+			w.Advance(40 * time.Second)
+		},
 		"travel": func(w *world, heroes []*HeroAI) {
 			_ = w.west.Do(func(context.Context) error { return heroes[1].Move(do.Location{Parent: East, Zone: 2}) })
 		},
