@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"flag"
+	"log/slog"
 	"path/filepath"
 	"sync/atomic"
 	"testing"
@@ -71,7 +72,8 @@ func openShop(b *testing.B, data string, methods bool, active []do.ID) *shop {
 
 	ctx, stop := context.WithCancel(b.Context())
 	ended := make(chan error, 1)
-	go func() { ended <- game.Run(ctx, ai.Config{URL: "file:" + filepath.Join(data, "join.url")}) }()
+	log := slog.New(slog.NewTextHandler(b.Output(), &slog.HandlerOptions{Level: slog.LevelError}))
+	go func() { ended <- game.Run(ctx, ai.Config{URL: "file:" + filepath.Join(data, "join.url"), Log: log}) }()
 	select {
 	case <-started:
 	case err := <-ended:
@@ -85,11 +87,11 @@ func openShop(b *testing.B, data string, methods bool, active []do.ID) *shop {
 	return s
 }
 
-// inPages calls fn n times, in handlers of 1,000 calls.
+// inPages calls fn n times, in handlers of 200 calls.
 func (s *shop) inPages(n int, fn func(i int) error) {
-	for from := 0; from < n; from += 1000 {
+	for from := 0; from < n; from += 200 {
 		require.NoError(s.b, s.repo.DoWait(s.b.Context(), func(context.Context) (err error) {
-			for i := from; i < min(n, from+1000) && err == nil; i++ {
+			for i := from; i < min(n, from+200) && err == nil; i++ {
 				err = fn(i)
 			}
 			return err
