@@ -168,7 +168,7 @@ func (v *visit) locate(ctx context.Context) (place, error) {
 func (v *visit) locateActive(ctx context.Context) (at place, found bool, err error) {
 	c, a := v.c, v.c.a
 	if o := a.Objects[v.target]; o.TakesMessages() {
-		if a.ac.PreferRows && !v.inMemory && v.conflicts < maxConflicts/2 && fitsRow(o) {
+		if a.ac.PreferRows && !v.inMemory && fitsRow(o) {
 			if at, err := v.activeRow(ctx); !errors.Is(err, wire.CodeNoObject) && !errors.Is(err, wire.CodeNotDB) {
 				return at, true, err
 			}
