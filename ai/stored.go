@@ -51,10 +51,11 @@ var ErrUnchanged = repository.ErrUnchanged
 // Do not let fn change a latest field of an active object: its AI's next set overwrites that change without a conflict.
 // Dev mode warns of it, except for a position. If fn changes nothing, the error is [ErrUnchanged].
 //
-// fn may also call [Insert] and [Remove]. Those rows are part of the transaction, and are dropped if fn fails. One that
-// the handler inserts or removes before Transact is not: it is written first, and dev mode warns of that.
+// fn may also call [Insert] and [Remove], and send and cancel durable messages. Those rows are part of the transaction,
+// and are dropped if fn fails. One that the handler inserts or removes before Transact is not: it is written first, and
+// dev mode warns of that.
 //
-// fn may be called up to five times, and only its last call counts. What it would save, send, create or wait for is
+// fn may be called up to five times, and only its last call counts. Saves, events, creations and waits in it are
 // refused with ErrTransaction. So is a change of a row that is not among the objects, if it is one of the last 128 that
 // the handler has read. The change of another object of this repository is saved on its own, even if the transaction
 // then fails; dev mode warns of that.

@@ -90,6 +90,8 @@ func (c *messagesListCmd) Run() error {
 		case len(list.Messages) > 0:
 		case c.MessageFilter == MessageFilter{}:
 			p.Linef("No message has failed. For those that wait, add --state=waiting or --target=ID.")
+		case c.State == "" && c.Target == "":
+			p.Linef("No message of that kind has failed. For those that wait, add --state=waiting.")
 		default:
 			p.Linef("No such messages.")
 		}
