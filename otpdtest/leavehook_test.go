@@ -91,7 +91,8 @@ func (w *haulage) pack(t *testing.T) {
 
 			pannier, _ := do.As[Pannier](target.Target())
 			pannier.Ore = 5
-			err = w.east.CreateWait(ctx, target.Target(), ai.Place{At: inside(parent), NoAI: true, Partition: partition})
+			place := ai.Place{At: inside(parent), NoAI: true, Partition: partition}
+			err = w.east.CreateWait(ctx, target.Target(), place)
 			parent = pannier.ID()
 			return err
 		})

@@ -86,7 +86,7 @@ func TestPathOfAWakingZone(t *testing.T) {
 func TestPathOfARetry(t *testing.T) {
 	t.Parallel()
 	registry := do.NewRegistry()
-	require.NoError(t, registry.Class(Shopper{}))
+	require.NoError(t, registry.Behave(func() *ShopperAI { return &ShopperAI{} }))
 	w := New(t, registry)
 	near := w.AI("near")
 
@@ -95,7 +95,7 @@ func TestPathOfARetry(t *testing.T) {
 	far, err := ai.Connect(w.Context("far"), config)
 	require.NoError(t, err)
 
-	shopper := &Shopper{}
+	shopper := &ShopperAI{}
 	w.Do(near, func(ctx context.Context) error {
 		return near.CreateWait(ctx, shopper, ai.Place{Owner: far.Channel()})
 	})

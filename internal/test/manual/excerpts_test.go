@@ -222,7 +222,8 @@ var _ = func(repo *ai.Repository, hero *Hero, price int64, address string) error
 
 var _ = func(repo *ai.Repository, mailer interface {
 	Send(key string, e Email) error
-}) error {
+},
+) error {
 	w, err := jobs.NewWorker(repo, jobs.Config{})
 	if err != nil {
 		return err
