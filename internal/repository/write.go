@@ -65,8 +65,7 @@ func (w *Write) Lead() *Object {
 		return w.Owner
 	case w.Commit != nil:
 		return w.Commit
-	case len(w.Ops) > 0 && w.Ops[len(w.Ops)-1].Kind == OpLeave:
-		// Its decision then precedes the removal of the children.
+	case len(w.Ops) > 0 && w.Ops[len(w.Ops)-1].Kind == OpLeave: // its decision then precedes the children's removal
 		return w.Ops[len(w.Ops)-1].Object
 	case len(w.Ops) > 0:
 		return w.Ops[0].Object
