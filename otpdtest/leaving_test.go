@@ -143,7 +143,7 @@ func logInCarter(ctx context.Context, c *client.Repository) error {
 	if err != nil {
 		return err
 	}
-	_, err = service.Login.Call(ctx, auth.Credentials{Name: carterLogin.Name, Password: carterLogin.Password})
+	_, err = service.Login.Call(ctx, auth.Credentials(carterLogin))
 	return err
 }
 
