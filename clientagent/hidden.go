@@ -147,6 +147,10 @@ func (vs *views) learn(o *object, e *wire.Entry) {
 		return
 	}
 
+	if len(o.viewers) == 0 && o.owner == nil { // the agent may have missed any number of serials
+		o.forgetLatest()
+	}
+
 	party := o.party
 	o.version = e.Version
 	vs.objects.setParty(o, e.Fields)

@@ -172,6 +172,11 @@ func (o *object) setLatest(n fields.Number, serial uint16, value []byte) (index 
 // forgetLife forgets the versions and latest values of the object, because its next life begins with new ones.
 func (o *object) forgetLife() {
 	o.version = do.Version{}
+	o.forgetLatest()
+}
+
+// forgetLatest forgets the latest values of the object, so that the next one counts whatever its serial.
+func (o *object) forgetLatest() {
 	for i := range o.latest {
 		lf := &o.latest[i]
 		lf.frame, lf.writer, lf.over = lf.frame[:0], nil, true

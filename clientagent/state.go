@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/serials"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -153,6 +154,9 @@ func (s *State) step(m *wire.Message) error {
 	case *wire.Update:
 		s.views.beforeUpdate(b)
 		s.fanout.update(m, b)
+		if serials.Told(b) {
+			s.views.followSerial(b)
+		}
 	case *wire.TickEnd:
 		s.tickEnd(b)
 	case *wire.SendFields:

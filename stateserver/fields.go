@@ -223,6 +223,7 @@ func (fs *fieldSets) announce(o *object, set fields.Map, c checked, writer, know
 		fs.told(o)
 	}
 	if c.any.Has(fields.Latest) {
+		defer fs.tellSerial(o, o.serial, out)
 		o.serial++
 	}
 	if len(fs.mailboxes) > 0 {

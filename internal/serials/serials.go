@@ -15,6 +15,12 @@ func Newer(a, b uint16) bool { return int16(a-b) > 0 }
 // behind is how many serials a datagram may be late: a quarter of all.
 const behind = 1 << 14
 
+// TellEvery is after how many serials a State tells everybody the present one, whichever fields have used them.
+const TellEvery = 1 << 13
+
+// Told reports whether an update has nothing but the serial.
+func Told(u *wire.Update) bool { return u.Latest && u.Fields.Len() == 0 }
+
 // Follow returns the serial of a field that stands while others change. If it fell too far behind the newest one, it would count as newer.
 func Follow(serial, newest uint16) uint16 {
 	if int16(newest-serial) > behind {

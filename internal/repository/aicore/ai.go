@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/serials"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -492,6 +493,11 @@ func (a *AI) receiveUpdate(m wire.Message, b *wire.Update) {
 		return
 	}
 	o.Renew(b.Version)
+	if serials.Told(b) {
+		o.Serials.Reset(b.Serial, false)
+		return
+	}
+
 	if m.From == a.channel {
 		a.transactions.ownSet(b.DO, b.Fields)
 		o.ApplyOwn(b.Fields)
