@@ -53,16 +53,29 @@ func (o *object) hasAll(set []found) bool {
 	return !slices.ContainsFunc(set, func(f found) bool { return f.field.Slot < 0 || o.value(f.field.Slot) == nil })
 }
 
+// changesRow reports whether a set would change more of its row's image than values that are postponed already.
+func (fs *fieldSets) changesRow(o *object, c *checked) bool {
+	w := o.row()
+	if w == nil || !c.any.Has(fields.DB) {
+		return false
+	}
+
+	return !w.behind || fs.rows.hasManyNotes(w) || slices.ContainsFunc(c.found, func(f found) bool {
+		return f.field.Keywords.Has(fields.DB) && (f.field.Save == 0 || f.field.Words.Has(fields.Ledger))
+	})
+}
+
 // applyLone is apply for a set that is no part of a transaction: a client's latest value, a tick's set, or the step of an input.
 func (fs *fieldSets) applyLone(o *object, set fields.Map, c checked, writer do.Channel, out *wire.Outbox) {
 	l := &fs.loose
-	if !l.on || !c.latest || c.any.Has(fields.DB) || !o.hasAll(c.found) {
+	if !l.on || !c.latest || !o.hasAll(c.found) || fs.changesRow(o, &c) {
 		fs.apply(o, set, c, writer, true, out)
 		return
 	}
 	x := l.all[o.id]
-	// The predicted field says which inputs are used. Nobody may hear of a value of it that a successor could lack.
-	l.passed, l.waits = true, l.waits || x == nil || x.sets == looseSets || c.any.Has(fields.Predicted)
+	// The predicted field says which inputs are used. Nobody may hear of a value of it that a successor could lack,
+	// or of a stored one.
+	l.passed, l.waits = true, l.waits || x == nil || x.sets == looseSets || c.any.Any(fields.Predicted|fields.DB)
 	if x == nil {
 		x = l.add(o.id)
 	}
@@ -112,6 +125,7 @@ func (s *State) takeLatest(img *wire.Image) {
 	for it := img.Entry.Fields.Iter(); it.Next(); {
 		if f := o.class.Field(it.Number()); f != nil && f.Stored() {
 			o.put(f.Slot, it.Value())
+			o.row().replacePostponed(f, it.Value())
 		}
 	}
 	o.n, o.m, o.serial = img.Entry.Version.N, img.Entry.Version.M, img.Entry.Serial

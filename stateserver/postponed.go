@@ -3,6 +3,7 @@ package stateserver
 import (
 	"time"
 
+	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 )
 
@@ -84,6 +85,19 @@ func (w *rowWriter) postponed() (pairs []fields.Pair) {
 		pairs = append(pairs, placePair(o.location().String()))
 	}
 	return pairs
+}
+
+// replacePostponed gives the row of a standby a newer value of a field that the owner has postponed. w may be nil.
+func (w *rowWriter) replacePostponed(f *do.Field, value []byte) {
+	if w == nil || f.Save == 0 {
+		return
+	}
+
+	for i := range w.dirty {
+		if p := &w.dirty[i]; p.Number == f.Number {
+			p.Value = append(p.Value[:0], value...)
+		}
+	}
 }
 
 // catchUp adds the postponed changes of a row to its next write, in one group with those of its bond. w may be nil.
