@@ -280,6 +280,7 @@ func (r *Repository) join() {
 		r.member = r.host.Join(r.loop, r.Close)
 	} else {
 		p := r.director.Join(r.name)
+		messagedirector.ReadSteps(p)
 		r.member, channels = participant{p}, append(channels, wire.StartingChannel(), wire.HealthChannel())
 		r.watchdog.seat.Store(&seat{p, r.link.node})
 	}

@@ -236,6 +236,7 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 		Flush: r.flush, Pull: r.pull, Wake: r.wake, Ended: r.ended, Host: host,
 	}
 	if host == nil {
+		core.Borrowing = repository.UsualBorrowing()
 		began := time.Now()
 		core.Stopwatch = func() time.Duration { return time.Since(began) }
 		core.Writing = func() bool { return messagedirector.AgentsGoFirst(r.director) && runtime.GOMAXPROCS(0) == 1 }
@@ -244,6 +245,9 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 		shell.Dev, shell.Warn = cfg.Dev, func(text string) { r.log.Log(context.Background(), r.wrong(), "ai: "+text, "name", r.name) }
 	} else {
 		core.Random, core.Now, core.Heard = host.Random, host.Now, host.Heard
+		if world, ok := host.(interface{ Borrowing() repository.Borrowing }); ok {
+			core.Borrowing = world.Borrowing()
+		}
 	}
 	shell.Now = core.Now
 	if cfg.Instance.IsZero() {

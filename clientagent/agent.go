@@ -167,6 +167,7 @@ const (
 // an error.
 func (a *Agent) Run(ctx context.Context) error {
 	a.part = a.cfg.Director.Join(a.cfg.Name)
+	messagedirector.ReadSteps(a.part)
 	accepting, stop := context.WithCancel(ctx)
 	a.wg.Go(func() { a.accept(accepting) })
 	a.state.Start(&a.out)

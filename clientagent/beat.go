@@ -67,13 +67,19 @@ type inputLoop struct {
 	heard     int64
 }
 
-// awaitedStep is an object whose input was forwarded, with the version that it had then.
+// awaitedStep is an object whose input was forwarded, with the version and the count of steps that it had then.
 type awaitedStep struct {
 	o       *object
 	version do.Version
+	shown   uint16
 }
 
-func (a *awaitedStep) arrived() bool { return a.o.version != a.version }
+func (a *awaitedStep) arrived() bool {
+	if a.o.route != nil { // its version's M also rises when earlier steps are stored
+		return a.o.steps.shown != a.shown || a.o.version.N != a.version.N
+	}
+	return a.o.steps.shown != a.shown || a.o.version != a.version
+}
 
 // noteInput counts an input that is being forwarded, and waits for its step.
 func (b *beat) noteInput(o *object, f *do.Field, now int64) {
@@ -86,7 +92,7 @@ func (b *beat) noteInput(o *object, f *do.Field, now int64) {
 	if len(b.awaited) == 0 {
 		b.since = now
 	}
-	b.awaited = append(b.awaited, awaitedStep{o, o.version})
+	b.awaited = append(b.awaited, awaitedStep{o, o.version, o.steps.shown})
 }
 
 // noteTick learns the timetable of a game loop, if that takes inputs.

@@ -137,16 +137,22 @@ func (rq *requests) clientSetLatest(t *session, f *wire.ClientSetLatest, datagra
 		rq.refuseSerial(t, &to, f.Serial, v)
 		return
 	}
-	body := rq.slab.set()
-	*body = wire.SetFields{Context: latestContext, DO: to.id, Fields: rq.slab.oneField(f.Field, f.Value), Serial: f.Serial, Latest: true}
-	if input, _ := to.k.o.class.Inputs(); input != nil && input.Number == f.Field {
-		t.conn.output.beat.noteInput(to.k.o, input, rq.now)
-	}
+	set, context := rq.slab.oneField(f.Field, f.Value), uint32(latestContext)
 	if in.acked = to.k.needsNoAnswer(in); in.acked {
-		body.Context = 0
+		context = 0
 		t.conn.holdAck(wire.AppendClientLatestDone(t.conn.out.Stream, to.k.o.alias, f.Serial, 0))
 	}
 	to.k.advance(in, f.Serial)
+
+	if input, _ := to.k.o.class.Inputs(); input != nil && input.Number == f.Field {
+		t.conn.output.beat.noteInput(to.k.o, input, rq.now)
+		if sent := rq.sendToAI(to.k, in, set); sent {
+			return
+		}
+	}
+
+	body := rq.slab.set()
+	*body = wire.SetFields{Context: context, DO: to.id, Fields: set, Serial: f.Serial, Latest: true}
 	rq.out.SendTo(to.channel(), t.channel, body)
 }
 

@@ -52,27 +52,32 @@ func (fo *fanout) updateLatest(o *object, u *wire.Update, writer *session) {
 			fo.streamLatest(o, f, u.Serial, value, writer)
 			continue
 		}
-		i, ok := o.setLatest(f.Number, u.Serial, value)
-		if !ok {
-			continue
-		}
-		lf := &o.latest[i]
-		lf.at, lf.writer = fo.now, writer
-		lost := false
-		switch {
-		case !f.Keywords.Audience().Any(fields.Views):
-		case o.hidden:
-			lost = o.markViewers(i, writer)
-		default:
-			lost = fo.broadcastLatest(o, i, writer)
-		}
-		if k := o.ownerBeyond(f, writer); k != nil {
-			lost = k.mark(i) || lost
-		}
-		if lost && !lf.queued {
-			lf.queued = true
-			fo.repeats = append(fo.repeats, repeat{o, uint8(i), fo.now + int64(fo.cfg.Repeat)})
-		}
+		fo.scheduleLatest(o, f, u.Serial, value, writer)
+	}
+}
+
+// scheduleLatest schedules one value, if it is newer than the last. The caller has checked crowded.
+func (fo *fanout) scheduleLatest(o *object, f *do.Field, serial uint16, value []byte, writer *session) {
+	i, ok := o.setLatest(f.Number, serial, value)
+	if !ok {
+		return
+	}
+	lf := &o.latest[i]
+	lf.at, lf.writer = fo.now, writer
+	lost := false
+	switch {
+	case !f.Keywords.Audience().Any(fields.Views):
+	case o.hidden:
+		lost = o.markViewers(i, writer)
+	default:
+		lost = fo.broadcastLatest(o, i, writer)
+	}
+	if k := o.ownerBeyond(f, writer); k != nil {
+		lost = k.mark(i) || lost
+	}
+	if lost && !lf.queued {
+		lf.queued = true
+		fo.repeats = append(fo.repeats, repeat{o, uint8(i), fo.now + int64(fo.cfg.Repeat)})
 	}
 }
 
@@ -177,6 +182,7 @@ func (o *object) forgetLife() {
 
 // forgetLatest forgets the latest values of the object, so that the next one counts whatever its serial.
 func (o *object) forgetLatest() {
+	o.steps = objectSteps{}
 	for i := range o.latest {
 		lf := &o.latest[i]
 		lf.frame, lf.writer, lf.over = lf.frame[:0], nil, true
@@ -226,8 +232,9 @@ func (k *knownObject) hearsLatest(i int) bool {
 	return f != nil && f.Keywords.Audience().Any(fields.Owns)
 }
 
-// unmark cancels the values that an entry with that serial has replaced.
+// unmark cancels the values that an entry with that serial has replaced, and schedules a step that is newer.
 func (k *knownObject) unmark(serial uint16) {
+	k.followEntry(serial)
 	for i := 0; k.marks>>i != 0; i++ {
 		lf := &k.o.latest[i]
 		if f := k.o.class.Field(lf.number); f != nil && f.Keywords.Audience().Any(fields.Views) && !serials.Newer(lf.serial, serial) {

@@ -52,6 +52,9 @@ type object struct {
 
 	x, y float64 // the position that its owner last had: see checkCell
 
+	route *inputRoute // nil: the inputs of its owner go to its State
+	steps objectSteps
+
 	latest  []latestField
 	moved   uint64 // Step in which it came to its location
 	listed  uint32 // context of the last repair that listed it
@@ -107,6 +110,7 @@ func (ob *objects) know(t *session, o *object) *knownObject {
 // setOwner gives an object to a session that knows it, or to none if k is nil.
 func (ob *objects) setOwner(o *object, k *knownObject) {
 	old := o.owner
+	o.route = nil
 	if o.owner = k; k != nil {
 		k.owned = true
 		k.t.owned = append(k.t.owned, o)
@@ -130,6 +134,7 @@ func (ob *objects) setOwner(o *object, k *knownObject) {
 
 // learnSet notes what a set says of an object.
 func (ob *objects) learnSet(o *object, u *wire.Update) {
+	o.noteUpdate(u)
 	o.version = u.Version
 	if o.class == nil {
 		if o.class = ob.schema.class(o.number); o.class == nil {

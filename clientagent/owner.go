@@ -86,6 +86,7 @@ func (vs *views) showOwner(k *knownObject, e *wire.Entry) {
 		Alias: k.o.alias, DO: e.DO, Class: e.Class, Location: e.Location, Serial: e.Serial, Version: e.Version,
 		Fields: first,
 	}, k.o.alias, rest)
+	k.followEntry(e.Serial)
 }
 
 // changingOwner takes an object from its old owner (rule 52).

@@ -36,6 +36,7 @@ func (q *request) hasReply() bool { return q.reply != nil }
 // requests forwards what clients ask of the cluster, and passes the replies on. A repeated reply does not match.
 type requests struct {
 	*env
+	inputs      inputBatches
 	sessions    *sessions
 	zones       *zones
 	objects     *objects

@@ -157,6 +157,14 @@ func (s *State) step(m *wire.Message) error {
 		if serials.Told(b) {
 			s.views.followSerial(b)
 		}
+	case *wire.Steps:
+		if b.Stored {
+			s.fanout.storedSteps(m, b)
+		} else {
+			s.showSteps(m, b)
+		}
+	case *wire.RouteInputs:
+		s.requests.routeInputs(m, b)
 	case *wire.TickEnd:
 		s.tickEnd(b)
 	case *wire.SendFields:

@@ -64,6 +64,8 @@ func (s *host) Random() uint64 { return s.w.rand.Uint64() }
 
 func (s *host) Log(given *slog.Logger) *slog.Logger { return s.w.log.of(s.name, given) }
 
+func (s *host) Borrowing() repository.Borrowing { return s.w.cfg.borrowing }
+
 func (s *host) PrefersRows() bool { return !s.w.cfg.inMemory }
 
 func (s *host) newMember(l *repository.Loop, end func()) *member {

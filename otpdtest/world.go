@@ -61,6 +61,7 @@ type config struct {
 
 	inMemory     bool // see DeliverInMemory
 	failOnAdvice bool
+	borrowing    repository.Borrowing
 }
 
 // Option is an option of New.
@@ -78,6 +79,11 @@ func Shards(n int) Option { return func(c *config) { c.shards = n } }
 // its author thinks, such as a refund that an error undoes. Without this option it is only logged, and go test hides
 // the log of a test that passes. Call [World.Expect] for advice that you accept. A later release may give new advice.
 func FailOnAdvice() Option { return func(c *config) { c.failOnAdvice = true } }
+
+// DirectSteps lets the steps of moving objects go from the game straight to the players, as they do on a real server.
+// Other processes and the database then have positions that are up to 100 ms old, and [World.Kill] takes the last steps
+// back. By default everybody has each step at once, which makes tests simpler.
+func DirectSteps() Option { return func(c *config) { c.borrowing = repository.EagerBorrowing() } }
 
 // Beats, for otpd's own packages, has the agent hold its output for a beat after any input, as it does under load.
 func Beats(on bool) Option { return func(c *config) { c.beats = on } }

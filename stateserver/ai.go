@@ -90,6 +90,7 @@ func (s *State) changeAI(o *object, ai, from do.Channel, out *wire.Outbox) {
 	if o.ai == ai {
 		return
 	}
+	s.loans.recall(o.loan(), loanRecalled, out)
 	old := o.ai
 	o.ai = ai
 	o.moveCalls()

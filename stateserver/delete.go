@@ -63,6 +63,7 @@ func (s *State) remove(o *object, from do.Channel, how removal, out *wire.Outbox
 	out.Send(s.audience(do.At(at), do.Children(o.id), o.owner(), o.ai), from, &wire.Deleted{
 		DO: o.id, Version: o.version(), Location: at, Unloaded: how.unloaded && o.row() != nil,
 	})
+	s.loans.forget(o.loan())
 	s.calls.objectGone(o, from, out)
 	if o.place != nil {
 		s.leave(o, o.place, o.at, out)

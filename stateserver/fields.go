@@ -14,6 +14,7 @@ type fieldSets struct {
 	*env
 	rows    *rows
 	grids   *grids
+	loans   *loans
 	scratch []found                     // see checked
 	drivers recent[ownership, struct{}] // former owners of objects with inputs
 
@@ -28,6 +29,8 @@ type checked struct {
 	to        fields.Relation // that may see at least one field
 	latest    bool            // every field is a latest one
 	molecular bool            // one of several entries is a molecular and has to be taken apart
+	report    bool            // it is a report, which has its serial already
+	skips     uint16          // how many serials it leaves out
 	found     []found         // the entries, in fieldSets.scratch: valid until the next check
 }
 
@@ -106,6 +109,8 @@ func (s *State) setFields(m *wire.Message, b *wire.SetFields, out *wire.Outbox) 
 		code, text = wire.CodeConflict, aliveAgain
 	case b.Had != 0 && o.class.Had(b.Fields, o.value) != b.Had:
 		code, text = wire.CodeConflict, overwrites
+	case isReport(m, b) && !o.loan().covers(m.From, &c):
+		code, text = wire.CodeConflict, loanEnded
 	case b.Latest && !c.latest:
 		code, text = wire.CodeMalformed, "not every field is a latest one"
 	case b.Durable && o.row() == nil:
@@ -145,7 +150,11 @@ func (s *State) setFields(m *wire.Message, b *wire.SetFields, out *wire.Outbox) 
 		s.uniques.hold(m, o, set, out)
 		return nil
 	}
-	if !b.Durable && (b.Latest || c.any.Has(fields.Predicted)) {
+	serial := o.serial
+	if isReport(m, b) {
+		s.loans.applyReport(o, set, c, b.Serial, out)
+		s.loans.batch.Close()
+	} else if !b.Durable && (b.Latest || c.any.Has(fields.Predicted)) {
 		s.sets.applyLone(o, set, c, m.From, out)
 	} else {
 		s.sets.apply(o, set, c, m.From, true, out)
@@ -158,6 +167,9 @@ func (s *State) setFields(m *wire.Message, b *wire.SetFields, out *wire.Outbox) 
 		d := out.Done()
 		d.Context, d.Of, d.DO, d.Serial, d.Latest = b.Context, wire.TypeSetFields, o.id, b.Serial, b.Latest
 		d.Version, d.Now = o.version(), o.serial
+		if b.Latest && o.serial == serial { // inputs take none during a loan
+			d.Now = 0
+		}
 		out.SendTo(m.From, s.speaker(o.id), d)
 	}
 	return nil
@@ -216,6 +228,14 @@ func (fs *fieldSets) store(o *object, w *rowWriter, f *do.Field, v []byte) {
 // announce sends the Update of a set that was stored, with its writer as the sender. If knows is the AI or the owner, it is not a
 // recipient: it gets its own reply.
 func (fs *fieldSets) announce(o *object, set fields.Map, c checked, writer, knows do.Channel, out *wire.Outbox) {
+	rise := 1 + c.skips
+	if l := o.loan(); c.report {
+		fs.loans.publish(l, set, c.to, out)
+		return
+	} else if l != nil && c.any.Has(fields.Latest) {
+		rise = fs.loans.beforeSet(l, set, &c, writer, out)
+	}
+
 	to := fs.recipients(o, c.to, knows)
 	if c.to.Any(fields.Views) && o.place != nil {
 		fs.published(o)
@@ -224,7 +244,7 @@ func (fs *fieldSets) announce(o *object, set fields.Map, c checked, writer, know
 	}
 	if c.any.Has(fields.Latest) {
 		defer fs.tellSerial(o, o.serial, out)
-		o.serial++
+		o.serial += rise
 	}
 	if len(fs.mailboxes) > 0 {
 		to = fs.keepEvents(o, set, to, writer, out)

@@ -232,6 +232,7 @@ func sortedIDs[V any](m map[do.ID]V) []do.ID { return slices.SortedFunc(maps.Key
 func (im *Images) appendOpen(img *wire.Image, o *object) {
 	s, id := im.state, img.Entry.DO
 	s.refusals.appendOpen(img)
+	s.loans.appendOpen(img)
 	s.closures.appendOpen(img)
 	s.departures.appendOpen(img)
 	s.participant.appendOpen(img)
@@ -441,6 +442,8 @@ func (im *Images) goOnWith(id do.ID, m *wire.Message, out *wire.Outbox) {
 		im.unsure[id] = m
 	case *wire.LeaveHook, *wire.DeleteRAM, *wire.Unload:
 		s.departures.goOnWith(id, m)
+	case *wire.RecallLoan:
+		s.loans.goOnWith(o, m.To[0], out)
 	case *wire.AskLastWord:
 		s.waits.await(&lastWord{id: id, version: b.Version, ai: m.To[0]}, out)
 	case *wire.Call:

@@ -68,7 +68,8 @@ func (fs *fieldSets) changesRow(o *object, c *checked) bool {
 // applyLone is apply for a set that is no part of a transaction: a client's latest value, a tick's set, or the step of an input.
 func (fs *fieldSets) applyLone(o *object, set fields.Map, c checked, writer do.Channel, out *wire.Outbox) {
 	l := &fs.loose
-	if !l.on || !c.latest || !o.hasAll(c.found) || fs.changesRow(o, &c) {
+	endsLoan := o.loan() != nil && !o.loan().expects(writer, &c)
+	if !l.on || endsLoan || !c.latest || !o.hasAll(c.found) || fs.changesRow(o, &c) {
 		fs.apply(o, set, c, writer, true, out)
 		return
 	}
@@ -182,6 +183,9 @@ func (s *State) announceLoose(out *wire.Outbox) {
 		}
 		var pairs []fields.Pair
 		for _, slot := range o.class.latest {
+			if l := o.loan(); l != nil && l.field == o.class.stored[slot].Number {
+				continue // it is announced when its loan ends
+			}
 			if v := o.value(slot); v != nil {
 				pairs = append(pairs, fields.Pair{Number: o.class.stored[slot].Number, Value: slices.Clone(v)})
 			}

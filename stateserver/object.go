@@ -36,6 +36,7 @@ type extra struct {
 	calls  []*call      // to its AI or owner, not answered yet
 	writes serials.List // the newest serials of the writer of its latest fields
 	by     do.Channel   // that writer
+	loan   *loan        // nil: its AI has borrowed no field
 }
 
 // more returns extra, and creates it if necessary.

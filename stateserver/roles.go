@@ -220,6 +220,7 @@ func (s *State) mailbox(ai do.Channel) *mailbox {
 
 // aiGone ends what the process of an AI was asked.
 func (s *State) aiGone(ai do.Channel, out *wire.Outbox) {
+	s.loans.revokeAll(func(l *loan) bool { return l.ai == ai }, out)
 	s.calls.aiDied(ai, out)
 	s.waits.endWords(ai)
 }

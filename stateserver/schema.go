@@ -7,6 +7,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/bypass"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -160,6 +161,8 @@ type class struct {
 	latest []int            // the slots of latest fields
 	awake  []int            // those of awake fields
 
+	lendable *do.Field // the field that an AI can borrow; may be nil
+
 	persistent, comesWithZone bool
 	retires                   bool // it has a retired field
 	watchable                 bool // some class of the schema has a field with the keyword watch or hidden
@@ -249,6 +252,9 @@ func (ss *schemas) learn(schema *do.Schema) {
 	for i, c := range schema.Classes() {
 		ss.classes[i] = newClass(c)
 		ss.classes[i].watchable = schema.Marks().Any(fields.Watch | fields.Hidden)
+		if !schema.Marks().Has(fields.Hidden) { // a step could overtake the update that hides its object, or an ancestor
+			ss.classes[i].lendable = bypass.Field(c)
+		}
 	}
 	for _, o := range ss.state.objects {
 		// Nothing here reaches the outbox, so the order of the map does not matter.

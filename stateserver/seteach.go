@@ -14,6 +14,7 @@ import (
 func (s *State) setEach(m *wire.Message, b *wire.SetEach, out *wire.Outbox) {
 	done := make([]wire.SetDone, 0, len(b.Sets))
 	answer := func() {
+		s.loans.batch.Close()
 		if n := len(done); n > 0 {
 			out.SendTo(m.From, s.self, &wire.DoneEach{Sets: done[:n:n]})
 			done = done[n:]
@@ -24,11 +25,14 @@ func (s *State) setEach(m *wire.Message, b *wire.SetEach, out *wire.Outbox) {
 	for i := range b.Sets {
 		set := &b.Sets[i]
 		o := s.objects[set.DO]
-		if tick && o != nil && o.place != nil && !o.place.ticked {
+		if tick && set.Serial == 0 && o != nil && o.place != nil && !o.place.ticked {
 			o.place.ticked, places = true, append(places, o.place)
 		}
 		if o != nil && s.applyPlain(o, set, m.From, out) {
 			done = append(done, wire.SetDone{Context: set.Context, Version: o.version(), Now: o.serial})
+			if set.Borrow != 0 {
+				done[len(done)-1].Lent = s.loans.lend(o, m.From, set, out)
+			}
 			continue
 		}
 		answer() // answers stay in order
@@ -55,7 +59,7 @@ func (s *State) setEach(m *wire.Message, b *wire.SetEach, out *wire.Outbox) {
 
 // applyPlain applies a set that is valid, and needs neither a wait nor anybody else. Otherwise it returns false and has changed nothing.
 func (s *State) applyPlain(o *object, set *wire.Set, from do.Channel, out *wire.Outbox) bool {
-	if set.Context == 0 || s.waits.lines[o.id] != nil {
+	if set.Context == 0 || (s.waits.lines[o.id] != nil && (set.Serial == 0 || !s.loans.holds(o.id))) {
 		return false
 	}
 	if set.After != 0 && s.refusals.dooms(from, []wire.Earlier{{DO: o.id, Context: set.After}}, s.waits.lines) {
@@ -73,8 +77,15 @@ func (s *State) applyPlain(o *object, set *wire.Set, from do.Channel, out *wire.
 	if c.any.Has(fields.Grid) { // it may need a trial
 		return false
 	}
+	if set.Serial != 0 && !o.loan().covers(from, &c) {
+		return false
+	}
 	if s.cfg.IdleUnload > 0 {
 		s.useOne(o.id)
+	}
+	if set.Serial != 0 {
+		s.loans.applyReport(o, values, c, set.Serial, out)
+		return true
 	}
 	s.sets.applyLone(o, values, c, from, out)
 	return true
@@ -94,6 +105,7 @@ const lateInputs = "it may no longer be set: the object has another owner"
 // endInputs drops the inputs that wait for an object's AI, and counts them as used in the predicted field. So a step that the AI has under
 // way is refused by its compare-and-set, the sender's predictor does not repeat them, and the next owner's numbers follow theirs.
 func (fs *fieldSets) endInputs(o *object, out *wire.Outbox) {
+	fs.loans.revoke(o.loan(), out) // there is one only if the object was too busy to wait for its return
 	input, predicted := o.class.Inputs()
 	if input == nil || o.value(input.Slot) == nil {
 		return

@@ -28,6 +28,7 @@ type State struct {
 	revivals  revivals  // active objects that lack the values of fields that have come back
 	inactives inactives // stored objects that are not in memory
 	sets      fieldSets // changes of fields
+	loans     loans     // fields whose steps go straight to the agents
 	bundles   bundles   // changes of several objects
 	uniques   uniques   // those with a value that the database has to accept first
 	queries   queries   // questions about objects and zones
@@ -97,7 +98,8 @@ func New(cfg Config) (*State, error) {
 	s.inactives = inactives{state: s}
 	s.bundles = bundles{state: s}
 	s.grids = grids{state: s, queued: make(map[do.ID]bool)}
-	s.sets = fieldSets{env: &s.env, rows: &s.rows, grids: &s.grids}
+	s.sets = fieldSets{env: &s.env, rows: &s.rows, grids: &s.grids, loans: &s.loans}
+	s.loans = loans{env: &s.env, sets: &s.sets, waits: &s.waits, all: make(map[do.ID]*loan)}
 	s.uniques = uniques{env: &s.env, state: s}
 	s.queries = queries{world: &s.world, inactives: &s.inactives}
 	s.calls = calls{env: &s.env, state: s, open: make(map[callKey]*call)}
@@ -215,6 +217,12 @@ func (s *State) step(m *wire.Message, out *wire.Outbox) error {
 	if len(s.restorer.byAI) > 0 {
 		s.restorer.hear(m, out)
 	}
+	if len(s.loans.all) > 0 {
+		if b, ok := m.Body.(*wire.ReturnLoan); ok && s.loans.holds(b.DO) {
+			return s.dispatch(m, out)
+		}
+		s.loans.holdFor(m, out)
+	}
 	if len(s.waits.lines) > 0 {
 		word, own := s.waits.wordBefore(m)
 		if own {
@@ -237,6 +245,10 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 		return s.setFields(m, b, out)
 	case *wire.SetEach:
 		s.setEach(m, b, out)
+	case *wire.TickEnd:
+		out.SendTo(do.Control(do.RoleClientAgent), s.self, b)
+	case *wire.ReturnLoan:
+		s.loans.returned(m.From, b, out)
 	case *wire.Bundle:
 		return s.bundles.handle(m, b, out)
 	case *wire.AskShard:
@@ -479,6 +491,7 @@ func (s *State) tick(now int64, out *wire.Outbox) {
 		return
 	}
 	s.announceLoose(out)
+	s.loans.sweep(out)
 	s.roles.expire(out)
 	s.calls.expire(out)
 	s.expireRequests(out)
@@ -539,6 +552,9 @@ func (s *State) Next() int64 {
 	}
 	if len(s.loose.jumped) > 0 {
 		at(s.now)
+	}
+	if len(s.loans.all) > 0 {
+		at(s.loans.sweepAt)
 	}
 	if s.restorer.until != 0 {
 		at(s.restorer.until)

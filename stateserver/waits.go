@@ -74,6 +74,7 @@ const (
 	untilDecided                 // the decision about a transaction
 
 	untilGridTried // the answer to DBGrid
+	untilReturned  // the end of a loan
 )
 
 // wait makes m wait for its objects, or refuses it.

@@ -114,6 +114,7 @@ var optional = map[string]int{
 	"ZoneState": 7,
 	"AwaitRows": 4,
 	"Set":       5,
+	"SetDone":   4,
 	"Phase":     4,
 
 	"SessionDrained": 3,

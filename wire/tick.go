@@ -58,14 +58,22 @@ type Set struct {
 	Fields  fields.Map
 	Had     uint32 // as in SetFields
 	After   uint32 // the context of an earlier set of the object, as in Bundle; 0: none. Since BusProtocol 4
+	Serial  uint16 // not 0: the set reports the step with this serial, under a loan. Since BusProtocol 5
+	Borrow  uint32 // not 0: the AI asks for a loan of the field, and gives it this number. Since BusProtocol 5
 }
 
 func (m *Set) code(c *coder) {
 	c.about(&m.Context, &m.DO)
 	c.fields("fields", &m.Fields)
 	num(c, "had", &m.Had)
-	if c.optional(m.After == 0) {
+	if c.optional(m.After == 0 && m.Serial == 0 && m.Borrow == 0) {
 		num(c, "after", &m.After)
+	}
+	if c.optional(m.Serial == 0 && m.Borrow == 0) {
+		num(c, "serial", &m.Serial)
+	}
+	if c.optional(m.Borrow == 0) {
+		num(c, "borrow", &m.Borrow)
 	}
 }
 
@@ -74,13 +82,15 @@ func (m *Set) print(w *printing) {
 	w.fields("fields", m.Fields)
 	w.plain("context", uint64(m.Context))
 	w.member("after", m.After)
+	w.member("serial", m.Serial)
+	w.member("borrow", m.Borrow)
 }
 
 // Alone returns the message that the set stands for: a SetFields, or a Bundle if it depends on an earlier set.
 func (m *Set) Alone(from do.Channel) Message {
 	alone := Message{To: []do.Channel{do.ObjectChannel(m.DO)}, From: from}
 	if m.After == 0 {
-		alone.Body = &SetFields{Context: m.Context, DO: m.DO, Fields: m.Fields, Had: m.Had}
+		alone.Body = &SetFields{Context: m.Context, DO: m.DO, Fields: m.Fields, Had: m.Had, Serial: m.Serial}
 		return alone
 	}
 
@@ -108,22 +118,28 @@ type SetDone struct {
 	Context uint32
 	Version do.Version
 	Now     uint16 // as in Done
+	Lent    bool   // the loan that the set has asked for is granted
 }
 
 func (m *SetDone) code(c *coder) {
 	num(c, "context", &m.Context)
 	c.version(&m.Version)
 	num(c, "now", &m.Now)
+	if c.optional(!m.Lent) {
+		c.bool("lent", &m.Lent)
+	}
 }
 
 func (m *SetDone) print(w *printing) {
 	w.plain("context", uint64(m.Context))
 	w.member("version", m.Version)
 	w.member("now", m.Now)
+	w.member("lent", m.Lent)
 }
 
 // TickEnd follows the updates of a SetEach. The tick has gathered them already, so agents write to the sessions that watch these
-// locations at once, or, if it is spread, after the last part that a session sees.
+// locations at once, or, if it is spread, after the last part that a session sees. Since BusProtocol 5, a State also
+// passes on that of an AI, whose Steps belong together with its writes.
 //
 //	state server → all agents
 type TickEnd struct {

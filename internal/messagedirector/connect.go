@@ -18,6 +18,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/authority"
+	"github.com/otpd/otpd/internal/bypass"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -266,6 +267,9 @@ func (n *Node) greeted(p *peer, hello *wire.BusHello) {
 			n.end(fmt.Errorf("messagedirector: node %s: %w", label(n.config.Name, n.id), err))
 		}
 		return
+	}
+	if hello.Protocol >= bypass.Protocol && !p.member.readsSteps {
+		p.member.readsSteps = true
 	}
 	if hello.Protocol < stampProtocol {
 		n.greetOld(p)

@@ -318,6 +318,12 @@ func weight(s *wire.Scale, m *wire.Message) int {
 			w += len(b.Sets[i].Fields)
 		}
 		return w
+	case *wire.Steps:
+		w := baseWeight + len(b.Steps)*setWeight
+		for i := range b.Steps {
+			w += len(b.Steps[i].Fields)
+		}
+		return w
 	case *wire.DoneEach:
 		return baseWeight + len(b.Sets)*appliedWeight
 	}
@@ -368,6 +374,11 @@ func (g *gate) add(h *holds, who any) {
 func (g *gate) hold(h *holds, m *wire.Message, from *Member) {
 	if from != nil {
 		g.add(h, from)
+	}
+	if b, ok := m.Body.(*wire.Inputs); ok {
+		for i := range b.Inputs {
+			g.hold(h, &wire.Message{From: do.Session(b.Inputs[i].Session)}, nil)
+		}
 	}
 	if k := m.From.Kind; k != do.KindSession && k != do.KindAI {
 		return // nobody waits for these

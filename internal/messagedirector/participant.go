@@ -127,6 +127,12 @@ func (s *sending) send(m *wire.Message, sender *Member) bool {
 		if s.again && r.old {
 			continue // it cannot tell whether it has had the message, and hears LinkLost
 		}
+		if b, ok := m.Body.(*wire.Steps); ok {
+			if full := s.putSteps(r, m, b, sender); full {
+				s.overflow = append(s.overflow, r)
+			}
+			continue
+		}
 		if s.clock.unhurried = r == unhurried; r.inbox.put(m, w, &s.clock, sender) {
 			s.overflow = append(s.overflow, r)
 		}

@@ -39,7 +39,8 @@ func (s *sending) unhurried(m *wire.Message, found []*Member) *Member {
 		return nil
 	}
 	set, _ := m.Body.(*wire.SetFields)
-	if _, tick := m.Body.(*wire.SetEach); !tick && (set == nil || !set.Latest) ||
+	_, ends := m.Body.(*wire.TickEnd)
+	if _, tick := m.Body.(*wire.SetEach); !tick && !ends && (set == nil || !set.Latest) ||
 		!slices.Contains(s.router.table.exact.lookup(wire.StandbyChannel(m.To[0].ID.Partition())), found[1]) {
 		return nil
 	}

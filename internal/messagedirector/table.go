@@ -60,6 +60,8 @@ type Member struct {
 	inbox  *Inbox       // nil in a table without a director
 	owner  *Participant // nil for a peer, and in a table without a director
 
+	readsSteps bool // it understands wire.Steps. Set before its first subscription
+
 	// Owned by the goroutine that changes the table.
 	channels map[do.Channel]struct{}
 	posts    postRemoves

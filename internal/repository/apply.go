@@ -379,6 +379,7 @@ func (o *Object) End(l Life) {
 
 // remove takes an object out of the table without running handlers.
 func (o *Object) remove() {
+	o.endLoan()
 	o.book()
 	o.setDeleting(false)
 	o.stopTimers()
@@ -401,7 +402,7 @@ func (o *Object) remove() {
 // only for fields whose keywords say so.
 func (o *Object) ApplySets(m fields.Map, from Caller) {
 	if f, inputs := o.Class.Lone(m); f != nil && f.Keywords.Has(fields.Input) {
-		o.UpdateField(f.Number, inputs, from)
+		o.receiveStoredInput(f, inputs, from)
 		return
 	}
 

@@ -32,6 +32,8 @@
 //	parked       said of a handler that needs a sleeping zone, and may not wake it
 //	stray        an untracked change: one of an object that no handler has found or named
 //	lane         the array with the unanswered sets of ticks and inputs
+//	loan         the right to send the steps of one field straight to the agents
+//	report       the set that tells the State the newest of those steps
 //	last handler OnDisable or OnDelete, which runs when its object has left the table
 //
 // # Files
@@ -70,6 +72,9 @@
 //	order.go         which earlier writes a write follows
 //	unanswered.go    the open writes of each object
 //	lane.go          the fast path for ticks and inputs
+//	loans.go         the loans by which steps bypass the State
+//	reports.go       those steps, and what the State is told of them
+//	loaninputs.go    the inputs that bypass it
 //	ledger.go        a write's cause, for the ledger
 //	message.go       what the method of a durable message may do
 //	jobrun.go        what the run of a job has done, and advice on that

@@ -40,6 +40,9 @@ type OpenTransaction interface {
 
 // RaiseDoubt returns the object's doubt, which it makes if there is none. The caller adds the reason.
 func (o *Object) RaiseDoubt() *doubt {
+	o.report()
+	o.loan.confirm(0) // a transaction may use serials
+
 	if o.Doubt == nil {
 		o.Doubt = &doubt{o: o}
 		o.s.Doubts++

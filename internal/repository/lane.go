@@ -36,6 +36,7 @@ type laneSet struct {
 	object   *Object // nil: the set is answered or booked
 	previous laneSeq // the object's set before this one, if that was open then
 	context  uint32
+	borrows  bool // it asks for a loan
 	number   uint64
 	sentAt   int64
 	fields   fields.Map
@@ -57,8 +58,8 @@ const (
 // laneSender is the port of an AI.
 type laneSender interface {
 	// SendInLane sends a copy of a set of a tick, or else of a step. It reports false if it cannot do that now.
-	// after is the context of the step that it depends on, or 0.
-	SendInLane(context, after uint32, p *Op, ofTick bool) bool
+	// after is the context of the step that it depends on, or 0. borrow is as in wire.Set.
+	SendInLane(context, after, borrow uint32, p *Op, ofTick bool) bool
 }
 
 // sendInLane sends the ops of a tick or a step, if they are one set that the lane can carry, and reports whether it
@@ -78,40 +79,71 @@ func (ws *writes) sendInLane(a *Handler, ops []Op) bool {
 		return false
 	}
 
-	seq, moving := l.dropped+laneSeq(len(l.sets))+1, false
+	loan := ws.loans.noteStep(p)
+	if sent := ws.loans.sendStep(a, p, loan); sent {
+		p.Object = nil
+		ws.spare = ops
+		if a.tick == nil {
+			a.ended(nil)
+		}
+		return true
+	}
+
+	o.report()
+	if moving := ws.noteInLaneBelow(o); moving {
+		return false
+	}
+
+	context := ws.s.Requests.next(0)
+	borrow := ws.loans.ask(o, loan, context)
+	set := laneSet{context: context, tick: a.tick, borrows: borrow != 0}
+
+	var after uint32
+	if a.tick == nil {
+		after = l.lastStep(o)
+		set.step = a
+	}
+	if sent := ws.lanePort.SendInLane(context, after, borrow, p, a.tick != nil); !sent {
+		return false
+	}
+
+	ws.addToLane(set, p)
+	if o.loan != nil {
+		o.loan.lastSet = o.inLane
+	}
+
+	p.Object = nil
+	ws.spare = ops
+	return true
+}
+
+// noteInLaneBelow tells the ancestors of an object that the lane's next set is below them. It reports whether one of
+// them is being deleted, or given another parent.
+func (ws *writes) noteInLaneBelow(o *Object) (moving bool) {
+	seq := ws.lane.dropped + laneSeq(len(ws.lane.sets)) + 1
 	ws.walks++
 	ws.upwards(o.At.Parent, func(above *Object) {
 		above.open.inLaneBelow = seq
 		moving = moving || len(above.open.moves) > 0
 	})
-	if moving {
-		return false
-	}
+	return moving
+}
 
-	context := ws.s.Requests.next(0)
-	var after uint32
-	if a.tick == nil {
-		after = l.lastStep(o)
-	}
-	if sent := ws.lanePort.SendInLane(context, after, p, a.tick != nil); !sent {
-		return false
-	}
-
-	ws.s.Requests.Last = context
+// addToLane completes a set that was sent from its op, and keeps it until its answer.
+func (ws *writes) addToLane(set laneSet, p *Op) {
+	l, o := &ws.lane, p.Object
+	ws.s.Requests.Last = set.context
 	ws.last++
-	set := laneSet{
-		object: o, previous: o.inLane, context: context, number: ws.last, sentAt: ws.s.now,
-		fields: l.keep(p.Fields), old: l.keepOld(p.Old), tick: a.tick,
-	}
-	if a.tick == nil {
-		set.step = a
-	}
-	l.sets = append(l.sets, set)
-	o.inLane = seq
 
-	p.Object = nil
-	ws.spare = ops
-	return true
+	set.object = o
+	set.previous = o.inLane
+	set.number = ws.last
+	set.sentAt = ws.s.now
+	set.fields = l.keep(p.Fields)
+	set.old = l.keepOld(p.Old)
+
+	l.sets = append(l.sets, set)
+	o.inLane = l.dropped + laneSeq(len(l.sets))
 }
 
 // fitsLane reports whether the op is a small set of values that are kept in memory.
@@ -262,6 +294,10 @@ func (ws *writes) AcknowledgeInLane(done *wire.SetDone) bool {
 	if l.at(o.inLane) == set {
 		o.inLane = 0
 	}
+	o.loan.confirm(done.Now)
+	if set.borrows {
+		ws.loans.answered(o, done)
+	}
 	set.close()
 	l.advance()
 
@@ -271,8 +307,9 @@ func (ws *writes) AcknowledgeInLane(done *wire.SetDone) bool {
 	return true
 }
 
-// book makes writes of the object's sets in the lane.
+// book makes writes of the object's sets in the lane, and of the report that it owes.
 func (o *Object) book() {
+	o.report()
 	if o.inLane == 0 {
 		return
 	}
@@ -340,8 +377,9 @@ func (ws *writes) Book(context uint32) {
 	}
 }
 
-// BookAll books all sets in the lane.
+// BookAll returns all loans, and books all sets in the lane.
 func (ws *writes) BookAll() {
+	ws.ReturnLoans()
 	for l := &ws.lane; !l.empty(); {
 		l.sets[l.head].object.book()
 	}
@@ -361,8 +399,12 @@ func (ws *writes) bookOverdue() {
 	}
 }
 
-// Writes reports whether a field has an open write, or a set in the lane.
+// Writes reports whether a field has an open write, a set in the lane, or a step that is not reported.
 func (o *Object) Writes(n fields.Number) bool {
+	if o.loan.owes() && o.loan.field.Number == n {
+		return true
+	}
+
 	l := &o.s.Writes.lane
 	for set := l.at(o.inLane); set != nil; set = l.at(set.previous) {
 		if slices.ContainsFunc(set.old, func(x OldValue) bool { return x.Field.Number == n }) {

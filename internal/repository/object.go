@@ -50,6 +50,7 @@ type Object struct {
 	moving       moving
 	Unanswered   []*Write    // the open writes that concern it, in order, each once for each of its ops
 	inLane       laneSeq     // instead of those: its last set in the lane; 0: none
+	loan         *loan       // nil: it has made no step that could bypass its State
 	open         *openWrites // others that concern it; nil: there never were any
 	deleting     bool        // this side is deleting it
 	doomed       bool        // its parent was deleted: see HideBelow

@@ -129,7 +129,9 @@ func (ps *predecessors) add(x *Write, used bool) {
 
 // writers adds the writes that change an object, back to the last one that depends on those before it, and returns its number.
 func (ps *predecessors) writers(o *Object, changes bool) (since uint64) {
-	o.book()
+	if changes || o.inLane != 0 { // to read an object is no reason for its report
+		o.book()
+	}
 	for _, x := range slices.Backward(o.Unanswered) {
 		if !changes && (len(x.Ops) == 0 || x.fleeting()) {
 			continue
@@ -213,6 +215,9 @@ func (ws *writes) ancestors(w *Write, fn func(*Object)) {
 
 // predecessorsOf returns the writes that a new one follows. The result is valid until the next call.
 func (ws *writes) predecessorsOf(w *Write) []earlier {
+	w.Commit.report()
+	w.about.report()
+
 	ps := predecessors{w: w, list: ws.scratch[:0]}
 	w.eachObject(func(o *Object, p *Op) {
 		ps.changes(o)

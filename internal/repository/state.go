@@ -50,6 +50,8 @@ type Config struct {
 	Writing func() bool
 	// PartLeast is how many objects are worth a part of a spread tick. 0: 100.
 	PartLeast int
+	// Borrowing says when an AI sends the steps of an object straight to the agents.
+	Borrowing Borrowing
 }
 
 // State is a repository without I/O: its objects, the requests that it has sent, and the game's handlers. It reads no clock
@@ -155,6 +157,8 @@ func (s *State) Setup(cfg Config, p port) {
 	s.Objects, s.zones = make(map[do.ID]*Object), make(map[do.ID]*parentZones)
 	s.byType, s.byZone, s.EverOwned = make(index[reflect.Type]), make(index[do.Location]), make(objectSet)
 	s.Writes.held, s.Writes.rows = make(objectSet), make(map[do.ID]*Object)
+	s.Writes.loans = loans{s: s, all: make(objectSet)}
+	s.Writes.loans.port, _ = p.(borrower)
 	s.Writes.turns.lines = make(map[line][]*Handler)
 	s.leaveHooks.any = p.Bundles() && hasLeaveHook(cfg.Registry, cfg.Side)
 	s.places, s.found = make(places), make(map[reflect.Type][]*Object)
@@ -214,6 +218,7 @@ func (s *State) Do(parent context.Context, fn func(ctx context.Context) error, d
 		return
 	}
 
+	s.Writes.loans.reportAll() // a step may have started it, and must not be made again after a crash
 	a := &Handler{What: taskName, Task: fn, After: done, cause: s.inheritedCause(parent)}
 	a.parent = parent
 	s.Spawn(a)
@@ -250,6 +255,7 @@ func (s *State) Close() {
 			r.start.After(ErrClosed)
 		}
 	}
+	s.Writes.ReturnLoans()
 	s.Timers = Timers{}
 	s.Writes.BookAll()
 	for _, w := range RequestsOf[*Write](&s.Requests) {

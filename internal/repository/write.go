@@ -32,6 +32,7 @@ type writes struct {
 
 	lane     lane
 	lanePort laneSender // nil in a client
+	loans    loans
 }
 
 // Write is what left as one message and has one answer. Everything in it is applied, or nothing.
@@ -164,6 +165,11 @@ func (ws *writes) Acknowledge(w *Write, id do.ID, v do.Version, now uint16, othe
 		if o == nil {
 			continue
 		}
+		if o.ID == id && !w.spreads {
+			p.applied(now)
+		} else {
+			p.applied(0)
+		}
 		switch p.Kind {
 		case OpSet, OpUnset:
 			if o.ID == id {
@@ -281,13 +287,16 @@ func (ws *writes) refuse(w *Write, r Refusal) {
 	if !r.lost {
 		ws.s.Requests.Remove(w.Context)
 	}
+	ws.loans.refused(w)
 	w.revert(r)
 	if w.Run == nil && w.Call != nil && w.Reply.Code == wire.CodeOK {
 		ws.EmitReply(nil, w.Call, errorReply(w.Call, r.Err), w.Owner)
 	}
-	if w.tick != nil {
+	switch {
+	case w.tick == &ws.loans.reporter: // the game has made no mistake
+	case w.tick != nil:
 		w.tick.refused(w, r)
-	} else if w.Run == nil && !w.Waited {
+	case w.Run == nil && !w.Waited:
 		ws.s.Report(fmt.Errorf("repository: %s: %w", w.describe(), r.Err))
 	}
 	ws.Settle(w, r.Err)

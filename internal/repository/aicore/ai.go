@@ -230,6 +230,14 @@ func (a *AI) Step(m wire.Message, now int64) {
 	a.restorer.begin(a)
 }
 
+// TakeOutput ends a round, and returns the messages to send, in order; they are the caller's.
+func (a *AI) TakeOutput() []wire.Message {
+	a.courier.notices = nil
+	a.Writes.ReportDue()
+	a.sendSteps()
+	return a.clusterLink.TakeOutput()
+}
+
 // dispatch handles a message, or keeps it until it can be understood and is in order.
 func (a *AI) dispatch(m wire.Message) {
 	if b, ok := m.Body.(*wire.Shard); ok {
@@ -273,6 +281,12 @@ func (a *AI) handle(m wire.Message) {
 		a.receiveFailed(b)
 	case *wire.Update:
 		a.receiveUpdate(m, b)
+	case *wire.Steps:
+		a.receiveSteps(m, b)
+	case *wire.Inputs:
+		a.receiveInputs(b)
+	case *wire.RecallLoan:
+		a.receiveRecall(b)
 	case *wire.SendFields:
 		a.receiveSent(m, b)
 	case *wire.ReviewFields:

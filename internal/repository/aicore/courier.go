@@ -224,12 +224,6 @@ func (c *courier) notify(t wire.DueTarget) {
 	c.notices.Targets = append(c.notices.Targets, t)
 }
 
-// TakeOutput returns the messages to send, in order; they are the caller's.
-func (a *AI) TakeOutput() []wire.Message {
-	a.courier.notices = nil
-	return a.clusterLink.TakeOutput()
-}
-
 // announce tells all couriers, this one included, that a message is due at a time.
 func (c *courier) announce(target do.ID, class string, at int64) {
 	now := c.a.Now()

@@ -19,6 +19,7 @@ type clusterLink struct {
 	routes   map[do.ID]*route             // by UberDOG
 	out      wire.Outbox
 	ticks    tickSets
+	steps    roundSteps
 	local    []wire.Message // to channels that this repository serves itself (rule 2)
 }
 

@@ -302,6 +302,7 @@ func (r *role) LeaveRole(now int64) {
 	r.a.Advance(now)
 	if r.taken && r.a.failure == nil {
 		r.leaving = true
+		r.a.Writes.ReturnLoans()
 		r.askStates(func(context uint32) wire.Body { return &wire.RestAI{Context: context, AI: r.ai, Turn: r.turn} })
 	}
 }

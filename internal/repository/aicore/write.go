@@ -20,6 +20,9 @@ func (a *AI) SendWrite(w *repository.Write) {
 			w.Done = append(w.Done, func(err error) { a.creations.answered(o, mayGo, err) })
 		} else if w.Ops[i].Kind == repository.OpMove {
 			a.mistakes.checkMove(w, &w.Ops[i])
+			if w.OfTick() {
+				a.steps.behind = o.ID
+			}
 		}
 	}
 	if a.failure != nil {
@@ -243,6 +246,17 @@ func (t *tickSets) close() {
 	}
 }
 
+// keep returns a copy of a set.
+func (t *tickSets) keep(set fields.Map) fields.Map {
+	if cap(t.values)-len(t.values) < len(set) {
+		t.values = make([]byte, 0, max(valuesChunk, len(set)))
+	}
+
+	at := len(t.values)
+	t.values = append(t.values, set...)
+	return slices.Clip(t.values[at:])
+}
+
 // sendInTick sends a copy of a set to the State of a shard.
 func (l *clusterLink) sendInTick(shard do.Partition, set wire.Set, phase wire.Phase) {
 	t, i := &l.ticks, 0
@@ -256,22 +270,19 @@ func (l *clusterLink) sendInTick(shard do.Partition, set wire.Set, phase wire.Ph
 		t.open = append(t.open, openSets{shard: shard, body: &wire.SetEach{Sets: make([]wire.Set, 0, t.expect), Phase: phase}})
 		l.out.SendTo(do.ObjectChannel(set.DO), l.channel, t.open[i].body)
 	}
-	size := len(set.Fields)
-	if cap(t.values)-len(t.values) < size {
-		t.values = make([]byte, 0, max(valuesChunk, size))
+	if phase != stepPhase && set.Serial == 0 {
+		l.steps.behind = set.DO
 	}
-	at := len(t.values)
-	t.values = append(t.values, set.Fields...)
-	set.Fields = t.values[at : at+size : at+size]
+	set.Fields = t.keep(set.Fields)
 	open := &t.open[i]
 	open.body.Sets = append(open.body.Sets, set)
-	if open.bytes += setSize + size; open.bytes >= setEachMost {
+	if open.bytes += setSize + len(set.Fields); open.bytes >= setEachMost {
 		t.close()
 	}
 }
 
 // SendInLane implements repository.laneSender.
-func (a *AI) SendInLane(context, after uint32, p *repository.Op, ofTick bool) bool {
+func (a *AI) SendInLane(context, after, borrow uint32, p *repository.Op, ofTick bool) bool {
 	id := p.Object.ID
 	if a.failure != nil || a.reloads.away || !a.Shards.Known(id) {
 		return false
@@ -286,7 +297,7 @@ func (a *AI) SendInLane(context, after uint32, p *repository.Op, ofTick bool) bo
 	}
 
 	sum := had(p, p.Fields)
-	set := wire.Set{Context: context, DO: id, Fields: a.patched(p, sum), Had: sum, After: after}
+	set := wire.Set{Context: context, DO: id, Fields: a.patched(p, sum), Had: sum, After: after, Borrow: borrow}
 	a.sendInTick(a.Shards.Of(id), set, phase)
 	return true
 }

@@ -3,6 +3,7 @@ package games
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -37,6 +38,23 @@ func withInputs(seed uint64) Game {
 	game.Beats = seed%2 == 0
 
 	return game
+}
+
+// TestGamesWithDirectSteps plays them while these steps bypass the States.
+func TestGamesWithDirectSteps(t *testing.T) {
+	playGames(t, func(seed uint64) Game {
+		game := withInputs(seed)
+		game.DirectSteps = true
+
+		for i, step := range game.Steps {
+			if steer, ok := step.(Steer); ok {
+				steer.Strolls = true
+				game.Steps[i] = steer
+			}
+		}
+
+		return game
+	})
 }
 
 // Stick is a hero's input.
@@ -75,6 +93,19 @@ type steering struct {
 	hero      *Hero
 	predictor *client.Predictor[Body, Stick]
 	want      Body // Shoves has only those that were confirmed
+
+	walkedAt []time.Time // when each plain step was given
+	excused  uint32      // so many of them may have been taken back
+}
+
+// mayTakeBack excuses the steps that the State may lack now. That is 100 ms after they were made, and an input can wait
+// for its turn while the game is stuck.
+func (st *steering) mayTakeBack(t *table) {
+	if t.game.DirectSteps && st.hero != nil {
+		recent := slices.DeleteFunc(st.walkedAt, func(at time.Time) bool { return t.w.Now().Sub(at) > 2*time.Second })
+		st.walkedAt = recent
+		st.excused += uint32(len(recent))
+	}
 }
 
 // Steer has a player give one input, and some more. With Pays, one among them moves a token. With Shoved, an operator
@@ -83,9 +114,15 @@ type Steer struct {
 	Player       Player
 	More         int
 	Pays, Shoved bool
+	Strolls      bool // it walks for a moment before, which begins a loan
 }
 
 func (s Steer) take(t *table) {
+	for i := 0; s.Strolls && i < 5; i++ {
+		Steer{Player: s.Player}.take(t)
+		t.w.Advance(35 * time.Millisecond)
+	}
+
 	c := t.login(s.Player)
 	hero, st := client.Find[Hero](c, t.heroes[s.Player]), &t.sessions[s.Player].steering
 	if hero == nil {
@@ -112,6 +149,7 @@ func (s Steer) take(t *table) {
 
 			if in.Order == 0 {
 				st.want.Walked++
+				st.walkedAt = append(st.walkedAt, t.w.Now())
 			}
 		}
 
@@ -138,6 +176,7 @@ func (t *table) shove(hero *Hero, st *steering) {
 		})
 		if err == nil && st.hero == hero {
 			st.want.Shoves++
+			st.mayTakeBack(t)
 		}
 
 		return nil
@@ -177,7 +216,8 @@ func (t *table) checkInputs() {
 			continue
 		}
 
-		if hero.Body.Walked != want.Walked || hero.Body.Shoves < want.Shoves {
+		lacking := want.Walked - hero.Body.Walked // very many if a step has counted twice
+		if lacking > s.steering.excused || hero.Body.Shoves < want.Shoves {
 			t.accuse(stepsDiffer, "%s has %+v, want %+v", s.name, hero.Body, want)
 		}
 

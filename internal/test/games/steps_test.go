@@ -346,6 +346,12 @@ func (s Update) take(t *table) {
 type Kill struct{ Map Map }
 
 func (s Kill) take(t *table) {
+	for _, session := range t.sessions {
+		if session != nil {
+			session.steering.mayTakeBack(t)
+		}
+	}
+
 	t.w.Kill(t.start(int(s.Map)).name)
 	t.processes[s.Map] = nil
 	t.start(int(s.Map))

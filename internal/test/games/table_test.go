@@ -25,6 +25,7 @@ type Game struct {
 	DatabaseLag Millis
 	Homes       [players]Cell // where the heroes first log in
 	Beats       bool          // the agent works in beats after any input
+	DirectSteps bool          // steps and inputs bypass the States
 	InMemory    bool          // see otpdtest.DeliverInMemory
 	Steps       []Step
 }
@@ -123,6 +124,10 @@ func (t *table) setUp(tb testing.TB) {
 	options := []otpdtest.Option{
 		otpdtest.Beats(t.game.Beats), otpdtest.Seed(t.game.Seed), otpdtest.Shards(1 + t.game.MoreShards),
 		otpdtest.Database(t.ledger),
+	}
+
+	if t.game.DirectSteps {
+		options = append(options, otpdtest.DirectSteps())
 	}
 
 	if t.game.InMemory {

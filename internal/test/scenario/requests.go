@@ -32,6 +32,8 @@ import (
 //	query street zones=20,21 / ask street zones=20 dos=avatar1 asker=agent1 / children street
 //	call avatar1 Buy {Item:"hat"} caller=client1 deadline=500ms
 //	seteach avatar1 phase=2/10 (a part of 50 ms), and below it: set avatar1 HP=3 had={HP:5}, whose contexts count from 1
+//	seteach avatar1 borrow=7 / seteach avatar1 report=3 / returnloan avatar1 loan=7 serial=3
+//	step avatar1 at=street/20 life=2 n=1 serial=3 Turn=5
 //	bundle avatar1 durable, and below it: set avatar1 HP=3 had={HP:5} / unset avatar1 Nick / move avatar1 to=street/20 /
 //	  create avatar2 class=Avatar at=street/20 Name=Sam / delete avatar2 / reply client1 Buy {Paid:3} call=1 /
 //	  insert letter1 class=Letter Gold=5 / remove letter1 row=1 / leave avatar1 /
@@ -61,6 +63,10 @@ func (w *World) Request(cmd *Command) (m wire.Message, ok bool, err error) {
 		if one, ok := cmd.Get("to"); ok {
 			to = do.ObjectChannel(w.ID(one))
 		}
+	case *wire.Steps:
+		to, err = w.step(b, cmd)
+	case *wire.ReturnLoan:
+		b.Serial = uint16(cmd.number("serial"))
 	case *wire.AskEntries:
 		to = do.ObjectChannel(b.DOs[0])
 	}
@@ -71,7 +77,7 @@ func (w *World) Request(cmd *Command) (m wire.Message, ok bool, err error) {
 // requests are the messages of the commands. Their arguments are the members of the message, with their names: see fill.
 var requests = map[string]wire.Body{
 	"generate": &wire.Create{}, "activate": &wire.Activate{}, "activated": &wire.GetActivated{}, "unload": &wire.Unload{},
-	"leavehook": &wire.LeaveHook{},
+	"leavehook": &wire.LeaveHook{}, "step": &wire.Steps{}, "returnloan": &wire.ReturnLoan{},
 
 	"delete": &wire.DeleteRAM{}, "deletedisk": &wire.DeleteDisk{}, "deletechildren": &wire.DeleteChildren{},
 	"deletezones": &wire.DeleteZones{}, "deleteai": &wire.DeleteAIObjects{},
@@ -179,7 +185,10 @@ func (w *World) complete(b wire.Body, cmd *Command) (err error) {
 			if err != nil {
 				return err
 			}
-			b.Sets = append(b.Sets, wire.Set{Context: uint32(i + 1), DO: op.DO, Fields: op.Fields, Had: op.Had})
+			b.Sets = append(b.Sets, wire.Set{
+				Context: uint32(i + 1), DO: op.DO, Fields: op.Fields, Had: op.Had,
+				Borrow: cmd.number("borrow"), Serial: uint16(cmd.number("report")),
+			})
 		}
 	case *wire.Bundle:
 		for i := range cmd.Sub {

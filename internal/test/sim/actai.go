@@ -584,6 +584,10 @@ func (a *process) hears(m wire.Message) {
 		switch b := m.Body.(type) {
 		case *wire.Update:
 			a.sees(b.DO)
+		case *wire.Steps:
+			for i := range b.Steps {
+				a.sees(b.Steps[i].DO)
+			}
 		case *wire.EnterLocation:
 			a.sees(b.Entry.DO)
 		case *wire.ChangingLocation:

@@ -21,8 +21,12 @@ func (c *player) actClient() {
 			c.enter()
 			return
 		}
-		if c.w.opts.Crowds && len(c.handles) == 0 {
+		if c.w.opts.crowded() && len(c.handles) == 0 {
 			c.watchCrowd()
+		}
+		if c.w.opts.Bypass && c.w.chance(85) { // most of what else it could do would end a loan
+			c.stroll()
+			return
 		}
 		if c.w.opts.Secrets && c.w.chance(85) {
 			if len(c.handles) < 3 || c.w.chance(10) {

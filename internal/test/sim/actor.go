@@ -122,8 +122,14 @@ func (a *actor) later(mean int64, alive func() bool, act func()) {
 
 // config is the configuration of the repositories.
 func (a *actor) config(side do.Side) repository.Config {
+	var borrowing repository.Borrowing
+	if a.w.opts.Bypass {
+		borrowing = repository.EagerBorrowing()
+	}
+
 	return repository.Config{
 		PartLeast: 1,
+		Borrowing: borrowing,
 		Registry:  a.w.game, Side: side, Random: a.w.rand.Uint64, Timeout: 3 * time.Second,
 		Report: func(err error) { a.w.note(a.name, "report: %v", err) },
 	}
@@ -197,7 +203,11 @@ func (a *process) settle() {
 	a.makePurses()
 	a.vaults = map[do.Partition][]do.ID{}
 	a.begin()
-	a.later(25*ms, a.alive, a.actAI)
+	pause := 25 * ms
+	if a.w.opts.Bypass { // loans need time
+		pause += a.w.within(250 * ms)
+	}
+	a.later(pause, a.alive, a.actAI)
 	a.startTicks()
 }
 
@@ -481,7 +491,7 @@ const zones = 4
 
 // somewhere returns a random location, mostly below a root.
 func (w *world) somewhere() do.Location {
-	if w.opts.Crowds && w.chance(60) {
+	if w.opts.crowded() && w.chance(60) {
 		return w.inCrowd()
 	}
 	switch n := w.rand.IntN(100); {

@@ -67,6 +67,7 @@ type Vault struct {
 	do.Object
 	Gold int64                  `do:"required,broadcast,ownrecv"`
 	Pay  do.Call[Payment, Paid] `do:"clsend"`
+	Glow uint32                 `do:"ram,broadcast,ownrecv,airecv,latest"`
 }
 
 // Payment asks a vault to give gold to another.
@@ -264,6 +265,7 @@ type avatarCL struct {
 	Avatar
 	life
 	predictor *predict.State[Body, Stick]
+	walks     int // how many more inputs player.stroll gives it
 }
 
 type vaultCL struct {

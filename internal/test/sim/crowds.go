@@ -19,7 +19,7 @@ func (a *process) startBustle() {
 		}
 
 		for _, x := range repository.FindAll[Avatar](&a.ai.State) {
-			if a.w.chance(80) {
+			if a.w.chance(80) && (!a.w.opts.Bypass || a.w.chance(2)) { // or no loan would last
 				x.Look++
 			}
 		}
@@ -30,7 +30,10 @@ func (a *process) startBustle() {
 	})
 }
 
-// inCrowd returns one of the two zones in which most objects and interests are, with Options.Crowds.
+// crowded reports whether most objects and interests are in two zones.
+func (o *Options) crowded() bool { return o.Crowds || o.Bypass }
+
+// inCrowd returns one of these zones.
 func (w *world) inCrowd() do.Location {
 	return do.Location{Parent: do.WellKnown(10), Zone: do.Zone(1 + w.rand.IntN(2))}
 }

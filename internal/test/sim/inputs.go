@@ -117,7 +117,7 @@ type published struct {
 	version do.Version
 	input   uint32
 	value   string
-	again   bool // by a standby, at its promotion
+	again   bool // by a standby, at its promotion, or at the end of a loan
 }
 
 type strideKey struct {
@@ -140,12 +140,16 @@ func (w *world) observeInputs(from do.Channel, u *wire.Update) {
 		return
 	}
 	key := strideKey{u.DO, u.Version.Inc}
-	now := published{u.Version, parseBody(value).Input, string(value), w.promoting && from.Kind == do.KindObject && u.Latest}
+	again := (w.promoting || w.opts.Bypass) && from.Kind == do.KindObject && u.Latest
+	now := published{u.Version, parseBody(value).Input, string(value), again}
 	if slices.Contains(w.strides[key], now) {
 		return // for another receiver
 	}
 	for _, other := range w.strides[key] {
 		if now.input == other.input && now.again && now.value == other.value {
+			continue
+		}
+		if now.input == other.input && w.tellings.drifted[parseBody(value).Path] { // a tick has moved it, without an input
 			continue
 		}
 		if now.version.Compare(other.version) != cmp.Compare(now.input, other.input) {
@@ -200,6 +204,9 @@ func (t truth) judgeInputs() {
 func (a *process) startTicks() {
 	if a.w.opts.Crowds {
 		a.startBustle()
+	}
+	if a.w.opts.Bypass {
+		a.startDrift()
 	}
 	if a.ai.Config.Registry == a.w.tickedGame { // it goes on after the play, until all inputs are used
 		repository.TickEach(&a.ai.State, 50*time.Millisecond, takeInputs)
@@ -289,7 +296,7 @@ func (a *process) tickCoffers(ctx context.Context) {
 
 // tickLooks now and then changes a latest field of most avatars that are here, as a game loop moves all that it runs.
 func (a *process) tickLooks() {
-	if !a.w.chance(40) {
+	if !a.w.chance(40) || (a.w.opts.Bypass && a.w.chance(80)) {
 		return
 	}
 	for _, x := range repository.FindAll[Avatar](&a.ai.State) {

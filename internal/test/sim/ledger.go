@@ -180,6 +180,7 @@ func (w *world) observeSent(from *participant, m wire.Message) {
 		w.count.TickSets++
 		w.observeSent(from, set)
 	}
+	w.observeBypass(from, m)
 	w.watch.observeMove(from, m)
 	w.told.observe(m)
 	w.tellings.observe(from, m)

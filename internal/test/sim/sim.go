@@ -13,7 +13,7 @@ import (
 
 // Options say what a run is. The zero value of each means its default.
 type Options struct {
-	// Steps is how many messages and frames are handled before the actors stop; default 2,500.
+	// Steps is how many messages and frames are handled before the actors stop; default 2,500, and 6,000 with Bypass.
 	Steps int
 	// Tail is how many lines of the trace a failure shows; default 60.
 	Tail int
@@ -37,6 +37,8 @@ type Options struct {
 	Beats bool
 	// Crowds has players steer more and read small values, grids have detail, and one agent has the least budget.
 	Crowds bool
+	// Bypass has players walk and objects drift, and AIs send these steps straight to the agents.
+	Bypass bool
 }
 
 // Flags adds the options to a command line.
@@ -54,6 +56,7 @@ func (o *Options) Flags(set *flag.FlagSet) {
 	set.BoolVar(&o.Silences, "silences", false, "the database falls silent while handlers wait for it")
 	set.BoolVar(&o.Beats, "beats", false, "agents work in beats after any input")
 	set.BoolVar(&o.Crowds, "crowds", false, "small values, detail by distance and budgets")
+	set.BoolVar(&o.Bypass, "bypass", false, "steps and inputs bypass the States")
 	set.IntVar(&o.Shards, "shards", 0, "a cluster with this `number` of States, 1 to 3; 0: the seed decides")
 	set.IntVar(&o.Rough, "rough", 1, "how many `times` as often as else links are cut and processes end")
 }
@@ -73,6 +76,9 @@ type Report struct {
 
 // Run simulates one cluster. An error wraps ErrInvariant and has the problems; the report is there in any case.
 func Run(seed uint64, opts Options) (Report, error) {
+	if opts.Bypass {
+		opts.Steps = cmp.Or(opts.Steps, 6000)
+	}
 	opts.Steps = cmp.Or(opts.Steps, 2500)
 	opts.Rough = max(opts.Rough, 1)
 	w, err := newWorld(seed, opts)
@@ -221,6 +227,12 @@ type Counters struct {
 	StepsInARow          int `count:"steps behind another one in the lane,rare"`
 	StepsInConflict      int `count:"steps on a value that was replaced,rare"`
 	StepsOfFormerAIs     int `count:"steps that arrived after a change of AI,rare"`
+	StepsDirect          int `count:"steps sent straight to agents,rare"`
+	StepsStored          int `count:"reports of such steps,rare"`
+	InputsDirect         int `count:"inputs sent straight to AIs,rare"`
+	LoansRecalled        int `count:"loans recalled,rare"`
+	LoansInherited       int `count:"loans that a promoted standby has recalled,rare"`
+	ReportsRefused       int `count:"reports refused,rare"`
 	LatestBatches        int `count:"batches of latest values"`
 	TicksPaid            int `count:"payments in ticks"` // that Atomic has sent
 	SpreadVisits         int `count:"visits of ticks in several parts"`

@@ -24,6 +24,9 @@ type tellings struct {
 	list  map[slot][]string             // in the order of telling; not again what was told last
 	owned map[do.Channel]map[do.ID]bool // what somebody was ever told to own
 	plans map[planIn]bool               // see notePlan
+
+	bySerial map[slot][]numberedValue // of the fields that can be lent, ascending
+	drifted  map[uint32]bool          // the paths that ticks have given to bodies
 }
 
 // slot is a field of an object, or its place.
@@ -82,7 +85,7 @@ func entriesOf(b wire.Body) []wire.Entry {
 func (t *tellings) observe(from *participant, m wire.Message) {
 	for _, e := range entriesOf(m.Body) {
 		t.class[e.DO] = t.w.schema.ByNumber(e.Class)
-		t.all(e.DO, e.Fields)
+		t.numbered(e.DO, e.Version, e.Serial, e.Fields)
 		t.one(slot{e.DO, placeSlot}, placeText(e.Location))
 		if t.owned[e.Owner] == nil {
 			t.owned[e.Owner] = map[do.ID]bool{}
@@ -92,7 +95,7 @@ func (t *tellings) observe(from *participant, m wire.Message) {
 	switch b := m.Body.(type) {
 	case *wire.Update:
 		t.w.observeInputs(m.From, b)
-		t.all(b.DO, b.Fields)
+		t.numbered(b.DO, b.Version, b.Serial, b.Fields)
 		t.notePlan(b.DO)
 	case *wire.SendFields:
 		t.all(b.DO, b.Fields)

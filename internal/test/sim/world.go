@@ -133,9 +133,11 @@ func newWorld(seed uint64, opts Options) (*world, error) {
 			w: w, lives: map[do.ID][]*phase{}, owned: map[do.Channel][]*phase{}, shown: map[string][]showing{},
 		}
 	}
-	if opts.Dungeons || opts.Secrets || opts.Crowds {
+	if opts.Dungeons || opts.Secrets || opts.crowded() {
 		w.policy, w.befriended = clientagent.InterestAny, map[tie]bool{}
 	}
+	w.tellings.bySerial = map[slot][]numberedValue{}
+	w.tellings.drifted = map[uint32]bool{}
 	w.drawShards(seed, opts.Shards)
 	if err := w.build(); err != nil {
 		return nil, fmt.Errorf("sim: build the cluster: %w", err)

@@ -1,0 +1,70 @@
+package messagedirector
+
+import (
+	"slices"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/bypass"
+	"github.com/otpd/otpd/wire"
+)
+
+// One wire.Steps stands for the updates of many objects in many locations. Agents and AIs of this process get it as it
+// is. Another node gets only the steps that it has subscribed to. Any other receiver, such as an AI process of an
+// earlier release, gets what it always did: an Update for each value that a State has stored.
+
+// ReadSteps says that a participant understands wire.Steps. It must be called before the first subscription.
+func ReadSteps(p *Participant) { p.member.readsSteps = true }
+
+// putSteps puts steps into the inbox of a receiver, and reports whether that has just exceeded its limit.
+func (s *sending) putSteps(r *Member, m *wire.Message, b *wire.Steps, sender *Member) (overflow bool) {
+	put := func(m *wire.Message) bool { return r.inbox.put(m, weight(&s.scale, m), &s.clock, sender) }
+
+	switch {
+	case r.readsSteps && !r.peer:
+		return put(m)
+	case r.readsSteps:
+		part := *m
+		part.Body = &wire.Steps{Steps: s.stepsFor(r, m.To, b.Steps), Stored: b.Stored, Phase: b.Phase}
+		return put(&part)
+	case !b.Stored:
+		return false
+	}
+
+	for _, step := range s.stepsFor(r, m.To, b.Steps) {
+		to := []do.Channel{m.To[step.At]}
+		if step.Owner != 0 {
+			to = append(to, m.To[step.Owner])
+		}
+		if full := put(&wire.Message{To: to, From: m.From, Body: new(bypass.Update(&step))}); full {
+			return true
+		}
+	}
+	return false
+}
+
+// stepsFor returns the steps to whose location or owner a member has subscribed.
+func (s *sending) stepsFor(r *Member, to []do.Channel, steps []wire.Step) []wire.Step {
+	unwanted := func(step wire.Step) bool {
+		if int(max(step.At, step.Owner)) >= len(to) {
+			return true
+		}
+
+		table := s.router.table
+		return !table.subscribes(r, to[step.At]) && (step.Owner == 0 || !table.subscribes(r, to[step.Owner]))
+	}
+
+	if !slices.ContainsFunc(steps, unwanted) {
+		return steps
+	}
+	return slices.DeleteFunc(slices.Clone(steps), unwanted)
+}
+
+// subscribes reports whether a member gets what is sent to a channel. Any goroutine may call it.
+func (t *Table) subscribes(m *Member, c do.Channel) bool {
+	if slices.Contains(t.exact.lookup(c), m) {
+		return true
+	}
+
+	ranges := t.ranges[c.Kind%kinds].Load()
+	return ranges != nil && slices.Contains(ranges.find(c), m)
+}

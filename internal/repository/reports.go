@@ -1,0 +1,138 @@
+package repository
+
+import (
+	"slices"
+	"time"
+
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/bypass"
+)
+
+// With a loan, a step goes to the agents, and the State is owed its value. A report pays that: it is a set in the lane
+// like that of a tick, only later, and for several steps. Whatever books the object's sets sends its report first.
+
+const (
+	// reportAfter is for how long the State may lack a step.
+	reportAfter = int64(100 * time.Millisecond)
+	// reportEarly is how much sooner a report may leave, in a round that takes place anyway.
+	reportEarly = int64(10 * time.Millisecond)
+)
+
+// dueReport says when an object's report is due, unless that has been sent already.
+type dueReport struct {
+	o  *Object
+	at int64
+}
+
+// owes reports whether the State lacks a step. l may be nil.
+func (l *loan) owes() bool { return l != nil && len(l.owed) > 0 }
+
+// sendStep sends a step to the agents if its loan allows that now, and reports whether it has. l may be nil.
+func (ls *loans) sendStep(a *Handler, p *Op, l *loan) bool {
+	s := ls.s
+	if l == nil || l.stage != loanReady || s.Writes.lane.at(l.lastSet) != nil {
+		return false
+	}
+	if len(a.timers) > 0 { // they wait until the State has applied the handler
+		return false
+	}
+
+	serial := max(l.serial+1, 1) // 0 stands for none
+	if serial-l.confirmed > bypass.MaxAhead {
+		return false
+	}
+
+	if !l.owes() {
+		l.replaced = append(l.replaced[:0], p.Old[0].Value...)
+		l.reportAt = s.now + reportAfter
+		ls.due = append(ls.due, dueReport{p.Object, l.reportAt})
+		ls.reportLater()
+	}
+	l.owed = append(l.owed[:0], p.Fields...)
+	l.serial = serial
+	l.shown = serial
+	l.usedAt = s.now
+
+	ls.port.SendStep(p.Object, serial, p.Fields, a.tick != nil)
+	return true
+}
+
+// report sends the State the step that it is owed, if any. o may be nil.
+func (o *Object) report() {
+	if o == nil || !o.loan.owes() {
+		return
+	}
+
+	l, ws := o.loan, &o.s.Writes
+	p := &ws.loans.op
+	*p = Op{Kind: OpSet, Object: o, Fields: l.owed, Old: append(p.Old[:0], OldValue{l.field, l.replaced})}
+	l.owed = l.owed[:0]
+
+	context := ws.s.Requests.next(0)
+	ws.noteInLaneBelow(o)
+	ws.loans.port.SendReport(context, l.shown, p)
+	ws.addToLane(laneSet{context: context, tick: &ws.loans.reporter}, p)
+	p.Object = nil
+}
+
+// ReportDue sends the reports that are due, or nearly so. It is called at the end of each round.
+func (ws *writes) ReportDue() { ws.loans.reportUntil(ws.s.now + reportEarly) }
+
+func (ls *loans) reportAll() { ls.reportUntil(endOfTime) }
+
+func (ls *loans) reportUntil(until int64) {
+	n := 0
+	for ; n < len(ls.due) && ls.due[n].at <= until; n++ {
+		if r := ls.due[n]; r.o.loan.reportAt == r.at {
+			r.o.report()
+		}
+	}
+	if n == 0 {
+		return
+	}
+
+	ls.due = slices.Delete(ls.due, 0, n)
+	ls.s.Timers.Stop(ls.reportTimer)
+	ls.reportTimer = nil
+	ls.reportLater()
+}
+
+// reportLater sees to it that there is a round when the next report is due. The report then follows a tick that is due
+// at the same time.
+func (ls *loans) reportLater() {
+	if ls.reportTimer == nil && len(ls.due) > 0 {
+		ls.reportTimer = ls.s.Timers.Add(ls.due[0].at, 0, func() {})
+	}
+}
+
+// applied notes what an applied op has done to the serial of a borrowed object. now is as in wire.Done, or 0.
+func (p *Op) applied(now uint16) {
+	if p.Object == nil || p.Object.loan == nil {
+		return
+	}
+
+	latest := func(x OldValue) bool { return x.Field.Keywords.Has(fields.Latest) }
+	if p.Kind == OpMove || slices.ContainsFunc(p.Old, latest) {
+		p.Object.loan.confirm(now)
+	}
+}
+
+// refused is told of each write that has failed. Viewers may have seen the steps of a report, so its loan ends, and the
+// State corrects them.
+func (ls *loans) refused(w *Write) {
+	for i := range w.Ops {
+		w.Ops[i].applied(0) // a commit may have been applied all the same
+	}
+
+	if w.tick == &ls.reporter {
+		ls.s.Scheduler.Enqueue(Runnable{Step: w.Lead().Recall})
+	}
+}
+
+// endLoan is called when an object leaves the table. Only its row may still want the last step.
+func (o *Object) endLoan() {
+	if l := o.loan; l.owes() && !l.field.Keywords.Has(fields.DB) {
+		l.owed = nil
+	}
+	o.returnLoan()
+}

@@ -1,0 +1,38 @@
+package sim
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestBypass simulates worlds in which steps and inputs bypass the States, until loans have met a recall, a refusal
+// and a failover.
+func TestBypass(t *testing.T) {
+	worlds := uint64(40)
+	if testing.Short() {
+		worlds = 8
+	}
+
+	var sum Counters
+	for s := uint64(1); s <= worlds || min(sum.InputsDirect, sum.LoansInherited, sum.ReportsRefused) == 0; s++ {
+		require.Less(t, s, uint64(200), "one of them never happens")
+
+		opts := Options{Bypass: true, Beats: s%5 == 0, Crowds: s%3 == 0}
+		r, err := Run(s, opts)
+		require.NoError(t, err, "go run ./internal/test/sim/cmd/simulate -bypass -beats=%t -crowds=%t -seed %d",
+			opts.Beats, opts.Crowds, s)
+		sum.Add(r.Counters)
+	}
+
+	require.Greater(t, sum.StepsDirect, sum.StepsStored)
+	require.Positive(t, sum.StepsStored)
+}
+
+func TestNoStepBypassesInAGameWithHiddenObjects(t *testing.T) {
+	for s := range uint64(3) {
+		r, err := Run(s+1, Options{Bypass: true, Secrets: true})
+		require.NoError(t, err)
+		require.Zero(t, r.Counters.StepsDirect)
+	}
+}
