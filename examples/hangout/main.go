@@ -1,0 +1,76 @@
+// Hangout is the server of a social world, with districts, houses, friends and whispers. docs/games/social.md explains
+// its code. It has no page: its tests play it.
+package main
+
+import (
+	"context"
+	"errors"
+
+	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/server"
+	"github.com/otpd/otpd/uberdog"
+	"github.com/otpd/otpd/uberdog/auth"
+	"github.com/otpd/otpd/uberdog/auth/accounts"
+)
+
+type none = struct{}
+
+// game is what the handlers share.
+type game struct {
+	capacity uint32 // avatars in one district
+	repo     *ai.Repository
+	accounts *accounts.AuthUD
+}
+
+func main() {
+	g := &game{capacity: 50}
+	server.Main(g.program())
+}
+
+func (g *game) program() server.Game {
+	return server.Game{Name: "hangout", Classes: g.classes, Start: g.start, Restore: g.openDistricts}
+}
+
+func (g *game) classes(r *do.Registry) error {
+	return errors.Join(
+		auth.Register(r), accounts.Register(r),
+		r.Class(District{}), r.Class(House{}), r.Class(Furniture{}),
+		r.UberDOG(gateID, Gate{}, false),
+		r.Behave(func() *GateUD { return &GateUD{game: g} }),
+		r.Behave(func() *AvatarAI { return &AvatarAI{game: g} }),
+		r.Behave(func() *ProfileAI { return &ProfileAI{game: g} }),
+	)
+}
+
+func (g *game) start(repo *ai.Repository) (err error) {
+	g.repo = repo
+	g.accounts, err = accounts.Serve(repo, accounts.Config{Guests: true, Objects: g.login})
+	if err != nil {
+		return err
+	}
+	return uberdog.Serve(repo, gateID, &GateUD{game: g})
+}
+
+// login loads the player's profile. The avatar follows when the player calls Gate.Enter.
+func (g *game) login(ctx context.Context, who auth.Identity) ([]ai.Place, error) {
+	rows, err := ai.Query[Profile](ctx, g.repo, "Account", who.Account, 1)
+	if err != nil {
+		return nil, err
+	}
+	if len(rows) > 0 {
+		return []ai.Place{{ID: rows[0].ID}}, nil
+	}
+
+	// A new player gets three rows, in one transaction.
+	house, err := ai.Insert(g.repo, &House{Account: who.Account})
+	if err != nil {
+		return nil, err
+	}
+	profile, err := ai.Insert(g.repo, &Profile{Account: who.Account, Name: who.Name, House: house})
+	if err != nil {
+		return nil, err
+	}
+	_, err = ai.Insert(g.repo, &Avatar{Account: who.Account, Profile: profile, Coins: 30})
+	return []ai.Place{{ID: profile}}, err
+}
