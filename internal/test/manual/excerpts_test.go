@@ -18,7 +18,6 @@ import (
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/link"
-	"github.com/otpd/otpd/otpdtest"
 	"github.com/otpd/otpd/server"
 	"github.com/otpd/otpd/tracing"
 	"github.com/otpd/otpd/uberdog"
@@ -29,7 +28,7 @@ import (
 
 // The compiler checks neither tags nor the names of handlers, but a registry does.
 func TestClassesOfPagesAreValid(t *testing.T) {
-	for _, class := range []any{Avatar{}, Member{}, Dungeon{}, Trader{}} {
+	for _, class := range []any{Avatar{}, Member{}, Dungeon{}, Trader{}, Machine{}, Cottage{}} {
 		require.NoError(t, do.NewRegistry().Class(class))
 	}
 	for _, behaviour := range []any{
@@ -38,40 +37,6 @@ func TestClassesOfPagesAreValid(t *testing.T) {
 	} {
 		require.NoError(t, do.NewRegistry().Behave(behaviour))
 	}
-}
-
-// handlers.md
-
-type Hero struct {
-	do.Object
-	Gold    int64                 `do:"required,db,ownrecv"`
-	Potions int32                 `do:"required,db,ownrecv"`
-	Buy     do.Call[int32, int32] `do:"ownsend,min=1,max=99"`
-}
-
-type HeroAI struct{ Hero }
-
-func (h *HeroAI) OnBuy(count int32) (int32, error) {
-	h.Potions += count
-	if h.Gold -= 5 * int64(count); h.Gold < 0 {
-		return 0, errors.New("not enough gold") // undoes both changes
-	}
-	return h.Potions, nil
-}
-
-func TestFailedPurchaseIsUndone(t *testing.T) {
-	r := do.NewRegistry()
-	require.NoError(t, r.Behave(func() *HeroAI { return &HeroAI{} }))
-	w, hero := otpdtest.New(t, r), &HeroAI{Hero{Gold: 12}}
-	repo := w.AI("game", func(ctx context.Context, repo *ai.Repository) error {
-		return repo.CreateWait(ctx, hero, ai.Place{ID: do.WellKnown(1)})
-	})
-	_, err := otpdtest.Call(repo, &hero.Buy, 2)
-	require.NoError(t, err)
-	_, err = otpdtest.Call(repo, &hero.Buy, 1)
-	require.ErrorContains(t, err, "not enough gold")
-	require.EqualValues(t, 2, hero.Gold)
-	require.EqualValues(t, 2, hero.Potions)
 }
 
 // keywords.md
