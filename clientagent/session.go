@@ -9,7 +9,8 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// session is what the agent knows of one client, except for the connection. The session ends with the connection.
+// session is what the agent knows of one client, except for the connection. A session outlives a lost connection
+// for a while, so that the client can resume it.
 type session struct {
 	conn connection // first, so that its hot fields share cache lines
 	env  *env

@@ -13,7 +13,7 @@ import (
 // through Step, and all output to clients leaves through Flush. It must be used by one goroutine at a time.
 //
 // State itself passes each message to the part that it concerns, and begins and ends sessions. Each part refers only to
-// parts above it in this list.
+// parts above it in this list, except for waiting and moving, which hold the whole State.
 type State struct {
 	env
 	output      output

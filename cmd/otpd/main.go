@@ -22,7 +22,8 @@ import (
 	"github.com/otpd/otpd/internal/version"
 )
 
-// cli is the command line. Each command's Run is in the file with its name.
+// cli is the command line. Most commands are in the file with their name. For the others, search for the type: drain
+// is in status.go, replay in run.go, and several small ones are in tools.go.
 type cli struct {
 	New        newCmd        `cmd:"" help:"Create a game from a template."`
 	Dev        devCmd        `cmd:"" help:"Run the game in this folder, and reload it at each save."`
