@@ -8,9 +8,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
-	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/otpd/otpd/internal/rawio"
 )
 
 // promptWrites writes to a TCP connection without waiting. TLS holds a lock while it writes, and the agent must not wait for that because a
@@ -70,19 +71,15 @@ func (w *promptWrites) close() {
 
 // some writes until the system has no room, and returns what is left.
 func (w *promptWrites) some(p []byte) []byte {
-	for len(p) > 0 && w.err == nil {
-		// It never waits, so Go need not know of it, and does not hand the processor to another thread if it takes 20 µs.
-		n, _, err := unix.RawSyscall6(unix.SYS_SENDTO, w.fd, uintptr(unsafe.Pointer(&p[0])), uintptr(len(p)), unix.MSG_NOSIGNAL|unix.MSG_DONTWAIT, 0, 0)
-		switch {
-		case err == 0:
-			p = p[n:]
-		case err == unix.EAGAIN:
-			return p
-		case err != unix.EINTR:
-			w.err = err
-		}
+	if w.err != nil {
+		return p
 	}
-	return p
+
+	n, errno := rawio.Send(w.fd, p)
+	if errno != 0 && errno != unix.EAGAIN {
+		w.err = errno
+	}
+	return p[n:]
 }
 
 // Write takes all of p, or fails.

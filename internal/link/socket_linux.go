@@ -8,9 +8,10 @@ import (
 	"runtime"
 	"syscall"
 	"time"
-	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/otpd/otpd/internal/rawio"
 )
 
 // tcpRoundTrip ignores errors: a connection that has just closed has no round trip.
@@ -154,18 +155,18 @@ func (w *promptWrites) Read(p []byte) (int, error) {
 	if w.closed {
 		return 0, net.ErrClosed
 	}
-	n, _, errno := unix.RawSyscall6(unix.SYS_RECVFROM, w.fd, uintptr(unsafe.Pointer(&p[0])), uintptr(len(p)), unix.MSG_DONTWAIT, 0, 0)
-	w.cutShort = errno == 0 && int(n) == len(p)
+	n, errno := rawio.Receive(w.fd, p)
+	w.cutShort = errno == 0 && n == len(p)
 	switch {
-	case errno == unix.EAGAIN || errno == unix.EINTR:
+	case errno == unix.EAGAIN:
 		return 0, errNothing
 	case errno != 0:
 		return 0, os.NewSyscallError("read", errno)
 	case n == 0:
 		return 0, io.EOF
-	case int(n) < len(p):
+	case n < len(p):
 		w.readable = 0
 	}
-	w.readable -= int(n)
-	return int(n), nil
+	w.readable -= n
+	return n, nil
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/authority"
+	"github.com/otpd/otpd/internal/rawio"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -137,7 +138,7 @@ func (dialer) Dial(network, address string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return impatient{c}, nil
+	return impatient{rawio.Wrap(c)}, nil
 }
 
 type impatient struct{ net.Conn }

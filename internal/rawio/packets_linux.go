@@ -1,0 +1,132 @@
+package rawio
+
+import (
+	"encoding/binary"
+	"net"
+	"os"
+	"strconv"
+	"syscall"
+	"unsafe"
+
+	"golang.org/x/net/ipv4"
+	"golang.org/x/sys/unix"
+)
+
+// maxPackets is the most packets of one read. quic-go asks for as many.
+const maxPackets = 8
+
+// PacketReader reads several packets from a UDP socket at once, over IPv4 or IPv6. One goroutine may use it at a time.
+type PacketReader struct {
+	raw   syscall.RawConn
+	zones map[uint32]string // the names of network interfaces, by index
+
+	// The arguments and results of the present call.
+	headers [maxPackets]mmsghdr
+	vectors [maxPackets]unix.Iovec
+	names   [maxPackets]unix.RawSockaddrInet6 // an IPv4 address fits, too
+	room, n int
+	errno   unix.Errno
+
+	// Both make the call. They are created once, so that a read does not allocate them.
+	once func(fd uintptr)
+	try  func(fd uintptr) (done bool)
+}
+
+// mmsghdr is the struct of recvmmsg(2).
+type mmsghdr struct {
+	unix.Msghdr
+	length uint32
+}
+
+// NewPacketReader returns a reader of the socket.
+func NewPacketReader(udp *net.UDPConn) *PacketReader {
+	r := &PacketReader{zones: map[uint32]string{}}
+	r.raw, _ = udp.SyscallConn() // fails only for nil
+
+	r.once = func(fd uintptr) { r.n, r.errno = call(unix.SYS_RECVMMSG, fd, unsafe.Pointer(&r.headers), r.room, 0) }
+	r.try = func(fd uintptr) bool {
+		r.once(fd)
+		return r.errno != unix.EAGAIN
+	}
+	return r
+}
+
+// Read waits for packets until the socket's deadline, and returns their number. Each message must have one buffer.
+func (r *PacketReader) Read(ms []ipv4.Message) (int, error) {
+	r.prepare(ms)
+	if err := r.raw.Read(r.try); err != nil {
+		return 0, err
+	}
+	return r.results(ms)
+}
+
+// ReadNow is like Read, but returns 0 if no packet has arrived, and ignores the deadline.
+func (r *PacketReader) ReadNow(ms []ipv4.Message) (int, error) {
+	r.prepare(ms)
+	if err := r.raw.Control(r.once); err != nil {
+		return 0, err
+	}
+	return r.results(ms)
+}
+
+func (r *PacketReader) prepare(ms []ipv4.Message) {
+	r.room = min(len(ms), maxPackets)
+	for i := range r.room {
+		m, h, v := &ms[i], &r.headers[i], &r.vectors[i]
+		v.Base = unsafe.SliceData(m.Buffers[0])
+		v.SetLen(len(m.Buffers[0]))
+
+		h.Msghdr = unix.Msghdr{
+			Name: (*byte)(unsafe.Pointer(&r.names[i])), Namelen: unix.SizeofSockaddrInet6,
+			Iov: v, Iovlen: 1, Control: unsafe.SliceData(m.OOB),
+		}
+		h.SetControllen(len(m.OOB))
+	}
+}
+
+func (r *PacketReader) results(ms []ipv4.Message) (int, error) {
+	if r.errno != 0 && r.errno != unix.EAGAIN {
+		return 0, &net.OpError{Op: "read", Net: "udp", Err: os.NewSyscallError("recvmmsg", r.errno)}
+	}
+
+	for i := range r.n {
+		m, h := &ms[i], &r.headers[i]
+		m.N = int(h.length)
+		m.NN = int(h.Controllen)
+		m.Flags = int(h.Flags)
+		m.Addr = r.address(&r.names[i])
+	}
+	return r.n, nil
+}
+
+// address converts a sender's address, with one allocation.
+func (r *PacketReader) address(name *unix.RawSockaddrInet6) *net.UDPAddr {
+	var a struct {
+		net.UDPAddr
+		ip [net.IPv6len]byte
+	}
+	a.Port = int(binary.BigEndian.Uint16((*[2]byte)(unsafe.Pointer(&name.Port))[:]))
+
+	if name.Family == unix.AF_INET {
+		a.IP = append(a.ip[:0], (*unix.RawSockaddrInet4)(unsafe.Pointer(name)).Addr[:]...)
+	} else {
+		a.IP = append(a.ip[:0], name.Addr[:]...)
+		a.Zone = r.zone(name.Scope_id)
+	}
+	return &a.UDPAddr
+}
+
+// zone names the interface of a link-local address. Other addresses have index 0, and no zone.
+func (r *PacketReader) zone(index uint32) string {
+	name, known := r.zones[index]
+	if known || index == 0 {
+		return name
+	}
+
+	name = strconv.Itoa(int(index))
+	if found, err := net.InterfaceByIndex(int(index)); err == nil {
+		name = found.Name
+	}
+	r.zones[index] = name
+	return name
+}
