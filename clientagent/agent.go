@@ -67,6 +67,8 @@ type Agent struct {
 	grace time.Duration
 	pool  *Pool // nil if NewAgent was called directly
 
+	packets heldPackets
+
 	// Sent by other goroutines, received by run.
 	opened  chan *peer
 	input   chan timed
@@ -131,6 +133,8 @@ func NewAgent(cfg AgentConfig) (*Agent, error) {
 	a.pace.divide(cfg.Workers)
 	a.inputs.workers = cfg.Workers
 	a.polling.resume = make(chan struct{}, 1)
+	a.packets = link.NewBeat(cfg.Listener)
+	a.reading.oneCore = func() bool { return runtime.GOMAXPROCS(0) == 1 }
 	a.stats.Store(&Stats{})
 	a.SetPerAddress(cfg.PerAddress)
 	return a, nil
@@ -202,6 +206,7 @@ func (a *Agent) loop(ctx context.Context) error {
 	a.reading.timer = time.NewTimer(time.Hour)
 	defer a.reading.timer.Stop()
 	defer messagedirector.AnnounceBeat(a.cfg.Director, 0)
+	defer func() { a.packets.Set(false) }()
 	for {
 		a.followBeat()
 		prompt := input

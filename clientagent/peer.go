@@ -181,8 +181,7 @@ func (p *peer) readDatagrams() {
 		now := clock().UnixNano()
 		if ping := onlyPing(b); ping != nil {
 			if allowed.take(1, pings, pings, now) {
-				pong := wire.AppendFrame(nil, &wire.ClientPong{T1: ping.T1, T2: now, T3: clock().UnixNano()})
-				_ = p.conn.SendDatagram(pong) // may be lost
+				p.pong(ping)
 			}
 			continue
 		}
@@ -190,6 +189,15 @@ func (p *peer) readDatagrams() {
 			return
 		}
 	}
+}
+
+// pong answers a ping by a datagram. The wait for a beat counts as time at the server, not as time in the network.
+func (p *peer) pong(ping *wire.ClientPing) {
+	waited := p.a.packets.Waited(p.conn.RemoteAddr())
+	now := p.a.cfg.Director.Now().UnixNano() // read second, so that T2 is not before the ping's arrival
+
+	pong := &wire.ClientPong{T1: ping.T1, T2: now - int64(waited), T3: now}
+	_ = p.conn.SendDatagram(wire.AppendFrame(nil, pong)) // may be lost
 }
 
 // onlyPing returns the ping in b, or nil if b contains anything else.

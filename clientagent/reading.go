@@ -1,6 +1,7 @@
 package clientagent
 
 import (
+	"net"
 	"runtime"
 	"time"
 
@@ -8,14 +9,25 @@ import (
 )
 
 // This is the shell's part of working in beats (beat.go). Between two beats, what clients send waits in the sockets of
-// the poller, which is parked, and in Agent.input for QUIC and other connections that have a goroutine.
+// the poller, which is parked, in the listener for QUIC, and in Agent.input if a connection's goroutine has read it.
 
 const (
 	// leadLeast is how long before a tick the agent reads if that takes no time. Timers are up to so much late.
 	leadLeast = time.Millisecond
 	// stepsCheck is how often the State is told the time while it waits for the steps of a beat.
 	stepsCheck = 2 * time.Millisecond
+	// Released packets count as processed when no input has come for releaseQuiet, or on one core for releaseYields
+	// turns of the scheduler. quic-go gives no sign of that, and many packets carry no input.
+	releaseQuiet  = 500 * time.Microsecond
+	releaseYields = 3
 )
+
+// heldPackets is a link.Beat, except in tests.
+type heldPackets interface {
+	Set(on bool)
+	Release() int
+	Waited(remote net.Addr) time.Duration
+}
 
 // reading is the timetable of an agent's beats. It is owned by Agent.Run.
 type reading struct {
@@ -24,6 +36,8 @@ type reading struct {
 	began time.Time     // of the last beat
 	takes time.Duration // moving average of how long the reading of a beat takes
 	lead  time.Duration // how long before a tick the next beat is
+
+	oneCore func() bool // Go changes the number of cores when the limit of a container changes
 }
 
 func (r *reading) beats() bool { return r.next != 0 }
@@ -34,6 +48,7 @@ func (a *Agent) followBeat() {
 	if beats := period != 0; beats != r.beats() {
 		a.log.Debug("the beat has changed", "period", period)
 		a.polling.beats.Store(beats)
+		a.packets.Set(beats)
 
 		messagedirector.AnnounceBeat(a.cfg.Director, 0)
 		r.next = 0
@@ -93,8 +108,59 @@ func (r *reading) plan(b *beat, now int64, took time.Duration) {
 	r.lead = lead
 }
 
-// readAll handles what all clients have sent since the last beat. Clients that keep sending cannot prolong it.
+// readAll handles what all clients have sent since the last beat. Clients that keep sending can prolong it by
+// about half a period at most.
 func (a *Agent) readAll() {
+	released := a.packets.Release()
+	a.readPolled()
+	a.readQueued()
+
+	// Input that misses this beat would wait for a second one.
+	end := time.Now().Add(time.Duration(a.state.output.beat.period / 2))
+	for ; released > 0 && time.Now().Before(end); released-- {
+		in, ok := a.awaitReleased()
+		if !ok {
+			return
+		}
+
+		a.take(in)
+		a.route()
+		a.readQueued()
+	}
+}
+
+// awaitReleased returns the next input, or false if the connections seem to have processed all released packets.
+func (a *Agent) awaitReleased() (timed, bool) {
+	if a.reading.oneCore() {
+		a.yieldToReaders()
+		if len(a.input) == 0 {
+			return timed{}, false
+		}
+	}
+
+	select {
+	case in := <-a.input:
+		return in, true
+	case <-time.After(releaseQuiet):
+		return timed{}, false
+	}
+}
+
+// yieldToReaders lets other goroutines run until they add no more to Agent.input, or have filled it.
+func (a *Agent) yieldToReaders() {
+	for quiet := 0; quiet < releaseYields; {
+		before := len(a.input)
+		runtime.Gosched()
+
+		quiet++
+		if len(a.input) != before {
+			quiet = 0
+		}
+	}
+}
+
+// readPolled handles what waits in the sockets of the poller.
+func (a *Agent) readPolled() {
 	q := &a.polling
 	more := q.unpark()
 	for turns := len(a.peers)/pollSlab + 2; more && turns > 0; {
@@ -108,7 +174,10 @@ func (a *Agent) readAll() {
 		}
 		a.route()
 	}
+}
 
+// readQueued handles what waits in Agent.input.
+func (a *Agent) readQueued() {
 	for n := beatReads*len(a.peers) + inputQueue; n > 0 && len(a.input) > 0; {
 		full := len(a.input) == cap(a.input)
 		for waiting := len(a.input); waiting > 0 && len(a.input) > 0; {

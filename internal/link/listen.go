@@ -120,14 +120,14 @@ func Listen(cfg ListenConfig) (_ Listener, err error) {
 
 // quicPort is a UDP socket that is served.
 type quicPort struct {
-	udp net.PacketConn
+	udp *holder
 	tr  *quic.Transport
 	ln  *quic.Listener
 }
 
 func (l *listener) serveQUIC(udp *net.UDPConn) (err error) {
 	cfg := &l.cfg
-	p := quicPort{udp: gather(udp)}
+	p := quicPort{udp: newHolder(udp, l.ctx.Done())}
 	p.tr = &quic.Transport{Conn: p.udp, VerifySourceAddress: proving(cfg.Unproven), ConnectionIDLength: connectionID}
 	if len(cfg.ResetKey) > 0 {
 		key := quic.StatelessResetKey(cfg.ResetKey)
@@ -144,7 +144,7 @@ func (l *listener) serveQUIC(udp *net.UDPConn) (err error) {
 		return errors.Join(err, p.tr.Close(), p.udp.Close())
 	}
 	l.quics = append(l.quics, p)
-	l.wg.Go(func() { l.run(p.ln) })
+	l.wg.Go(func() { l.run(p) })
 	return nil
 }
 
@@ -187,9 +187,9 @@ type listener struct {
 }
 
 // run accepts connections.
-func (l *listener) run(ln *quic.Listener) {
+func (l *listener) run(p quicPort) {
 	for {
-		conn, err := ln.Accept(l.ctx)
+		conn, err := p.ln.Accept(l.ctx)
 		if err != nil {
 			l.cancel() // the socket may have failed: Accept returns that
 			return
@@ -199,6 +199,7 @@ func (l *listener) run(ln *quic.Listener) {
 			continue
 		}
 		l.keep(a)
+		context.AfterFunc(conn.Context(), p.udp.connect(conn.RemoteAddr()))
 		if conn.ConnectionState().TLS.NegotiatedProtocol == l.cfg.Protocol {
 			l.wg.Go(func() { l.open(a) })
 		} else {

@@ -29,8 +29,15 @@ func (*Yielder) Yield() { runtime.Gosched() }
 // Close does nothing.
 func (*Yielder) Close() {}
 
-// gather returns the socket: other systems send one packet with each call.
-func gather(udp *net.UDPConn) net.PacketConn { return udp }
+// holder is the plain socket: other systems send one packet with each call, and hold none for a Beat.
+type holder struct{ *net.UDPConn }
+
+func newHolder(udp *net.UDPConn, _ <-chan struct{}) *holder { return &holder{udp} }
+
+func (*holder) connect(net.Addr) (disconnect func())  { return func() {} }
+func (*holder) addWorkers(_, _ int)                   {}
+func (*holder) release() uint64                       { return 0 }
+func (*holder) waited(net.Addr) (time.Duration, bool) { return 0, false }
 
 // promptWrites exist on Linux only. Elsewhere each write waits.
 type promptWrites struct{ io.ReadWriter }
