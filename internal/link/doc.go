@@ -15,6 +15,8 @@
 //
 // The public package link gives the same listeners and connections to other servers, by [Stream].
 //
+// A busy agent has the packets of QUIC and WebTransport processed together, by a [Beat].
+//
 // [DialAny] takes QUIC, or WebSocket where UDP does not get through.
 //
 // WebSockets also pass through proxies: a reverse proxy in front of the agent ([WebConfig], [ParseURL]), and the one that HTTPS_PROXY names

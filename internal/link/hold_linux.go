@@ -32,7 +32,8 @@ const (
 //
 // It still takes each packet from the kernel as it arrives, which is cheap. So the kernel's buffer does not fill
 // between beats, the time of arrival is known, and these packets pass at once: those of handshakes, those from
-// addresses at which no connection began, and those from exempt addresses. A connection's packets keep their order.
+// addresses at which no connection began, and those from exempt addresses.
+// After the handshake, the packets from one address keep their order.
 type holder struct {
 	*gatherer
 	reader  *rawio.PacketReader // Owned by ReadBatch.
