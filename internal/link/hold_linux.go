@@ -10,8 +10,6 @@ import (
 	"time"
 
 	"golang.org/x/net/ipv4"
-
-	"github.com/otpd/otpd/internal/rawio"
 )
 
 const (
@@ -36,8 +34,8 @@ const (
 // After the handshake, the packets from one address keep their order.
 type holder struct {
 	*gatherer
-	reader  *rawio.PacketReader // Owned by ReadBatch.
-	stopped <-chan struct{}     // closed when quic-go may no longer call ReadBatch
+	reader  *packetReader   // Owned by ReadBatch.
+	stopped <-chan struct{} // closed when quic-go may no longer call ReadBatch
 
 	mu sync.Mutex
 	// Guarded by mu.
@@ -89,7 +87,7 @@ type heldPacket struct {
 
 func newHolder(udp *net.UDPConn, stopped <-chan struct{}) *holder {
 	h := &holder{
-		gatherer: gather(udp).(*gatherer), reader: rawio.NewPacketReader(udp), stopped: stopped,
+		gatherer: gather(udp).(*gatherer), reader: newPacketReader(udp), stopped: stopped,
 		now: time.Now, patience: holdMax, senders: map[netip.AddrPort]*sender{},
 	}
 

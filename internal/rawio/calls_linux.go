@@ -11,6 +11,17 @@ func Receive(fd uintptr, p []byte) (int, unix.Errno) {
 	return call(unix.SYS_RECVFROM, fd, unsafe.Pointer(unsafe.SliceData(p)), len(p), 0)
 }
 
+// Message is struct mmsghdr of recvmmsg(2).
+type Message struct {
+	unix.Msghdr
+	Length uint32
+}
+
+// ReceiveMessages reads several datagrams, and returns their number. It returns EAGAIN if none has arrived.
+func ReceiveMessages(fd uintptr, ms []Message) (int, unix.Errno) {
+	return call(unix.SYS_RECVMMSG, fd, unsafe.Pointer(unsafe.SliceData(ms)), len(ms), 0)
+}
+
 // Send writes as much of p as the socket takes. It returns EAGAIN if there was no room for all of it.
 func Send(fd uintptr, p []byte) (sent int, errno unix.Errno) {
 	for sent < len(p) && errno == 0 {

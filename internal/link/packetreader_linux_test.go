@@ -1,4 +1,4 @@
-package rawio
+package link
 
 import (
 	"net"
@@ -22,7 +22,7 @@ func TestPacketsAreReadAsByPackageIPv4(t *testing.T) {
 			}
 			defer udp.Close()
 
-			r := NewPacketReader(udp)
+			r := newPacketReader(udp)
 			require.NoError(t, r.raw.Control(func(fd uintptr) { // one of the two fits the socket
 				_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_RECVTOS, 1)
 				_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_IPV6, unix.IPV6_RECVTCLASS, 1)
@@ -55,6 +55,6 @@ func TestLinkLocalAddressNamesItsInterface(t *testing.T) {
 	require.NoError(t, err)
 
 	name := unix.RawSockaddrInet6{Family: unix.AF_INET6, Addr: [16]byte{0xfe, 0x80}, Scope_id: uint32(all[0].Index)}
-	r := PacketReader{zones: map[uint32]string{}}
+	r := packetReader{zones: map[uint32]string{}}
 	require.Equal(t, "[fe80::%"+all[0].Name+"]:0", r.address(&name).String())
 }

@@ -1,4 +1,4 @@
-package rawio
+package link
 
 import (
 	"encoding/binary"
@@ -10,20 +10,22 @@ import (
 
 	"golang.org/x/net/ipv4"
 	"golang.org/x/sys/unix"
+
+	"github.com/otpd/otpd/internal/rawio"
 )
 
-// maxPackets is the most packets of one read. quic-go asks for as many.
-const maxPackets = 8
+// readPackets is the most packets of one read. quic-go asks for as many.
+const readPackets = 8
 
-// PacketReader reads several packets from a UDP socket at once, over IPv4 or IPv6. One goroutine may use it at a time.
-type PacketReader struct {
+// packetReader reads several packets from a UDP socket at once, over IPv4 or IPv6. One goroutine may use it at a time.
+type packetReader struct {
 	raw   syscall.RawConn
 	zones map[uint32]string // the names of network interfaces, by index
 
 	// The arguments and results of the present call.
-	headers [maxPackets]mmsghdr
-	vectors [maxPackets]unix.Iovec
-	names   [maxPackets]unix.RawSockaddrInet6 // an IPv4 address fits, too
+	headers [readPackets]rawio.Message
+	vectors [readPackets]unix.Iovec
+	names   [readPackets]unix.RawSockaddrInet6 // an IPv4 address fits, too
 	room, n int
 	errno   unix.Errno
 
@@ -32,18 +34,12 @@ type PacketReader struct {
 	try  func(fd uintptr) (done bool)
 }
 
-// mmsghdr is the struct of recvmmsg(2).
-type mmsghdr struct {
-	unix.Msghdr
-	length uint32
-}
-
-// NewPacketReader returns a reader of the socket.
-func NewPacketReader(udp *net.UDPConn) *PacketReader {
-	r := &PacketReader{zones: map[uint32]string{}}
+// newPacketReader returns a reader of the socket.
+func newPacketReader(udp *net.UDPConn) *packetReader {
+	r := &packetReader{zones: map[uint32]string{}}
 	r.raw, _ = udp.SyscallConn() // fails only for nil
 
-	r.once = func(fd uintptr) { r.n, r.errno = call(unix.SYS_RECVMMSG, fd, unsafe.Pointer(&r.headers), r.room, 0) }
+	r.once = func(fd uintptr) { r.n, r.errno = rawio.ReceiveMessages(fd, r.headers[:r.room]) }
 	r.try = func(fd uintptr) bool {
 		r.once(fd)
 		return r.errno != unix.EAGAIN
@@ -52,7 +48,7 @@ func NewPacketReader(udp *net.UDPConn) *PacketReader {
 }
 
 // Read waits for packets until the socket's deadline, and returns their number. Each message must have one buffer.
-func (r *PacketReader) Read(ms []ipv4.Message) (int, error) {
+func (r *packetReader) Read(ms []ipv4.Message) (int, error) {
 	r.prepare(ms)
 	if err := r.raw.Read(r.try); err != nil {
 		return 0, err
@@ -61,7 +57,7 @@ func (r *PacketReader) Read(ms []ipv4.Message) (int, error) {
 }
 
 // ReadNow is like Read, but returns 0 if no packet has arrived, and ignores the deadline.
-func (r *PacketReader) ReadNow(ms []ipv4.Message) (int, error) {
+func (r *packetReader) ReadNow(ms []ipv4.Message) (int, error) {
 	r.prepare(ms)
 	if err := r.raw.Control(r.once); err != nil {
 		return 0, err
@@ -69,8 +65,8 @@ func (r *PacketReader) ReadNow(ms []ipv4.Message) (int, error) {
 	return r.results(ms)
 }
 
-func (r *PacketReader) prepare(ms []ipv4.Message) {
-	r.room = min(len(ms), maxPackets)
+func (r *packetReader) prepare(ms []ipv4.Message) {
+	r.room = min(len(ms), readPackets)
 	for i := range r.room {
 		m, h, v := &ms[i], &r.headers[i], &r.vectors[i]
 		v.Base = unsafe.SliceData(m.Buffers[0])
@@ -84,14 +80,14 @@ func (r *PacketReader) prepare(ms []ipv4.Message) {
 	}
 }
 
-func (r *PacketReader) results(ms []ipv4.Message) (int, error) {
+func (r *packetReader) results(ms []ipv4.Message) (int, error) {
 	if r.errno != 0 && r.errno != unix.EAGAIN {
 		return 0, &net.OpError{Op: "read", Net: "udp", Err: os.NewSyscallError("recvmmsg", r.errno)}
 	}
 
 	for i := range r.n {
 		m, h := &ms[i], &r.headers[i]
-		m.N = int(h.length)
+		m.N = int(h.Length)
 		m.NN = int(h.Controllen)
 		m.Flags = int(h.Flags)
 		m.Addr = r.address(&r.names[i])
@@ -100,7 +96,7 @@ func (r *PacketReader) results(ms []ipv4.Message) (int, error) {
 }
 
 // address converts a sender's address, with one allocation.
-func (r *PacketReader) address(name *unix.RawSockaddrInet6) *net.UDPAddr {
+func (r *packetReader) address(name *unix.RawSockaddrInet6) *net.UDPAddr {
 	var a struct {
 		net.UDPAddr
 		ip [net.IPv6len]byte
@@ -117,7 +113,7 @@ func (r *PacketReader) address(name *unix.RawSockaddrInet6) *net.UDPAddr {
 }
 
 // zone names the interface of a link-local address. Other addresses have index 0, and no zone.
-func (r *PacketReader) zone(index uint32) string {
+func (r *packetReader) zone(index uint32) string {
 	name, known := r.zones[index]
 	if known || index == 0 {
 		return name
