@@ -50,6 +50,7 @@ func (t *session) measureDistances() {
 		return
 	}
 	t.ration.measured, t.ration.detailed = true, false
+	t.ration.waiting.stale = true
 
 	for _, w := range t.watches {
 		w.remoteness = t.remotenessOf(w)

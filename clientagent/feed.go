@@ -29,6 +29,21 @@ type feed struct {
 	loading []*placeWatch // watches that take no part yet, because their sessions may not see all objects
 	encoded *encoding     // list of those of the present flush
 	rounds  [2]round      // for every second and every fourth tick
+	readers []reader      // one for each of place.watches, at the same index
+}
+
+// reader is what each tick needs of a watch. A crowd has far more watches than fit into the processor's cache, and
+// under a budget most of them only go on waiting.
+type reader struct {
+	conn   *connection
+	putOff bool // the watch is in ration.waiting
+}
+
+// removeReader removes the i-th reader. The last one takes its place.
+func (f *feed) removeReader(i int) {
+	last := len(f.readers) - 1
+	f.readers[i] = f.readers[last]
+	f.readers = slices.Delete(f.readers, last, last+1)
 }
 
 // feedValue is one value in a feed.
@@ -255,8 +270,10 @@ func (q *output) flushFeeds(part *part) {
 	q.owing = keep
 
 	for _, p := range q.feeds {
-		for _, w := range p.watches {
-			if w.behind() && w.rationed() {
+		for i, r := range p.feed.readers {
+			if r.putOff {
+				r.conn.scheduleView()
+			} else if w := p.watches[i]; w.behind() && w.rationed() {
 				q.putOff(w)
 			} else if !w.owed && !q.tellIfDue(part, w) {
 				t := w.session
@@ -278,6 +295,10 @@ func (q *output) flushFeeds(part *part) {
 func (q *output) settleWatch(w *placeWatch) {
 	f := &w.place.feed
 	w.owed = false
+	if !w.closed {
+		f.readers[w.at].putOff = false
+	}
+
 	f.owing--
 	if f.owing == 0 && !f.fresh {
 		q.trimFeed(w.place)

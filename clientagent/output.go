@@ -53,10 +53,11 @@ type output struct {
 	moved     []int       // buffer of trimFeed
 	encodings encodings
 
-	rationed  []*session // sessions whose latest values may have been put off: see ration.go
-	rationsAt int64      // when they are checked next
-	turns     []turn     // result of turnsOf
-	stalled   int64      // for how long the agent was held up so far, which is no fault of any link
+	rationed  []*session    // sessions whose latest values may have been put off: see ration.go
+	rationsAt int64         // when they are checked next
+	turns     turns         // of the session that is being served
+	exempt    []*placeWatch // buffer of tellWithExempt
+	stalled   int64         // for how long the agent was held up so far, which is no fault of any link
 
 	ticks ticks
 	beat  beat

@@ -400,8 +400,8 @@ func (s *State) tickEnd(b *wire.TickEnd) {
 // end notes that a tick has changed objects at a place.
 func (k *ticks) end(p *place, phase wire.Phase) {
 	k.due = true
-	for _, w := range p.watches {
-		c := &w.session.conn
+	for _, r := range p.feed.readers {
+		c := r.conn
 		if c.ticked = k.flushes + 1; phase.Parts > 0 {
 			k.notePart(c, phase)
 		} else if c.rides() {

@@ -2,7 +2,7 @@ package clientagent
 
 import (
 	"cmp"
-	"slices"
+	"math"
 
 	"github.com/otpd/otpd/wire"
 )
@@ -49,8 +49,8 @@ type ration struct {
 	detailed bool // an interest may be on a grid with detail
 	measured bool // the distances of the session's watches are current
 
-	waiting  []*placeWatch // whose feeds were put off
-	listed   bool          // in output.rationed
+	waiting  waitlist
+	listed   bool // in output.rationed
 	servedAt int64
 	markedAt int64 // when the values for this session alone last had their turn
 }
@@ -101,10 +101,22 @@ func (q *output) putOff(w *placeWatch) {
 	if !w.owed {
 		w.owed, w.putOffAt = true, q.now
 		w.place.feed.owing++
-		t.ration.waiting = append(t.ration.waiting, w)
+		w.place.feed.readers[w.at].putOff = true
+		t.ration.waiting.add(w)
 		q.listRationed(t)
 	}
 	t.conn.scheduleView()
+}
+
+// streamWaiting keeps the latest values that wait for a session out of datagrams. It is called when the session gets
+// datagrams, since no repeat was planned for values that could not get lost.
+func (t *session) streamWaiting() {
+	for _, w := range t.watches {
+		w.sure = w.sure || w.behind()
+	}
+	for _, ref := range t.latest {
+		ref.k.streamed |= ref.k.marks
+	}
 }
 
 func (q *output) listRationed(t *session) {
@@ -129,7 +141,7 @@ func (q *output) retryRationed() {
 		}
 
 		q.dropServed(t)
-		if t.conn.closed || len(t.ration.waiting)+len(t.latest) == 0 {
+		if t.conn.closed || t.ration.waiting.n+len(t.latest) == 0 {
 			t.ration.listed = false
 			t.updateRation()
 			continue
@@ -143,24 +155,13 @@ func (q *output) retryRationed() {
 
 // dropServed removes the watches from a ration that are owed nothing any more.
 func (q *output) dropServed(t *session) {
-	r := &t.ration
-	keep := r.waiting[:0]
-	for _, w := range r.waiting {
+	t.ration.waiting.review(func(w *placeWatch) bool {
 		if w.behind() && !t.conn.closed {
-			keep = append(keep, w)
-		} else {
-			q.settleWatch(w)
+			return true
 		}
-	}
-	clear(r.waiting[len(keep):])
-	r.waiting = keep
-}
-
-// turn is a claim on a session's budget.
-type turn struct {
-	watch    *placeWatch // nil: the values for this session alone
-	priority int64
-	near     bool
+		q.settleWatch(w)
+		return false
+	})
 }
 
 // serve sends a rationed session the latest values that are due, as far as its budget goes.
@@ -168,28 +169,59 @@ func (q *output) serve(t *session) {
 	r := &t.ration
 	r.earn(q.now)
 	t.measureDistances()
+	if r.waiting.stale {
+		q.dropServed(t)
+	}
+
 	q.tellWithExempt(t)
 	q.writeLatest(t, 0) // only those of owned objects
 
-	for _, x := range q.turnsOf(t) {
-		room := r.room(x.near)
-		if room <= 0 {
-			q.stats.OverBudget++
-			continue
-		}
+	q.turns.begin(&r.waiting, q.now)
+	if len(t.latest) > 0 {
+		q.serveFeeds(t, q.now-r.markedAt) // marked values rank like a feed at no distance
+		q.serveMarked(t)
+	}
+	q.serveFeeds(t, math.MinInt64)
+}
 
-		before := t.conn.out.size()
-		if x.watch != nil {
-			q.tell(x.watch)
-		} else {
-			q.writeLatest(t, room)
-			r.markedAt = q.now
+// serveFeeds takes the turns above a priority, the most urgent first.
+func (q *output) serveFeeds(t *session, above int64) {
+	for x, w := q.turns.first(); x != nil && x.priority > above; x, w = q.turns.first() {
+		switch {
+		case t.ration.room(x.near) <= 0: // nor is there any for those behind it, which have waited less
+			q.stats.OverBudget += uint64(q.turns.closeLine())
+		case w.behind() && !w.due(q.now):
+			q.turns.keep()
+		default:
+			q.tellAndPay(w)
+			q.settleWatch(w)
+			q.turns.advance()
 		}
-		r.pay(t.conn.out.size() - before)
+	}
+}
+
+// serveMarked sends the values for this session alone, as far as its budget goes.
+func (q *output) serveMarked(t *session) {
+	r := &t.ration
+	room := r.room(true)
+	if room <= 0 {
+		q.stats.OverBudget++
+		return
 	}
 
-	clear(q.turns)
-	q.dropServed(t)
+	before := t.conn.out.size()
+	q.writeLatest(t, room)
+	r.markedAt = q.now
+	r.pay(t.conn.out.size() - before)
+}
+
+// tellAndPay sends a session the rest of a feed, if there is any, and charges its budget.
+func (q *output) tellAndPay(w *placeWatch) {
+	if t := w.session; w.behind() {
+		before := t.conn.out.size()
+		q.tell(w)
+		t.ration.pay(t.conn.out.size() - before)
+	}
 }
 
 // tellWithExempt sends the feeds that are due and have a value which must not wait. The value would otherwise come
@@ -200,7 +232,6 @@ func (q *output) tellWithExempt(t *session) {
 		return
 	}
 
-	q.turns = q.turns[:0]
 	for _, ref := range t.latest {
 		k, bit := ref.k, uint64(1)<<ref.index
 		if k.marks&^k.streamed&bit == 0 {
@@ -211,41 +242,19 @@ func (q *output) tellWithExempt(t *session) {
 		}
 		if w := k.placeWatch(); (r.budget == 0 || (k.owned && w.distance == 0)) && w.due(q.now) {
 			k.marks &^= bit
-			q.turns = append(q.turns, turn{watch: w})
+			q.exempt = append(q.exempt, w)
 		}
 	}
 
-	before := t.conn.out.size()
-	for _, x := range q.turns {
-		if x.watch.behind() {
-			q.tell(x.watch)
+	for _, w := range q.exempt {
+		q.tellAndPay(w)
+		if w.place.feed.readers[w.at].putOff {
+			r.waiting.remove(w)
+			q.settleWatch(w)
 		}
 	}
-	r.pay(t.conn.out.size() - before)
-	clear(q.turns)
-}
-
-// turnsOf returns what is due for a session, the most urgent first. Priority grows with nearness and with the wait, so
-// nothing starves.
-func (q *output) turnsOf(t *session) []turn {
-	r := &t.ration
-	q.turns = q.turns[:0]
-	if len(t.latest) > 0 {
-		q.turns = append(q.turns, turn{priority: q.now - r.markedAt, near: true})
-	}
-
-	for _, w := range r.waiting {
-		if w.behind() && w.due(q.now) {
-			waited := q.now - w.toldAt
-			near := w.distance <= nearCells || waited >= farOverdue
-			q.turns = append(q.turns, turn{w, waited / (1 + int64(w.distance)*int64(w.distance)), near})
-		}
-	}
-
-	if r.budget > 0 {
-		slices.SortFunc(q.turns, func(a, b turn) int { return cmp.Compare(b.priority, a.priority) })
-	}
-	return q.turns
+	clear(q.exempt)
+	q.exempt = q.exempt[:0]
 }
 
 // earn adds what the budget has brought since the session was last served.

@@ -61,6 +61,21 @@ func TestDifferencesThatWaitedForAReturnAreReplaced(t *testing.T) {
 	g.rest(time.Second)
 }
 
+func TestValuesThatWaitedOnAStreamAreNotLostInDatagrams(t *testing.T) {
+	for _, crosses := range []bool{false, true} { // a value that leaves its feed waits for the session alone
+		g := newThrong(t, Config{Budget: 2000}, 1, 3)
+		g.crosses = crosses
+		g.populate(1, 0, 0)
+		g.populate(200, 1, 3)
+		c := g.join(wire.ReadsToken, false)
+		g.run(3 * time.Second)
+
+		c.loss = 1
+		g.reconnect(c, true, false)
+		g.rest(10 * time.Second)
+	}
+}
+
 // Each value that a client decodes is exact, and so is each view in the end, whatever its link, rate and budget are.
 func TestViewsOfACrowdBecomeExact(t *testing.T) {
 	for seed := range uint64(20) {

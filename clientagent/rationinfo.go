@@ -23,7 +23,7 @@ func (t *session) rationInfo() RationInfo {
 			i.Reduced++
 		}
 	}
-	for _, w := range r.waiting {
+	for w := range r.waiting.all() {
 		if w.behind() {
 			i.Waiting++
 			i.Lag = max(i.Lag, time.Duration(t.env.now-w.putOffAt))

@@ -317,6 +317,9 @@ func (s *State) carry(t *session, to carrier) {
 	if to.datagrams {
 		s.output.datagrams++
 	}
+	if to.datagrams && !t.conn.datagrams {
+		t.streamWaiting()
+	}
 	to.lossy = to.lossy || t.conn.lossy
 	t.conn.carrier = to
 	t.conn.gauge = gauge{}

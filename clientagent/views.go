@@ -345,6 +345,7 @@ func (ld *openings) watch(t *session, l do.Location, fresh *[]*place) *placeWatc
 	p.feed.admitLoaded()
 	p.feed.loading = append(p.feed.loading, w)
 	p.watches = append(p.watches, w)
+	p.feed.readers = append(p.feed.readers, reader{conn: &t.conn})
 	t.watches[l] = w
 	return w
 }
@@ -443,6 +444,8 @@ func (ld *openings) closeWatch(t *session, w *placeWatch, silent []do.Channel) [
 	p := w.place
 	delete(t.watches, p.loc)
 	w.closed = true
+	t.ration.waiting.stale = true
+	p.feed.removeReader(w.at)
 	p.feed.admitLoaded()
 	last := len(p.watches) - 1
 	p.watches[w.at] = p.watches[last]
