@@ -27,7 +27,7 @@ type feed struct {
 
 	last    uint64        // number of the newest value
 	loading []*placeWatch // watches that take no part yet, because their sessions may not see all objects
-	encoded *encoding     // list of those of the present flush
+	encoded *encodedFeed  // during a flush; may be nil
 	rounds  [2]round      // for every second and every fourth tick
 	readers []reader      // one for each of place.watches, at the same index
 }

@@ -138,8 +138,8 @@ type frameNumbers struct{ from, below uint64 }
 func (q *output) sendSmall(w *placeWatch, e *encoding, numbers frameNumbers) {
 	t, first := w.session, 0
 	if w.wrote > e.key.from {
-		for i := range e.records {
-			if e.records[i].writer == t {
+		for i, r := range e.records {
+			if e.feed.values[r.index].writer == t {
 				t.conn.sendRecords(e, first, i, numbers)
 				first = i + 1
 			}
@@ -147,8 +147,11 @@ func (q *output) sendSmall(w *placeWatch, e *encoding, numbers frameNumbers) {
 	}
 	t.conn.sendRecords(e, first, len(e.records), numbers)
 
-	for _, i := range e.large {
-		if e.feed.values[i].writer != t && i >= w.told {
+	if !e.large {
+		return
+	}
+	for i := range e.feed.encoded.currentFrom(w.told) {
+		if e.feed.values[i].writer != t && len(e.feed.value(i)) > wire.MaxSmallValue {
 			from := len(t.conn.out.Stream)
 			q.appendFed(w, i, i+1)
 			t.conn.noteBatches(from, 1)
@@ -181,19 +184,18 @@ func (f *openFrame) begin(buf []byte, number uint64) []byte {
 // fill appends the record first, and as many of those before last as keep buf within limit. It returns the index of the
 // next one. Only the first record is encoded again, since it now follows another one.
 func (f *openFrame) fill(buf []byte, limit int, e *encoding, first, last int) (_ []byte, next int) {
-	start := e.records[first].end
-	if first == 0 {
-		start = 0
-	} else {
-		buf = e.records[first].Append(buf, nil)
+	start := 0
+	if first > 0 {
+		r := e.record(first)
+		buf, start = r.Append(buf, nil), e.end(first)
 	}
 
 	next = last
-	if end := start + limit - len(buf); e.records[last-1].end > end {
-		next = max(first+1, sort.Search(last, func(i int) bool { return e.records[i].end > end }))
+	if end := start + limit - len(buf); e.end(last-1) > end {
+		next = max(first+1, sort.Search(last, func(i int) bool { return e.end(i) > end }))
 	}
 
-	buf = append(buf, e.bytes[start:e.records[next-1].end]...)
+	buf = append(buf, e.bytes[start:e.end(next-1)]...)
 	f.end = len(buf)
 	binary.BigEndian.PutUint16(buf[f.records-2:], uint16(f.end-f.records))
 	return buf, next
@@ -238,7 +240,7 @@ func (c *connection) fillStream(e *encoding, first, last int) (next int) {
 
 func (c *connection) fillDatagram(e *encoding, first, last int, numbers frameNumbers) (next int) {
 	const headers = 32 // more than those of a frame and a record
-	o, f, r := &c.out, &c.small.datagram, &e.records[first]
+	o, f, r := &c.out, &c.small.datagram, e.record(first)
 
 	if len(o.Ends) == 0 || o.datagramRoom() < headers+max(len(r.Value), binary.MaxVarintLen64*len(r.Diff)) {
 		o.Ends = append(o.Ends, len(o.Datagrams))
