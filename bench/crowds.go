@@ -4,13 +4,14 @@ package main
 
 import (
 	"fmt"
+	"os/exec"
 	"strconv"
 
 	"github.com/otpd/otpd/bench/load"
 	"github.com/otpd/otpd/bench/world"
 )
 
-// crowdRows returns the rows about traffic. Those with whole values stand for earlier commits.
+// crowdRows returns the rows about traffic.
 func crowdRows() []row {
 	walk := row{table: "bytes", workload: world.Walk, budget: "auto"}
 	body := row{table: "bytes", workload: world.Template, budget: "auto"}
@@ -32,6 +33,16 @@ func crowdRows() []row {
 
 		slow.on(otpd, 1, 1), slow.on(alsoQUIC, 1, 1),
 	}
+}
+
+// hasBudgets reports whether a commit has the setting budget and bench/crowd. The empty commit is this checkout.
+func hasBudgets(commit string) bool {
+	if commit == "" {
+		return true
+	}
+
+	found, err := exec.Command("git", "ls-tree", "--full-tree", commit, "bench/crowd").Output()
+	return err != nil || len(found) > 0 // the build explains what is wrong with an unknown commit
 }
 
 // traffic returns the KB that one player receives in a second.

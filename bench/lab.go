@@ -243,12 +243,12 @@ func (t *trial) startOTPD(ctx context.Context, ports []int) error {
 	daemon := []string{"--cert", t.path("cert.pem"), "--key", t.path("key.pem"), "--migrate", "auto", "--bus", "127.0.0.1:0"} // a cluster takes two ports
 	game := []string{t.path(t.commit, "game"), "--workload", string(t.workload), "--groups", strconv.Itoa(t.players / t.group), "--creatures", strconv.Itoa(t.creatures)}
 	if t.program() == "crowd" {
-		game = []string{t.path("crowd"), "--players", strconv.Itoa(t.players)}
+		game = []string{t.path(t.commit, "crowd"), "--players", strconv.Itoa(t.players)}
 	}
 	if t.workload == world.Wedding {
 		game = append(game, "--wedding")
 	}
-	if t.commit == "" {
+	if hasBudgets(t.commit) {
 		// Unless a row is about traffic, a generator that is late must not count as a slow link.
 		daemon = append(daemon, "--budget", cmp.Or(t.budget, "off"))
 	}

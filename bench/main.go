@@ -25,6 +25,7 @@ type options struct {
 	warm, time               time.Duration
 	runs, players            int
 	list, profile, console   bool
+	equal                    bool
 }
 
 func main() {
@@ -35,6 +36,7 @@ func main() {
 	flag.DurationVar(&o.warm, "warm", -1, "time under load that is not counted; negative: 15s beside Colyseus, else 2s")
 	flag.DurationVar(&o.time, "for", 10*time.Second, "measured time of each run")
 	flag.IntVar(&o.runs, "runs", 5, "how often the leading rows are measured in turn; the others three times or once")
+	flag.BoolVar(&o.equal, "equal", false, "measure all rows as often as the leading ones")
 	flag.IntVar(&o.players, "players", 0, "number of players in the place of each row's own: a multiple of ten")
 	flag.StringVar(&o.before, "before", "", "earlier commits, with commas: each of otpd's rows is there for them, too, as ROW@COMMIT")
 	flag.StringVar(&o.page, "page", "", "Markdown file in which the tables are replaced whose rows were all measured")
@@ -56,7 +58,11 @@ func (o *options) run(ctx context.Context) error {
 		return fmt.Errorf("-rows: %w", err)
 	}
 	rows := slices.DeleteFunc(allRows(strings.Fields(strings.ReplaceAll(o.before, ",", " "))...), func(r row) bool { return !wanted.MatchString(r.name()) })
+	rows = slices.DeleteFunc(rows, func(r row) bool { return r.budget != "" && !hasBudgets(r.commit) })
 	for i := range rows {
+		if o.equal {
+			rows[i].runs = 0
+		}
 		rows[i].players = cmp.Or(o.players, rows[i].players)
 	}
 	rows = slices.Compact(rows)

@@ -55,5 +55,6 @@ func TestRowsHaveNamesOfTheirOwn(t *testing.T) {
 		names[r.name()] = true
 	}
 	require.True(t, names["groups-tick-500@b"])
+	require.True(t, names["budget-otpd-100@a"])
 	require.False(t, names["groups-colyseus-500@b"])
 }

@@ -174,5 +174,12 @@ func allRows(commits ...string) (rows []row) {
 
 	fog := row{table: "fog", workload: world.Grid} // no release has it
 	rows = append(rows, fog.on(otpdClear, 200, 3), fog.on(otpdFog, 200, 3))
-	return append(rows, crowdRows()...)
+
+	for _, r := range crowdRows() {
+		rows = append(rows, r)
+		for _, r.commit = range commits {
+			rows = append(rows, r)
+		}
+	}
+	return rows
 }
