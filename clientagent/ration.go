@@ -178,14 +178,14 @@ func (q *output) serve(t *session) {
 
 	q.turns.begin(&r.waiting, q.now)
 	if len(t.latest) > 0 {
-		q.serveFeeds(t, q.now-r.markedAt) // marked values rank like a feed at no distance
+		q.serveFeeds(t, float64(q.now-r.markedAt)) // marked values rank like a feed at no distance
 		q.serveMarked(t)
 	}
-	q.serveFeeds(t, math.MinInt64)
+	q.serveFeeds(t, math.Inf(-1))
 }
 
 // serveFeeds takes the turns above a priority, the most urgent first.
-func (q *output) serveFeeds(t *session, above int64) {
+func (q *output) serveFeeds(t *session, above float64) {
 	for x, w := q.turns.first(); x != nil && x.priority > above; x, w = q.turns.first() {
 		switch {
 		case t.ration.room(x.near) <= 0: // nor is there any for those behind it, which have waited less

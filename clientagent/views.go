@@ -310,25 +310,27 @@ type place struct {
 
 // placeWatch is one session that watches one place.
 type placeWatch struct {
-	place   *place
-	session *session
-	at      int      // index in place.watches
-	handles int      // number of interests that cover the place
-	told    int      // number of values in the feed that the session was sent
-	wrote   int      // values in the feed before this index may be the session's own
-	owed    bool     // in output.owing or ration.waiting
-	closed  bool     // not in place.watches any more
-	opening *opening // loads the place; nil if the session has seen all objects
-	late    *opening // has timed out, but may still load the place (rule 114)
+	// The fields that putting off a feed uses come first, so that they share a cache line.
 
-	incomplete bool // an object there may be hidden from the session
-
-	upTo     uint64 // number of the feed's last value when the session was sent it
-	toldAt   int64  // when that was
-	putOffAt int64  // when it came into ration.waiting
-	sure     bool   // the feed owes a value that will not be repeated, so it must not go into a datagram
-	bases    watchBases
+	place    *place
+	session  *session
+	at       int   // index in place.watches
+	told     int   // number of values in the feed that the session was sent
+	toldAt   int64 // when that was
+	putOffAt int64 // when it came into ration.waiting
+	owed     bool  // in output.owing or ration.waiting
+	closed   bool  // not in place.watches any more
+	sure     bool  // the feed owes a value that will not be repeated, so it must not go into a datagram
 	remoteness
+
+	wrote int    // values in the feed before this index may be the session's own
+	upTo  uint64 // number of the feed's last value when the session was sent it
+	bases watchBases
+
+	handles    int      // number of interests that cover the place
+	opening    *opening // loads the place; nil if the session has seen all objects
+	late       *opening // has timed out, but may still load the place (rule 114)
+	incomplete bool     // an object there may be hidden from the session
 }
 
 // watch makes a session watch a location. Places that have to be subscribed to are added to fresh.

@@ -2,6 +2,7 @@ package clientagent
 
 import (
 	"iter"
+	"math"
 	"slices"
 )
 
@@ -80,29 +81,34 @@ func (l *waitlist) review(keep func(*placeWatch) bool) {
 	l.stale = false
 }
 
-// turn is the claim of a line's next waiter on a session's budget.
-type turn struct {
-	priority int64 // grows with nearness and with the wait, so nothing starves
-	near     bool  // the waiter may overdraw the budget
-	distance uint8
-	next     int // index of the waiter
-	kept     int // so many of those before it go on waiting, and were moved to the front of the line
-}
-
 // turns is one pass through a waitlist, the most urgent watch first. It merges the lines. Until the pass is over,
 // nothing else may use the list.
 type turns struct {
-	list  *waitlist
-	now   int64
-	heads []turn // one for each line that has waiters left; the last one is the most urgent
+	list    *waitlist
+	now     int64
+	heads   []turn                    // one for each line that has waiters left; the last one is the most urgent
+	cursors [math.MaxUint8 + 1]cursor // by distance
+}
+
+// turn is the claim of a line's next waiter on a session's budget.
+type turn struct {
+	priority float64 // grows with nearness and with the wait, so nothing starves
+	distance uint8
+	near     bool // the waiter may overdraw the budget
+}
+
+// cursor is how far a pass has come in a line.
+type cursor struct {
+	next int // index of the waiter whose turn comes next
+	kept int // so many of those before it go on waiting, and were moved to the front of the line
 }
 
 func (ts *turns) begin(l *waitlist, now int64) {
 	ts.list, ts.now = l, now
 	for distance, line := range slices.Backward(l.lines) {
 		if len(line) > 0 {
-			ts.heads = append(ts.heads, turn{distance: uint8(distance)})
-			ts.rank()
+			ts.cursors[distance] = cursor{}
+			ts.push(uint8(distance), line[0])
 		}
 	}
 }
@@ -115,52 +121,61 @@ func (ts *turns) first() (*turn, *placeWatch) {
 	}
 
 	x := &ts.heads[len(ts.heads)-1]
-	return x, ts.list.lines[x.distance][x.next].watch
+	return x, ts.list.lines[x.distance][ts.cursors[x.distance].next].watch
 }
 
 // keep ends the first turn. Its watch goes on waiting.
 func (ts *turns) keep() {
 	x, _ := ts.first()
-	line := ts.list.lines[x.distance]
-	line[x.kept] = line[x.next]
-	x.kept++
+	line, c := ts.list.lines[x.distance], &ts.cursors[x.distance]
+	line[c.kept] = line[c.next]
+	c.kept++
 	ts.advance()
 }
 
 // advance ends the first turn. Its watch leaves the list.
 func (ts *turns) advance() {
-	x, _ := ts.first()
-	x.next++
-	if x.next < len(ts.list.lines[x.distance]) {
-		ts.rank()
+	distance := ts.pop()
+	line, c := ts.list.lines[distance], &ts.cursors[distance]
+
+	c.next++
+	if c.next < len(line) {
+		ts.push(distance, line[c.next])
 	} else {
-		ts.closeLine()
+		ts.compact(distance)
 	}
 }
 
 // closeLine ends the first turn and all that follow in its line. Their watches go on waiting. It returns their number.
 func (ts *turns) closeLine() int {
-	last := len(ts.heads) - 1
-	x := ts.heads[last]
-	ts.heads = ts.heads[:last]
-
-	line := ts.list.lines[x.distance]
-	ts.list.lines[x.distance] = slices.Delete(line, x.kept, x.next)
-	ts.list.n -= x.next - x.kept
-	return len(line) - x.next
+	distance := ts.pop()
+	ts.compact(distance)
+	return len(ts.list.lines[distance]) - ts.cursors[distance].kept
 }
 
-// rank calculates the priority of the last head, and moves it to its place among the others.
-func (ts *turns) rank() {
-	i := len(ts.heads) - 1
-	x := ts.heads[i]
+// compact closes the gap that the pass has left in a line.
+func (ts *turns) compact(distance uint8) {
+	c := ts.cursors[distance]
+	ts.list.lines[distance] = slices.Delete(ts.list.lines[distance], c.kept, c.next)
+	ts.list.n -= c.next - c.kept
+}
 
-	waited, distance := ts.now-ts.list.lines[x.distance][x.next].toldAt, int64(x.distance)
-	x.priority = waited / (1 + distance*distance)
-	x.near = distance <= nearCells || waited >= farOverdue
+func (ts *turns) pop() (distance uint8) {
+	last := len(ts.heads) - 1
+	distance = ts.heads[last].distance
+	ts.heads = ts.heads[:last]
+	return distance
+}
 
-	for ; i > 0 && ts.heads[i-1].priority > x.priority; i-- {
+// push adds the turn of a waiter to the heads.
+func (ts *turns) push(distance uint8, x waiter) {
+	waited := ts.now - x.toldAt
+	priority := float64(waited) / float64(1+int(distance)*int(distance))
+
+	i := len(ts.heads)
+	ts.heads = append(ts.heads, turn{})
+	for ; i > 0 && ts.heads[i-1].priority > priority; i-- {
 		ts.heads[i] = ts.heads[i-1]
 	}
-	ts.heads[i] = x
+	ts.heads[i] = turn{priority, distance, distance <= nearCells || waited >= farOverdue}
 }
