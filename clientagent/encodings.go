@@ -223,7 +223,8 @@ func (es *encodings) writeSmall(e *encoding, since uint64) {
 		}
 
 		es.bytes = r.Append(es.bytes, before)
-		es.records = append(es.records, smallRecord{int32(i), int32(len(es.bytes) - bytes), int32(len(es.diffs) - diffs)})
+		end, diffEnd := len(es.bytes)-bytes, len(es.diffs)-diffs
+		es.records = append(es.records, smallRecord{int32(i), int32(end), int32(diffEnd)})
 		before = r
 	}
 
