@@ -14,8 +14,8 @@ import (
 const (
 	// reportAfter is for how long the State may lack a step.
 	reportAfter = int64(100 * time.Millisecond)
-	// reportEarly is how much sooner a report may leave, in a round that takes place anyway.
-	reportEarly = int64(10 * time.Millisecond)
+	// reportEarly is how much sooner a report may leave, to share a message with others.
+	reportEarly = int64(4 * time.Millisecond)
 )
 
 // dueReport says when an object's report is due, unless that has been sent already.
@@ -75,8 +75,14 @@ func (o *Object) report() {
 	p.Object = nil
 }
 
-// ReportDue sends the reports that are due, or nearly so. It is called at the end of each round.
-func (ws *writes) ReportDue() { ws.loans.reportUntil(ws.s.now + reportEarly) }
+// ReportDue sends the reports that are due at the end of a round. Those that are nearly due leave after a round with
+// steps, but not after one that has only received the inputs for the next step.
+func (ws *writes) ReportDue(stepped bool) {
+	ls := &ws.loans
+	if stepped || (len(ls.due) > 0 && ls.due[0].at <= ws.s.now) {
+		ls.reportUntil(ws.s.now + reportEarly)
+	}
+}
 
 func (ls *loans) reportAll() { ls.reportUntil(endOfTime) }
 

@@ -233,7 +233,7 @@ func (a *AI) Step(m wire.Message, now int64) {
 // TakeOutput ends a round, and returns the messages to send, in order; they are the caller's.
 func (a *AI) TakeOutput() []wire.Message {
 	a.courier.notices = nil
-	a.Writes.ReportDue()
+	a.Writes.ReportDue(len(a.steps.messages) > 0)
 	a.sendSteps()
 	return a.clusterLink.TakeOutput()
 }
