@@ -19,15 +19,17 @@ import (
 type results map[string][]load.Result
 
 const (
-	lineFormat = "%-32s %9v %6v %6v %6v %6v %6v %6v %6v %6v %5v %s"
-	lineHeader = "row                                   /s came %  cores    s/M p50 ms    p99  p99.9  bytes     MB   gen"
+	lineFormat = "%-32s %9v %6v %6v %6v %6v %6v %6v %6v %6v %5v %5v %s"
+	lineHeader = "row                                   /s came %  cores    s/M p50 ms" +
+		"    p99  p99.9  bytes     MB   gen  late"
 )
 
 // line is one run in the terminal. s/M are seconds of CPU time for a million deliveries, and gen is the generator's part of its core.
+// late is load.Result.Late.
 func line(r row, x load.Result) string {
 	return fmt.Sprintf(lineFormat, r.name(), figure(x.Rate, 0), figure(100*x.Came, 1), figure(x.Cores, 3), figure(cost(x), 2),
 		figure(x.P50, 1), figure(x.P99, 1), figure(x.P999, 1), figure(x.Bytes, 1), figure(x.Memory, 0),
-		figure(x.Generator, 2), notes(x)+weddingLine(r, x))
+		figure(x.Generator, 2), figure(x.Late, 1), notes(x)+weddingLine(r, x))
 }
 
 func cost(x load.Result) float64 { return x.Cores / x.Rate * 1e6 }
@@ -63,7 +65,7 @@ func (all results) median(r row) (m load.Result) {
 	figures := func(x *load.Result) []*float64 {
 		return []*float64{
 			&x.Rate, &x.Came, &x.Cores, &x.Memory, &x.Bytes, &x.P50, &x.P99, &x.P999, &x.Generator, &x.Others,
-			&x.NearRate, &x.Oldest, &x.CallP99,
+			&x.Late, &x.NearRate, &x.Oldest, &x.CallP99,
 		}
 	}
 	for i, to := range figures(&m) {

@@ -69,6 +69,7 @@ type Result struct {
 	P50, P99, P999 float64 // milliseconds; +Inf if so many never came
 	Generator      float64 // cores that the generator has kept busy
 	Others         float64 // the same for all other processes
+	Late           float64 // p90 of the milliseconds by which the generator sent inputs after their time
 
 	// Of a wedding.
 	NearRate float64 // values in a second of a mover in the nearest cells
@@ -177,13 +178,17 @@ func (r *run) fail(format string, args ...any) {
 	}
 }
 
-// until reads what has come and calls step, every pollEvery, until that returns true or it is end.
+// until reads what has come and calls step, every pollEvery, until that returns true or it is end. While sockets
+// are ready, it does not wait.
 func (r *run) until(ctx context.Context, end time.Duration, step func() bool) (done bool, err error) {
 	var b [8]byte
-	for !done && err == nil && r.now() < end {
-		_, _ = r.metronome.Read(b[:])
+	for more := false; !done && err == nil && r.now() < end; {
+		if !more {
+			_, _ = r.metronome.Read(b[:])
+		}
+
 		r.mu.Lock()
-		r.poll()
+		more = r.poll()
 		r.beat()
 		done, err = step(), errors.Join(r.err, ctx.Err())
 		r.mu.Unlock()
@@ -281,6 +286,7 @@ func (r *run) play(ctx context.Context, byPhase []*player) (Result, error) {
 		viewers = 1
 	}
 	var a, b usage
+	var late []time.Duration
 	sent, expected := 0, 0
 	together := max(1, r.Together)
 	_, err := r.until(ctx, r.to+time.Second, func() bool {
@@ -300,6 +306,7 @@ func (r *run) play(ctx context.Context, byPhase []*player) (Result, error) {
 			}
 			if due >= r.from && due < r.to {
 				expected += viewers
+				late = append(late, r.now()-due)
 			}
 			if (n+p.i)%together == 0 {
 				p.send(n)
@@ -316,6 +323,8 @@ func (r *run) play(ctx context.Context, byPhase []*player) (Result, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	result := r.result(a, b, expected)
+	slices.Sort(late)
+	result.Late = quantile(late, 0.9, len(late))
 	if r.Workload == world.Wedding {
 		r.addObservations(&result)
 	}

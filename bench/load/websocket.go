@@ -55,11 +55,15 @@ type webSocket struct {
 	take               func(message []byte, at time.Duration)
 }
 
+// pollBatch is how many sockets are read between two chances to send. A server writes to all players in a burst. Inputs
+// that waited until all of that was read would miss the server's next beat, which those of real players do not.
+const pollBatch = 16
+
 // poller has all WebSockets.
 type poller struct {
 	fd           int
 	conns        map[int32]*webSocket
-	events       [256]unix.EpollEvent
+	events       [pollBatch]unix.EpollEvent
 	raw, cleared []byte
 }
 
@@ -118,25 +122,22 @@ func (r *run) dial(path string, start func(*webSocket)) error {
 	return unix.EpollCtl(r.tcp.fd, unix.EPOLL_CTL_ADD, c.fd, &unix.EpollEvent{Events: unix.EPOLLIN, Fd: int32(c.fd)})
 }
 
-// poll reads what has come. It stops after two rounds, so that sending is not held up.
-func (r *run) poll() {
+// poll reads up to pollBatch sockets. It reports whether more may be ready.
+func (r *run) poll() (more bool) {
 	p := &r.tcp
-	for range 2 {
-		n, _ := unix.EpollWait(p.fd, p.events[:], 0)
-		for _, e := range p.events[:max(n, 0)] {
-			got, _, errno := unix.RawSyscall(unix.SYS_READ, uintptr(e.Fd), uintptr(unsafe.Pointer(&p.raw[0])), uintptr(len(p.raw)))
-			switch {
-			case errno == unix.EAGAIN || errno == unix.EINTR:
-			case errno != 0 || got == 0:
-				r.fail("the server has closed a connection")
-			default:
-				r.received(p.conns[e.Fd], p.raw[:got])
-			}
-		}
-		if n < len(p.events) {
-			return
+	n, _ := unix.EpollWait(p.fd, p.events[:], 0)
+	for _, e := range p.events[:max(n, 0)] {
+		size := uintptr(len(p.raw))
+		got, _, errno := unix.RawSyscall(unix.SYS_READ, uintptr(e.Fd), uintptr(unsafe.Pointer(&p.raw[0])), size)
+		switch {
+		case errno == unix.EAGAIN || errno == unix.EINTR:
+		case errno != 0 || got == 0:
+			r.fail("the server has closed a connection")
+		default:
+			r.received(p.conns[e.Fd], p.raw[:got])
 		}
 	}
+	return n == pollBatch
 }
 
 // Kinds of frames (RFC 6455, 5.2).
