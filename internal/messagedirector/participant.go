@@ -133,6 +133,12 @@ func (s *sending) send(m *wire.Message, sender *Member) bool {
 			}
 			continue
 		}
+		if b, ok := m.Body.(*wire.TickEnd); ok && r.peer && m.To[0] == do.Control(do.RoleClientAgent) {
+			if full := s.putTickEnd(r, m, b, sender); full {
+				s.overflow = append(s.overflow, r)
+			}
+			continue
+		}
 		if s.clock.unhurried = r == unhurried; r.inbox.put(m, w, &s.clock, sender) {
 			s.overflow = append(s.overflow, r)
 		}

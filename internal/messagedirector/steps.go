@@ -59,6 +59,24 @@ func (s *sending) stepsFor(r *Member, to []do.Channel, steps []wire.Step) []wire
 	return slices.DeleteFunc(slices.Clone(steps), unwanted)
 }
 
+// putTickEnd gives another node the end of a tick for the locations to which it has subscribed, if there are any. It
+// reports whether the node's queue has just exceeded its limit.
+func (s *sending) putTickEnd(r *Member, m *wire.Message, b *wire.TickEnd, sender *Member) (overflow bool) {
+	var watched []do.Location
+	for _, at := range b.Locations {
+		if s.router.table.subscribes(r, do.At(at)) {
+			watched = append(watched, at)
+		}
+	}
+	if len(watched) == 0 {
+		return false
+	}
+
+	part := *m
+	part.Body = &wire.TickEnd{Locations: watched, Phase: b.Phase}
+	return r.inbox.put(&part, weight(&s.scale, &part), &s.clock, sender)
+}
+
 // subscribes reports whether a member gets what is sent to a channel. Any goroutine may call it.
 func (t *Table) subscribes(m *Member, c do.Channel) bool {
 	if slices.Contains(t.exact.lookup(c), m) {

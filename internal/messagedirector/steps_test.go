@@ -2,6 +2,7 @@ package messagedirector
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -34,4 +35,25 @@ func TestEachReceiverGetsStepsInTheFormThatItKnows(t *testing.T) {
 		received(t, viewer))
 	require.Equal(t, []wire.Message{{To: to[:2], Body: &wire.Update{DO: do.WellKnown(1), Serial: 7, Latest: true}}},
 		received(t, owner))
+}
+
+func TestTickEndGoesToTheAgentsThatWatchItsLocations(t *testing.T) {
+	d, bus := serve(t, time.Minute)
+	state, agents := d.Join("state"), do.Control(do.RoleClientAgent)
+	hosting(state)
+	join := func(name string, channels ...do.Channel) *Participant {
+		d, _ := connect(t, bus, name)
+		p := d.Join(name)
+		settled(t, p, channels...)
+		return p
+	}
+	near, far, game := join("near", agents, zone21), join("far", agents), join("game", zone21)
+
+	end := &wire.TickEnd{Locations: []do.Location{zone20.Location(), zone21.Location()}}
+	state.Route([]wire.Message{{To: []do.Channel{agents}, Body: end}})
+	require.NoError(t, state.Sync(t.Context()))
+
+	require.Equal(t, &wire.TickEnd{Locations: end.Locations[1:]}, next(t, near, 1)[0].Body)
+	require.Empty(t, received(t, far))
+	require.Empty(t, received(t, game))
 }
