@@ -86,6 +86,7 @@ type BusHello struct {
 	Partitions bool   // it hosts partitions, so openings wait for its acknowledgements
 	Clock      int64  // the host's clock, unix nanoseconds
 	Daemon     uint64 // a daemon's DaemonProtocol; 0: it is no daemon, or one from before that version
+	Speaks     uint64 // the node's BusProtocol; 0: one before 5
 }
 
 func (*BusHello) PacketType() PacketType { return 1 }
@@ -96,8 +97,11 @@ func (m *BusHello) code(c *coder) {
 	c.string("name", &m.Name)
 	c.bool("partitions", &m.Partitions)
 	c.int("clock", &m.Clock)
-	if c.optional(m.Daemon == 0) {
+	if c.optional(m.Daemon == 0 && m.Speaks == 0) {
 		num(c, "daemon", &m.Daemon)
+	}
+	if c.optional(m.Speaks == 0) {
+		num(c, "speaks", &m.Speaks)
 	}
 	c.later()
 }

@@ -232,7 +232,7 @@ func closeAll(closing []func()) {
 var ErrProtocol = errors.New("the releases are incompatible")
 
 // helloProtocol is the bus protocol that a node announces. AI binaries of version 1 refuse a peer that announces more than 2, so later
-// versions are agreed on by wire.AskShard, and the packets stay those of version 2.
+// versions are agreed on by wire.AskShard and BusHello.Speaks.
 const helloProtocol = 2
 
 // speaks checks a node's version of a protocol. Each release also understands the version before its own.
@@ -269,7 +269,7 @@ func (n *Node) greeted(p *peer, hello *wire.BusHello) {
 		}
 		return
 	}
-	if hello.Protocol >= bypass.Protocol && !p.member.readsSteps {
+	if hello.Speaks >= bypass.Protocol && !p.member.readsSteps {
 		p.member.readsSteps = true
 	}
 	if hello.Protocol < stampProtocol {

@@ -199,7 +199,7 @@ func (n *Node) snapshot(p *peer) {
 	covered := n.director.table.Covered()
 	p.queue(&wire.BusHello{
 		Protocol: helloProtocol, Name: n.config.Name, Partitions: len(covered.AddRanges) > 0, Clock: n.director.Now().UnixNano(),
-		Daemon: n.daemonProtocol(),
+		Daemon: n.daemonProtocol(), Speaks: wire.BusProtocol,
 	})
 	for _, q := range n.director.participants {
 		for _, key := range q.member.posts.sorted() {

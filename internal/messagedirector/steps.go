@@ -1,6 +1,7 @@
 package messagedirector
 
 import (
+	"math"
 	"slices"
 
 	"github.com/otpd/otpd/do"
@@ -24,7 +25,14 @@ func (s *sending) putSteps(r *Member, m *wire.Message, b *wire.Steps, sender *Me
 		return put(m)
 	case r.readsSteps:
 		part := *m
-		part.Body = &wire.Steps{Steps: s.stepsFor(r, m.To, b.Steps), Stored: b.Stored, Phase: b.Phase}
+		steps := s.stepsFor(r, m.To, b.Steps)
+		if len(steps) == 0 {
+			return false
+		}
+		if len(steps) < len(b.Steps) {
+			part.To = readdress(steps, m.To)
+			part.Body = &wire.Steps{Steps: steps, Stored: b.Stored, Phase: b.Phase}
+		}
 		return put(&part)
 	case !b.Stored:
 		return false
@@ -42,7 +50,28 @@ func (s *sending) putSteps(r *Member, m *wire.Message, b *wire.Steps, sender *Me
 	return false
 }
 
-// stepsFor returns the steps to whose location or owner a member has subscribed.
+// readdress returns the recipients that some steps name, and changes the steps' indexes to match.
+func readdress(steps []wire.Step, all []do.Channel) (to []do.Channel) {
+	var places [math.MaxUint8 + 1]int // in to, counted from 1
+	index := func(old uint8) uint8 {
+		if places[old] == 0 {
+			to = append(to, all[old])
+			places[old] = len(to)
+		}
+		return uint8(places[old] - 1)
+	}
+
+	for i := range steps {
+		step := &steps[i]
+		step.At = index(step.At)
+		if step.Owner != 0 {
+			step.Owner = index(step.Owner)
+		}
+	}
+	return to
+}
+
+// stepsFor returns the steps to whose location or owner a member has subscribed: all of them, or a copy of some.
 func (s *sending) stepsFor(r *Member, to []do.Channel, steps []wire.Step) []wire.Step {
 	unwanted := func(step wire.Step) bool {
 		if int(max(step.At, step.Owner)) >= len(to) {

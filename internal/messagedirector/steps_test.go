@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -56,4 +57,25 @@ func TestTickEndGoesToTheAgentsThatWatchItsLocations(t *testing.T) {
 	require.Equal(t, &wire.TickEnd{Locations: end.Locations[1:]}, next(t, near, 1)[0].Body)
 	require.Empty(t, received(t, far))
 	require.Empty(t, received(t, game))
+}
+
+func TestAnotherNodeGetsItsPartOfTheSteps(t *testing.T) {
+	d, bus := serve(t, time.Minute)
+	sender := d.Join("sender")
+	hosting(sender)
+	there, _ := connect(t, bus, "agent")
+	agent, session := there.Join("agent"), do.Session(do.WellKnown(5))
+	ReadSteps(agent)
+	settled(t, agent, zone21)
+
+	to := []do.Channel{zone20, do.Session(do.WellKnown(4)), zone21, session}
+	steps := []wire.Step{{Serial: 7, Owner: 1}, {Serial: 8, At: 2, Owner: 3}, {Serial: 9, At: 2}}
+	for _, stored := range []bool{false, true} {
+		sender.Route([]wire.Message{{To: to, Body: &wire.Steps{Steps: steps, Stored: stored}}})
+		require.NoError(t, sender.Sync(t.Context()))
+
+		own := []wire.Step{{Serial: 8, Owner: 1, Fields: fields.MapOf()}, {Serial: 9, Fields: fields.MapOf()}}
+		part := &wire.Steps{Steps: own, Stored: stored}
+		require.Equal(t, []wire.Message{{To: to[2:], Body: part}}, received(t, agent))
+	}
 }
