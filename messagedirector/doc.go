@@ -51,7 +51,8 @@
 // A director becomes a [Node] of a cluster by [Director.Serve], which embeds a NATS server and needs nothing else, or by
 // [Director.Connect], which joins with one URL. Nodes tell each other their subscriptions, numbered and acknowledged; ranges stay
 // ranges. For routing, a peer is one more member of the table: a message is sent once to each node that has a receiver, batched,
-// on that node's subject. Messages from a peer are never passed on to another.
+// on that node's subject. Messages from a peer are never passed on to another. Subscriptions to locations and children
+// go only to the nodes that host partitions or send there (wire.BusFollow).
 //
 //	subject otp.CLUSTER.node.ID   all frames for node ID: wire.BusHello, BusSubscribe, BusAck, BusBatch, ...; large ones as BusParts
 //	subject otp.CLUSTER.registry  requests to the registrar, which keeps the record and lease of each node

@@ -53,6 +53,7 @@ var packets = specs[PacketType, Packet]{
 	packet[BusCredit](),
 	packet[BusPart](),
 	packet[BusSync](),
+	packet[BusFollow](),
 }
 
 // String is the name of the packet.
@@ -256,6 +257,23 @@ func (m *BusSync) code(c *coder) {
 	list(c, "leaves", &m.Leaves, 1, plainPartition)
 	list(c, "channels", &m.Channels, 1, plainChannel)
 	c.id("next", &m.Next)
+}
+
+// BusFollow says below which parents the sender needs the receiver's subscriptions to locations and children. The zero
+// id stands for all parents, and is followed from the start. The receiver answers with a BusSubscribe that makes up
+// the difference. Since BusProtocol 5.
+type BusFollow struct {
+	Source
+	Add    []do.ID
+	Remove []do.ID
+}
+
+func (*BusFollow) PacketType() PacketType { return 11 }
+
+func (m *BusFollow) code(c *coder) {
+	c.nested("source", &m.Source)
+	list(c, "add", &m.Add, 1, plainID)
+	list(c, "remove", &m.Remove, 1, plainID)
 }
 
 // AppendPacket appends p.

@@ -90,7 +90,7 @@ func (d *Director) newNode(url string, config NodeConfig, id do.ID) (*Node, erro
 		director: d, config: config, url: url, to: to,
 		ended: make(chan struct{}), changed: make(chan struct{}), back: make(chan struct{}, 1),
 		estates: map[do.ID]map[uint64]postRemoves{}, gone: map[do.ID]bool{},
-		strangers: map[do.ID]struct{}{},
+		strangers: map[do.ID]struct{}{}, needed: map[do.ID]uint64{}, watched: map[do.ID]map[do.Channel]struct{}{},
 	}, nil
 }
 
@@ -271,6 +271,9 @@ func (n *Node) greeted(p *peer, hello *wire.BusHello) {
 	}
 	if hello.Speaks >= bypass.Protocol && !p.member.readsSteps {
 		p.member.readsSteps = true
+	}
+	if hello.Speaks >= followProtocol {
+		n.greetFollower(p)
 	}
 	if hello.Protocol < stampProtocol {
 		n.greetOld(p)

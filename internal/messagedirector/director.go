@@ -28,6 +28,10 @@ type Director struct {
 	writers atomic.Int32
 	beat    atomic.Int64 // see AnnounceBeat
 
+	// Changed under mu. See follow.go.
+	period atomic.Uint64             // rises with each followPeriod and each node; 0: there has been no node
+	unsure atomic.Pointer[[]*Member] // the peers of which the table may lack subscriptions below parents
+
 	mu sync.Mutex
 	// Guarded by mu. So are the changes of table.
 	participants []*Participant     // in the order of joining
@@ -54,6 +58,7 @@ func (d *Director) Join(name string) *Participant {
 	p := &Participant{director: d}
 	p.inbox = newInbox(d.gate, d.config.HighWater, d.config.Limit, d.start)
 	p.router.table = d.table
+	p.needs.director = d
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	p.member = d.table.join(&Member{name: name, inbox: p.inbox, owner: p})
@@ -245,7 +250,7 @@ func (d *Director) remove(p *Participant, cause error) {
 
 // route routes the post-removes of a participant that is gone. Control messages among them have no effect.
 func (d *Director) route(sender *Member, messages []wire.Message) *sending {
-	s := &sending{router: router{table: d.table}}
+	s := &sending{router: router{table: d.table}, needs: needs{director: d}}
 	for i := range messages {
 		if !toDirector(&messages[i]) {
 			s.send(&messages[i], sender)

@@ -30,7 +30,8 @@ func (n *Node) enter(ctx context.Context) error {
 	d := n.director
 	n.locked(func() {
 		if err = ErrNode; d.node == nil {
-			d.node, err = n, nil
+			err = nil
+			n.attach()
 		}
 	})
 	if err != nil {
@@ -41,8 +42,17 @@ func (n *Node) enter(ctx context.Context) error {
 		n.locked(func() { d.node = nil })
 		return fmt.Errorf("messagedirector: join: %w", err)
 	}
+	n.work.Go(n.countPeriods)
 	go n.live(k)
 	return nil
+}
+
+// attach makes this the node of its director, whose participants may be older. Called under the director's mu.
+func (n *Node) attach() {
+	d := n.director
+	d.node = n
+	d.period.Add(1)
+	n.noteOwn(d.table.Covered())
 }
 
 // register takes an epoch, starts to receive packets and enters the registry. From then on other nodes send packets.

@@ -82,6 +82,10 @@ type Node struct {
 	deaths    uint64                           // how many nodes were declared dead
 	expels    uint64                           // how many nodes were too far behind
 	vitals    registry.Vitals                  // of this node
+
+	// Guarded by the director's mu, too. See follow.go.
+	needed  map[do.ID]uint64                  // the parents that this node follows, with the period of their last use
+	watched map[do.ID]map[do.Channel]struct{} // this node's subscriptions below each parent
 }
 
 // wait is an answer that is sent once every node that hosts partitions has acknowledged a change of subscriptions.
@@ -120,15 +124,19 @@ func (n *Node) Err() error {
 	return n.err
 }
 
-// tell tells all peers a change of subscriptions. Called under the director's mu.
+// tell tells a change of subscriptions to the peers that can use it. Called under the director's mu.
 func (n *Node) tell(d Delta) {
 	if d.IsEmpty() {
 		return
 	}
+	n.noteOwn(d)
+
 	for _, part := range d.parts(n.director.part) {
 		n.number++
 		for _, p := range n.peers {
-			p.queue(n.change(part, false))
+			if share := p.share(part); !share.IsEmpty() {
+				p.queue(n.change(share, false))
+			}
 		}
 	}
 }
@@ -267,11 +275,19 @@ func (n *Node) meet(rec *registry.Record) {
 	if _, gone := n.gone[rec.Node]; gone || n.err != nil {
 		return
 	}
+
+	p := n.addPeer(rec)
+	n.work.Go(p.write)
+	n.log.Info("node joined", "node", p.id, "name", p.name, "epoch", p.epoch)
+}
+
+// addPeer returns a new peer, with this node's introduction in its queue. Called under the director's mu.
+func (n *Node) addPeer(rec *registry.Record) *peer {
 	d := n.director
 	p := &peer{
 		bus: &n.bus, id: rec.Node, epoch: rec.Epoch, name: rec.Name, daemon: rec.Daemon, subject: n.subject(rec.Node), replaceable: rec.Replaceable, line: newLine(),
 		role: rec.Role, stop: make(chan struct{}), goodbyeAcked: make(chan struct{}), wake: make(chan struct{}, 1), wills: map[uint64]postRemoves{},
-		adopters: map[do.Channel]adopter{}, program: wire.Program(rec.Program),
+		adopters: map[do.Channel]adopter{}, program: wire.Program(rec.Program), follows: parents{allParents: true},
 	}
 	if _, came := n.strangers[rec.Node]; came {
 		delete(n.strangers, rec.Node)
@@ -282,8 +298,7 @@ func (n *Node) meet(rec *registry.Record) {
 	p.member = d.table.join(&Member{name: "node " + rec.Name, peer: true, inbox: queue})
 	n.peers = append(n.peers, p)
 	n.snapshot(p)
-	n.work.Go(p.write)
-	n.log.Info("node joined", "node", p.id, "name", p.name, "epoch", p.epoch)
+	return p
 }
 
 // part removes a peer with its subscriptions and tells all participants. Its packets are refused from now on. Called under the
@@ -294,6 +309,7 @@ func (n *Node) part(p *peer, why string) {
 		return
 	}
 	n.peers = slices.Delete(n.peers, i, i+1)
+	n.listUnsure()
 	n.gone[p.id] = false
 	hostless := n.withoutHost(p.hosted)
 	lost := minus(hostless, n.director.table.standsBy(func(m *Member) bool { return m != p.member }))

@@ -92,6 +92,9 @@ type sending struct {
 	silent   uint64
 	count    counters
 
+	needs  needs
+	unsure []*Member // the peers that get the present message whether or not they have subscribed
+
 	stamp   wire.Stamp   // of the last message that was numbered
 	stamped bool         // the messages have their stamps: they are a shard's, or come from a peer
 	again   bool         // they may have been sent before
@@ -111,7 +114,7 @@ func (s *sending) deliver(m *wire.Message, sender *Member) {
 
 // send puts m into the inbox of each receiver, once (rules 1, 171). It returns false if there is no receiver.
 func (s *sending) send(m *wire.Message, sender *Member) bool {
-	found := s.router.receivers(m, sender)
+	found := s.receivers(m, sender)
 	s.routed++
 	if len(found) == 0 {
 		s.silent++

@@ -47,6 +47,11 @@ type peer struct {
 	had         uint64                 // the last packet that it had acknowledged at the last tick
 	vitals      registry.Vitals        // as it has last reported them
 
+	// Guarded by the director's mu, too. See follow.go.
+	follows parents // below which it is told this node's subscriptions
+	selects bool    // it understands wire.BusFollow
+	knownAt uint64  // the BusSync with whose answer this node has all of its subscriptions
+
 	pieces []byte // Owned by the reader: of a packet that comes in parts
 
 	mu sync.Mutex

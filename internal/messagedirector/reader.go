@@ -109,6 +109,8 @@ func (n *Node) carryOut(p *peer, packet wire.Packet) {
 		p.keep(q)
 	case *wire.BusSubscribe:
 		n.subscribed(p, q)
+	case *wire.BusFollow:
+		n.followed(p, q)
 	case *wire.BusAck:
 		p.acked, p.told = max(p.acked, q.Number), true
 		n.settle()

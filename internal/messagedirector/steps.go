@@ -21,7 +21,7 @@ func (s *sending) putSteps(r *Member, m *wire.Message, b *wire.Steps, sender *Me
 	put := func(m *wire.Message) bool { return r.inbox.put(m, weight(&s.scale, m), &s.clock, sender) }
 
 	switch {
-	case r.readsSteps && !r.peer:
+	case slices.Contains(s.unsure, r), r.readsSteps && !r.peer:
 		return put(m)
 	case r.readsSteps:
 		part := *m

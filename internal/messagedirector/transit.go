@@ -229,6 +229,7 @@ func (n *Node) asked(p *peer, q *wire.BusSync) {
 		n.swapped(p, q.Leaves)
 	case q.Answer:
 		p.answered = max(p.answered, q.Number)
+		n.listUnsure()
 		n.settle()
 	default:
 		n.director.leave(p.member, &transit{from: p.id, channels: q.Channels})
