@@ -306,6 +306,7 @@ func (m *KeptObject) code(c *coder) {
 type AdoptSession struct {
 	Session   SessionImage // without the stream, the requests, and what the client sees
 	Otherwise []Message    // end the session, if no heir lives
+	Revision  uint64       // set by the director, which counts all wills of its sessions
 }
 
 func (*AdoptSession) Type() Type       { return 5165 }
@@ -315,6 +316,9 @@ func (*AdoptSession) Facts() Facts     { return Facts{} }
 func (m *AdoptSession) code(c *coder) {
 	c.nested("session", &m.Session)
 	list(c, "otherwise", &m.Otherwise, 1, plainMessage)
+	if c.optional(m.Revision == 0) {
+		num(c, "revision", &m.Revision)
+	}
 }
 
 // OfferHeir says that an agent adopts the sessions of other daemons. It is repeated every second. An agent's will has a last one, without

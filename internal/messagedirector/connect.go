@@ -91,6 +91,7 @@ func (d *Director) newNode(url string, config NodeConfig, id do.ID) (*Node, erro
 		ended: make(chan struct{}), changed: make(chan struct{}), back: make(chan struct{}, 1),
 		estates: map[do.ID]map[uint64]postRemoves{}, gone: map[do.ID]bool{},
 		strangers: map[do.ID]struct{}{}, needed: map[do.ID]uint64{}, watched: map[do.ID]map[do.Channel]struct{}{},
+		buried: map[do.ID]*estate{},
 	}, nil
 }
 

@@ -86,6 +86,10 @@ type Node struct {
 	// Guarded by the director's mu, too. See follow.go.
 	needed  map[do.ID]uint64                  // the parents that this node follows, with the period of their last use
 	watched map[do.ID]map[do.Channel]struct{} // this node's subscriptions below each parent
+
+	// Guarded by the director's mu, too. See heirs.go.
+	revision uint64            // of the last will of a session
+	buried   map[do.ID]*estate // of dead daemons
 }
 
 // wait is an answer that is sent once every node that hosts partitions has acknowledged a change of subscriptions.
@@ -178,11 +182,17 @@ func (p *peer) queue(packet wire.Packet) {
 	p.member.inbox.putPacket(packet, baseWeight, new(clock))
 }
 
-// will tells all peers the post-removes that a member has under a key, even if there are none left. Called under the director's mu.
+// will tells the peers the post-removes that a member has under a key, even if there are none left. Called under the
+// director's mu.
 func (n *Node) will(m *Member, key do.Channel) {
+	k := m.posts.keys[key]
+	heirsOnly := n.revise(k)
 	n.succeeded(m, willOf(m, key))
+
 	for _, p := range n.peers {
-		n.tellWill(p, m, key)
+		if !heirsOnly || n.inherits(p, &k.revised) {
+			n.tellWill(p, m, key)
+		}
 	}
 }
 
@@ -357,6 +367,7 @@ func (n *Node) bury(p *peer, why string) {
 	n.orphan(p)
 	n.part(p, why)
 	n.failCalls(p)
+	n.remember(p)
 	if p.synced {
 		n.estates[p.id] = p.wills
 	}

@@ -196,6 +196,8 @@ type postRemoves struct {
 type keyed struct {
 	since    uint64
 	messages []wire.Message
+
+	revised wire.Message // the will of this node's session as the peers were last told it; zero for other messages
 }
 
 func (p *postRemoves) add(key do.Channel, m wire.Message) {

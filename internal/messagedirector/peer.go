@@ -1,7 +1,6 @@
 package messagedirector
 
 import (
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -148,14 +147,8 @@ func (n *Node) succeeded(to *Member, w *wire.BusWill) {
 			q.member.posts.supersede(w)
 		}
 	}
-	wills := slices.Collect(maps.Values(n.estates))
-	for _, q := range n.peers {
-		wills = append(wills, q.wills)
-	}
-	for _, will := range wills {
-		for _, posts := range will {
-			posts.supersede(w)
-		}
+	for posts := range n.copies {
+		posts.supersede(w)
 	}
 }
 
