@@ -53,6 +53,7 @@ var packets = specs[PacketType, Packet]{
 	packet[BusCredit](),
 	packet[BusPart](),
 	packet[BusSync](),
+	packet[BusFollow](),
 }
 
 // String is the name of the packet.
@@ -86,6 +87,7 @@ type BusHello struct {
 	Partitions bool   // it hosts partitions, so openings wait for its acknowledgements
 	Clock      int64  // the host's clock, unix nanoseconds
 	Daemon     uint64 // a daemon's DaemonProtocol; 0: it is no daemon, or one from before that version
+	Speaks     uint64 // the node's BusProtocol; 0: one before 5
 }
 
 func (*BusHello) PacketType() PacketType { return 1 }
@@ -96,8 +98,11 @@ func (m *BusHello) code(c *coder) {
 	c.string("name", &m.Name)
 	c.bool("partitions", &m.Partitions)
 	c.int("clock", &m.Clock)
-	if c.optional(m.Daemon == 0) {
+	if c.optional(m.Daemon == 0 && m.Speaks == 0) {
 		num(c, "daemon", &m.Daemon)
+	}
+	if c.optional(m.Speaks == 0) {
+		num(c, "speaks", &m.Speaks)
 	}
 	c.later()
 }
@@ -252,6 +257,23 @@ func (m *BusSync) code(c *coder) {
 	list(c, "leaves", &m.Leaves, 1, plainPartition)
 	list(c, "channels", &m.Channels, 1, plainChannel)
 	c.id("next", &m.Next)
+}
+
+// BusFollow says below which parents the sender needs the receiver's subscriptions to locations and children. The zero
+// id stands for all parents, and is followed from the start. The receiver answers with a BusSubscribe that makes up
+// the difference. Since BusProtocol 5.
+type BusFollow struct {
+	Source
+	Add    []do.ID
+	Remove []do.ID
+}
+
+func (*BusFollow) PacketType() PacketType { return 11 }
+
+func (m *BusFollow) code(c *coder) {
+	c.nested("source", &m.Source)
+	list(c, "add", &m.Add, 1, plainID)
+	list(c, "remove", &m.Remove, 1, plainID)
 }
 
 // AppendPacket appends p.

@@ -90,7 +90,8 @@ func (d *Director) newNode(url string, config NodeConfig, id do.ID) (*Node, erro
 		director: d, config: config, url: url, to: to,
 		ended: make(chan struct{}), changed: make(chan struct{}), back: make(chan struct{}, 1),
 		estates: map[do.ID]map[uint64]postRemoves{}, gone: map[do.ID]bool{},
-		strangers: map[do.ID]struct{}{},
+		strangers: map[do.ID]struct{}{}, needed: map[do.ID]uint64{}, watched: map[do.ID]map[do.Channel]struct{}{},
+		buried: map[do.ID]*estate{},
 	}, nil
 }
 
@@ -232,7 +233,7 @@ func closeAll(closing []func()) {
 var ErrProtocol = errors.New("the releases are incompatible")
 
 // helloProtocol is the bus protocol that a node announces. AI binaries of version 1 refuse a peer that announces more than 2, so later
-// versions are agreed on by wire.AskShard, and the packets stay those of version 2.
+// versions are agreed on by wire.AskShard and BusHello.Speaks.
 const helloProtocol = 2
 
 // speaks checks a node's version of a protocol. Each release also understands the version before its own.
@@ -269,8 +270,11 @@ func (n *Node) greeted(p *peer, hello *wire.BusHello) {
 		}
 		return
 	}
-	if hello.Protocol >= bypass.Protocol && !p.member.readsSteps {
+	if hello.Speaks >= bypass.Protocol && !p.member.readsSteps {
 		p.member.readsSteps = true
+	}
+	if hello.Speaks >= followProtocol {
+		n.greetFollower(p)
 	}
 	if hello.Protocol < stampProtocol {
 		n.greetOld(p)

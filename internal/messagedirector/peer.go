@@ -1,7 +1,6 @@
 package messagedirector
 
 import (
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -46,6 +45,11 @@ type peer struct {
 	owes        uint64                 // the BusSync that follows the last request to its database role; 0: it owes no answers of that role
 	had         uint64                 // the last packet that it had acknowledged at the last tick
 	vitals      registry.Vitals        // as it has last reported them
+
+	// Guarded by the director's mu, too. See follow.go.
+	follows parents // below which it is told this node's subscriptions
+	selects bool    // it understands wire.BusFollow
+	knownAt uint64  // the BusSync with whose answer this node has all of its subscriptions
 
 	pieces []byte // Owned by the reader: of a packet that comes in parts
 
@@ -143,14 +147,8 @@ func (n *Node) succeeded(to *Member, w *wire.BusWill) {
 			q.member.posts.supersede(w)
 		}
 	}
-	wills := slices.Collect(maps.Values(n.estates))
-	for _, q := range n.peers {
-		wills = append(wills, q.wills)
-	}
-	for _, will := range wills {
-		for _, posts := range will {
-			posts.supersede(w)
-		}
+	for posts := range n.copies {
+		posts.supersede(w)
 	}
 }
 

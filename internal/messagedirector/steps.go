@@ -1,6 +1,7 @@
 package messagedirector
 
 import (
+	"math"
 	"slices"
 
 	"github.com/otpd/otpd/do"
@@ -20,11 +21,18 @@ func (s *sending) putSteps(r *Member, m *wire.Message, b *wire.Steps, sender *Me
 	put := func(m *wire.Message) bool { return r.inbox.put(m, weight(&s.scale, m), &s.clock, sender) }
 
 	switch {
-	case r.readsSteps && !r.peer:
+	case slices.Contains(s.unsure, r), r.readsSteps && !r.peer:
 		return put(m)
 	case r.readsSteps:
 		part := *m
-		part.Body = &wire.Steps{Steps: s.stepsFor(r, m.To, b.Steps), Stored: b.Stored, Phase: b.Phase}
+		steps := s.stepsFor(r, m.To, b.Steps)
+		if len(steps) == 0 {
+			return false
+		}
+		if len(steps) < len(b.Steps) {
+			part.To = readdress(steps, m.To)
+			part.Body = &wire.Steps{Steps: steps, Stored: b.Stored, Phase: b.Phase}
+		}
 		return put(&part)
 	case !b.Stored:
 		return false
@@ -42,7 +50,28 @@ func (s *sending) putSteps(r *Member, m *wire.Message, b *wire.Steps, sender *Me
 	return false
 }
 
-// stepsFor returns the steps to whose location or owner a member has subscribed.
+// readdress returns the recipients that some steps name, and changes the steps' indexes to match.
+func readdress(steps []wire.Step, all []do.Channel) (to []do.Channel) {
+	var places [math.MaxUint8 + 1]int // in to, counted from 1
+	index := func(old uint8) uint8 {
+		if places[old] == 0 {
+			to = append(to, all[old])
+			places[old] = len(to)
+		}
+		return uint8(places[old] - 1)
+	}
+
+	for i := range steps {
+		step := &steps[i]
+		step.At = index(step.At)
+		if step.Owner != 0 {
+			step.Owner = index(step.Owner)
+		}
+	}
+	return to
+}
+
+// stepsFor returns the steps to whose location or owner a member has subscribed: all of them, or a copy of some.
 func (s *sending) stepsFor(r *Member, to []do.Channel, steps []wire.Step) []wire.Step {
 	unwanted := func(step wire.Step) bool {
 		if int(max(step.At, step.Owner)) >= len(to) {
@@ -57,6 +86,24 @@ func (s *sending) stepsFor(r *Member, to []do.Channel, steps []wire.Step) []wire
 		return steps
 	}
 	return slices.DeleteFunc(slices.Clone(steps), unwanted)
+}
+
+// putTickEnd gives another node the end of a tick for the locations to which it has subscribed, if there are any. It
+// reports whether the node's queue has just exceeded its limit.
+func (s *sending) putTickEnd(r *Member, m *wire.Message, b *wire.TickEnd, sender *Member) (overflow bool) {
+	var watched []do.Location
+	for _, at := range b.Locations {
+		if s.router.table.subscribes(r, do.At(at)) {
+			watched = append(watched, at)
+		}
+	}
+	if len(watched) == 0 {
+		return false
+	}
+
+	part := *m
+	part.Body = &wire.TickEnd{Locations: watched, Phase: b.Phase}
+	return r.inbox.put(&part, weight(&s.scale, &part), &s.clock, sender)
 }
 
 // subscribes reports whether a member gets what is sent to a channel. Any goroutine may call it.
