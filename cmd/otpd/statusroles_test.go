@@ -82,6 +82,7 @@ func TestStatusAndMetricsShowTrouble(t *testing.T) {
 	require.Equal(t, []float64{2, 1}, []float64{beta.metric("otpd_daemons"), alpha.metric("otpd_leader") + beta.metric("otpd_leader")})
 	require.Zero(t, alpha.metric("otpd_partitions_lost_total")+beta.metric("otpd_partitions_lost_total"))
 
+	balanced(alpha, beta) // or alpha would wait for the only copy of a shard
 	beta.signal(syscall.SIGSTOP)
 	alpha.until(func() bool { return alpha.metric("otpd_partitions") == 9 }, "it has taken over")
 	require.Equal(t, []float64{1, 1}, []float64{alpha.metric("otpd_daemons"), alpha.metric("otpd_nodes_dead_total")})

@@ -390,6 +390,9 @@ func (d *Daemon) stop(reason error) error {
 	for _, a := range d.ais {
 		errs = append(errs, a.stuck)
 	}
+	if d.replaced(reason) || (orderly && d.replaced(d.cluster.placer.err)) {
+		d.cluster.placer.saveUnclaimed()
+	}
 	if orderly && d.cluster.placer.err != nil {
 		errs = append(errs, fmt.Errorf("cluster: %w", d.cluster.placer.err))
 	}

@@ -42,6 +42,7 @@ type placer struct {
 	delays   []delay              // by shard
 	doubts   bool                 // doubtChannel is subscribed
 	distance int                  // that the other daemons were told
+	copies   []int                // the shards whose copyChannel is subscribed
 }
 
 const (
@@ -89,12 +90,14 @@ func (p *placer) run(ctx context.Context) (err error) {
 	for start, stop := time.Now(), ctx.Done(); ; {
 		p.doubt()
 		for _, in := range inputs {
-			for _, o := range p.core.Step(time.Since(start), p.view(), in) {
+			view := p.view()
+			for _, o := range p.core.Step(time.Since(start), view, in) {
 				if exit, ok := o.(placement.Exit); ok {
 					return p.c.names.inError(exit.Err)
 				}
 				p.carryOut(working, o)
 			}
+			p.reportCopies(view)
 		}
 		p.c.tooFar.Store(p.core.TooFar())
 		p.protections.Store(new(p.describe(time.Since(start))))
@@ -133,11 +136,12 @@ func (p *placer) view() placement.View {
 		doubters = append(doubters, p.c.d.node.ID())
 	}
 	distances := p.distances()
+	copies := p.allCopies()
 	for _, d := range daemons {
 		v.Daemons = append(v.Daemons, placement.Daemon{
 			ID: d.ID, Shards: p.shardsOf(d.Hosts), Standbys: p.shardsOf(d.Standbys),
 			Database: d.Database, Takes: placement.Offer{Shards: d.Takes, Database: d.TakesDatabase}, Connected: d.Connected,
-			Doubts: slices.Contains(doubters, d.ID), Distance: distances[d.ID],
+			Doubts: slices.Contains(doubters, d.ID), Distance: distances[d.ID], Copies: copies[d.ID],
 		})
 	}
 	return v

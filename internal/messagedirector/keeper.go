@@ -140,6 +140,9 @@ func (k *keeper) carryOut(outputs []registry.Output) error {
 		case registry.RunWill:
 			k.declared(o.Record)
 			n.execute(o.Node, o.Name)
+		case registry.Reprieved:
+			n.log.Warn("waiting for a silent daemon that has the only copy of a shard",
+				"node", o.Node, "name", o.Name, "limit", registry.ReprieveTime)
 		case registry.Renewed:
 			k.renewed(o.Err)
 		case registry.End:
@@ -303,18 +306,41 @@ func (k *keeper) view() registry.View {
 			v.Links[id] = registry.Link{Will: will, Left: left, Dropped: !left}
 		}
 	})
+	onlyCopies := n.onlyCopies.Load()
 	for id := range k.linked {
 		link := v.Links[id]
 		link.Connected = n.serves.HasSubscriber(n.subject(id))
 		link.Closed = !link.Connected && k.closed(id)
+		link.Unreachable = !link.Connected && k.probes[id] != nil && k.probes[id].failed.Load()
+		link.OnlyCopy = onlyCopies != nil && slices.Contains(*onlyCopies, id)
 		v.Links[id] = link
 	}
 	maps.DeleteFunc(k.probes, func(id do.ID, _ *probe) bool { return !k.linked[id] || v.Links[id].Connected })
 	return v
 }
 
+// ReportOnlyCopies names the daemons that have the only copy of a shard. Any goroutine may call it.
+func ReportOnlyCopies(n *Node, daemons []do.ID) { n.onlyCopies.Store(&daemons) }
+
 // probe tells a daemon that was killed from one whose route is being dialed again, which takes NATS more than a second.
-type probe struct{ dials, refused atomic.Bool }
+type probe struct {
+	dials, refused atomic.Bool
+	failed         atomic.Bool // the last attempt has, for whatever reason
+
+	// Owned by the keeper.
+	began, next time.Time
+}
+
+// due reports whether the port is to be tried now. Attempts become rarer, because each one stays in the backlog of a
+// stalled daemon, whose port accepts no more when that is full.
+func (p *probe) due(now time.Time) bool {
+	if p.refused.Load() || now.Before(p.next) || p.dials.Swap(true) {
+		return false
+	}
+
+	p.next = now.Add(min(now.Sub(p.began)/4, time.Second))
+	return true
+}
 
 // closed reports whether the machine of a daemon has refused a connection to its bus. It does not wait: a later call has the answer.
 func (k *keeper) closed(daemon do.ID) bool {
@@ -323,13 +349,14 @@ func (k *keeper) closed(daemon do.ID) bool {
 		return false
 	}
 	if p == nil {
-		p = new(probe)
+		p = &probe{began: time.Now()}
 		k.probes[daemon] = p
 	}
-	if !p.refused.Load() && !p.dials.Swap(true) {
+	if p.due(time.Now()) {
 		n.work.Go(func() {
 			defer p.dials.Store(false)
 			conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(n.life, "tcp", bus)
+			p.failed.Store(err != nil)
 			if p.refused.Store(connectionRefused(err)); err == nil {
 				_ = conn.Close() // nothing was sent
 			}

@@ -54,6 +54,8 @@ type Node struct {
 	leads  atomic.Uint64 // see Leads
 	silent atomic.Int64  // for how long nothing was heard of the registry
 
+	onlyCopies atomic.Pointer[[]do.ID] // see ReportOnlyCopies
+
 	elsewhere elsewhere
 	orphaned  atomic.Bool // the last daemon among the peers has said goodbye, and no other has renewed the lease since; never set in a daemon
 

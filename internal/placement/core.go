@@ -347,6 +347,7 @@ type Daemon struct {
 	ID       do.ID
 	Shards   []int // that it owns
 	Standbys []int // of which it is the standby, or is becoming it
+	Copies   []int // those of Standbys that it can take over: see [Core.Copies]
 	Database bool  // it has the database role
 	Takes    Offer
 	// Connected says that its connection with this daemon is open. A silent one closes after 3 s at most.

@@ -12,6 +12,8 @@
 //     deputy does not lead. It keeps leases alive, so that the world goes on.
 //   - No daemon is declared dead unless the arbiter confirms the registrar: nobody could take over what it has. The arbiter first bars it
 //     from elections, so that it cannot replace the leader that has declared it dead.
+//   - A silent daemon that has the only copy of a shard is not declared dead for [ReprieveTime], as long as its port
+//     accepts connections.
 //   - A registrar that has lost touch with most daemons declares nobody dead until they have had time to replace it.
 //   - A registrar that hears neither the arbiter nor a majority resigns. A daemon without a registrar waits, however long it takes,
 //     unless it hosts nothing and the arbiter knows of a leader. Any other process gives up after three leases.

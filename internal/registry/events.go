@@ -30,6 +30,9 @@ type Link struct {
 	Will      bool // its whole will is known here
 	Left      bool // it has said goodbye
 	Dropped   bool // it was removed without a goodbye, so messages to it are lost
+
+	OnlyCopy    bool // it is a daemon that owns a shard which no other daemon can take over
+	Unreachable bool // of a daemon that is not connected: the last attempt to connect to its port has failed
 }
 
 // Input is a Change, a Vote, a Result, a Verdict or Reconnected.
@@ -71,6 +74,8 @@ type (
 	Listed struct{}
 	// RunWill says that this node has declared another one dead, and has to run its will now.
 	RunWill struct{ Record }
+	// Reprieved says that the leader has begun to wait for a silent daemon, instead of declaring it dead.
+	Reprieved struct{ Record }
 	// Forget says that nothing more will be heard of a node.
 	Forget struct{ Node do.ID }
 	// Renewed reports the result of a renewal of this node's lease.

@@ -58,6 +58,8 @@ type node struct {
 	lapses              time.Duration // when its lease ends, if this daemon has replaced it as the registrar, and has not heard it since; else 0
 	accused             bool          // it is to be declared dead, and the next Hold names it
 	barred              time.Duration // until when it is certain that the arbiter keeps it from elections
+
+	reprieve
 }
 
 // NewKeeper returns the keeper of a node. Its first Tick is due at once.
@@ -91,6 +93,7 @@ func (k *Keeper) Tick(now time.Duration, view View) []Output {
 	k.advance(now)
 	k.view = view
 	k.noteMinority()
+	k.noteSilence()
 	k.elect()
 	k.list()
 	k.renew()
@@ -263,7 +266,7 @@ func (k *Keeper) took(r Result) {
 func (k *Keeper) apply(rec Record, term uint64) {
 	i, known := k.search(rec.Node)
 	if !known {
-		k.nodes = slices.Insert(k.nodes, i, &node{linked: k.now, acked: k.now})
+		k.nodes = slices.Insert(k.nodes, i, &node{linked: k.now, acked: k.now, reprieve: reprieve{inTouch: k.now}})
 	}
 	n := k.nodes[i]
 	switch {

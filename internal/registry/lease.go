@@ -216,7 +216,7 @@ func (k *Keeper) answer(q Request) (a Answer) {
 				a.Records = append(a.Records, n.Record)
 			}
 		}
-	case q.Record == nil || !k.allows(q):
+	case q.Record == nil || k.reprieves(q) || !k.allows(q):
 		a.Lost = true
 	default:
 		c := Change{Position: k.at, Record: *q.Record, Removed: q.Op == OpRemove}

@@ -77,6 +77,16 @@ func (p *process) links() registry.View {
 	for _, q := range p.peers {
 		v.Links[q.id] = registry.Link{Peer: q.living(), Connected: p.connected(q.process), Closed: p.closed(q.process), Will: true, Left: q.left, Dropped: q.dropped}
 	}
+	if p.placer == nil {
+		return v
+	}
+
+	for _, id := range p.view().OnlyCopies() {
+		o, link := p.f.find(id), v.Links[id]
+		link.OnlyCopy = true
+		link.Unreachable = !link.Connected && (!p.reaches(o) || !o.reaches(p))
+		v.Links[id] = link
+	}
 	return v
 }
 

@@ -32,7 +32,7 @@ type Counts struct {
 	Failovers, Dropped, Outrun, ResignedWithoutDatabase, LateRows        int
 	Elections, Deputies, DeclaredDead, Takeovers, Deposed                int
 	Slow, SlowDropped, ResignedInContest                                 int
-	RoutesLost, RolesGivenUp, Abdications                                int
+	RoutesLost, RolesGivenUp, Abdications, Reprieves                     int
 }
 
 // fleet is one simulated cluster.

@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -49,6 +50,55 @@ func TestLeaderIsCutOff(t *testing.T) {
 			})
 		}))
 	}
+}
+
+// An owner without a complete standby stands still.
+func TestOnlyCopyStalls(t *testing.T) {
+	for name, c := range map[string]struct {
+		stall              time.Duration
+		shards             int
+		taker              bool // another daemon takes shards, and its copies break just before the stall
+		dead, loaded, lost int
+	}{
+		"it goes on": {stall: 25 * second, shards: 1},
+		"also if another daemon could restart it": {stall: 25 * second, shards: 1, taker: true},
+		"also with several shards":                {stall: 6 * second, shards: 3, taker: true},
+		"too late, it saves the world":            {stall: 40 * second, shards: 1, dead: 1, loaded: 1},
+		"unless that was claimed":                 {stall: 40 * second, shards: 1, taker: true, dead: 1, lost: 1},
+		"or has several shards":                   {stall: 40 * second, shards: 2, dead: 1, lost: 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for s := range uint64(8) {
+				var got Counts
+				require.NoError(t, run(s, &got, func(f *fleet) { f.stallOnlyCopy(c.shards, c.taker, c.stall) }))
+
+				want := []int{c.dead, c.loaded, c.lost}
+				require.Equal(t, want, []int{got.DeclaredDead, got.Loaded, got.Takeovers}, "seed %d", s)
+			}
+		})
+	}
+}
+
+func (f *fleet) stallOnlyCopy(shards int, taker bool, stall time.Duration) {
+	f.shards, f.db.shards = make([]truth, shards), make([]row, shards)
+	f.rough, f.spaced, f.alone = true, false, playTime
+	for _, m := range f.machines[1:] {
+		m.state = taker
+	}
+
+	f.after(20*second, func() {
+		all := f.daemons()
+		owner := all[slices.IndexFunc(all, func(p *process) bool { return p.states[0] != nil })]
+		owner.stop = period{f.now, f.now + stall}
+		f.troubled = owner.stop.to
+		for _, p := range all {
+			p.breakStandby(0)
+		}
+	})
+	f.after(75*second, func() { // in the end, each shard needs a standby
+		f.machines[1].state = true
+		f.machines[1].daemon.end()
+	})
 }
 
 func TestSeedGivesTheSameRun(t *testing.T) {

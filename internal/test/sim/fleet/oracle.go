@@ -145,6 +145,9 @@ func (f *fleet) reviewAfter(step ...*process) {
 func (f *fleet) judgeClaim(p *process, shard int, saved *change) *change {
 	t := &f.shards[shard]
 	if saved != nil {
+		if !saved.has(t.heard) {
+			f.fail("%s loads a snapshot of shard %d that lacks change %d", p.name, shard, t.heard.number)
+		}
 		f.counts.Loaded++
 		t.lost = false
 		return saved

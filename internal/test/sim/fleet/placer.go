@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,6 +18,7 @@ type placer struct {
 	database bool
 	states   []*state // by shard
 	standbys []*standby
+	copies   []int // as the other daemons were told
 	syncs    int
 
 	answered  time.Duration // when the database last answered a ping
@@ -39,7 +41,7 @@ func newPlacer(p *process) *placer {
 
 // status is what a daemon's subscriptions say.
 func (p *process) status() placement.Daemon {
-	d := placement.Daemon{ID: p.id, Database: p.database, Takes: p.offer, Doubts: p.doubts}
+	d := placement.Daemon{ID: p.id, Database: p.database, Takes: p.offer, Doubts: p.doubts, Copies: p.copies}
 	for n, s := range p.states {
 		if s != nil && !s.hidden {
 			d.Shards = append(d.Shards, n)
@@ -120,6 +122,27 @@ func (p *process) place(in placement.Input) {
 			p.goodbye()
 		}
 	}
+
+	if copies := p.core.Copies(); !slices.Equal(copies, p.copies) {
+		p.copies = copies
+		p.tellAll()
+	}
+}
+
+// saveUnclaimed is the last step of a daemon that was declared dead. Its transaction races with claims and contests.
+func (p *process) saveUnclaimed() {
+	w, ok := p.core.LastSave()
+	if !ok || p.exited {
+		return
+	}
+
+	p.f.after(p.f.delay(), func() {
+		if !p.f.db.reached(p) || p.states[w.Shard] == nil {
+			return
+		}
+
+		p.transact(&placement.Done{Work: w})
+	})
 }
 
 // order sends an order, and shows it to the oracle.
@@ -241,6 +264,7 @@ func (p *process) transact(d *placement.Done) (then func()) {
 		if r.Version, r.Owner = d.Row.Version, p.id; d.Op == placement.TakeOver {
 			db.epoch++
 			r.Epoch, r.Version, d.Epoch = db.epoch, 0, db.epoch
+			r.saved = nil
 		}
 		if wins {
 			f.judgeContest(p, d.Shard, d.Op)

@@ -164,6 +164,9 @@ func (p *process) keep(outputs []registry.Output) {
 			p.seen(o.Record)
 		case registry.Forget:
 			p.seen(registry.Record{Node: o.Node, State: registry.Dead})
+		case registry.Reprieved:
+			f.note("%s waits for %s", p.name, o.Name)
+			f.counts.Reprieves++
 		case registry.Listed:
 			p.listed = true
 		case registry.Renewed:
@@ -173,6 +176,9 @@ func (p *process) keep(outputs []registry.Output) {
 		case registry.End:
 			f.note("%s ends: %v", p.name, o.Err)
 			f.judgeExit(p, o.Err)
+			if p.placer != nil {
+				p.saveUnclaimed()
+			}
 			p.die()
 			return
 		}
