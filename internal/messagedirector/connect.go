@@ -97,7 +97,9 @@ func (d *Director) newNode(url string, config NodeConfig, id do.ID) (*Node, erro
 // dial connects twice, so that renewals of the lease do not wait behind packets.
 func (n *Node) dial(options []nats.Option) error {
 	servers := strings.Split(n.to.servers, ",")
-	rand.Shuffle(len(servers), func(i, j int) { servers[i], servers[j] = servers[j], servers[i] })
+	others := servers[1:] // a join.url names its own daemon first, which is likely the nearest
+	rand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
+
 	for _, c := range []struct {
 		conn *(*nats.Conn)
 		own  []nats.Option
