@@ -260,6 +260,7 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 	})
 	r.core.Limits.Log = r.logRefusals
 	r.loop = repository.NewLoop(r.core, shell)
+	aicore.AttachMover(ctx, r.core, r.loop)
 	r.join()
 	if r.link.node != nil {
 		r.link.watch(r)
@@ -427,7 +428,7 @@ func (r *Repository) run(ctx context.Context) error {
 		return nil
 	}
 	err = r.stop()
-	limited, cancel := context.WithTimeout(context.Background(), lastCalls)
+	limited, cancel := context.WithTimeout(context.Background(), r.leaveTime())
 	defer cancel()
 	r.leaveRole(limited)
 	finish()
@@ -441,7 +442,15 @@ func (r *Repository) leaveRole(ctx context.Context) {
 	}
 	began := r.loop.Now()
 	r.core.LeaveRole(began)
-	r.loop.Until(ctx, func() bool { return r.ended() || r.core.Left() || r.loop.Now()-began >= int64(lastCalls) })
+	r.loop.Until(ctx, func() bool { return r.ended() || r.core.Left() || r.loop.Now()-began >= int64(r.leaveTime()) })
+}
+
+// leaveTime is how long leaveRole may take.
+func (r *Repository) leaveTime() time.Duration {
+	if r.core.RoleMoves() {
+		return aicore.MoveTime
+	}
+	return lastCalls
 }
 
 // ended reports whether the repository has ended.

@@ -93,6 +93,7 @@ type Game struct {
 	AI ai.Config
 	// Restartable says that Start may run again in the same process, with a new Repository, after the last one has stopped. In a cluster
 	// of whole servers, the role then follows the world's shard to its daemon, which saves each call a round trip.
+	// With the setting spread_roles, several such roles are spread over the daemons instead.
 	Restartable bool
 	// OtherRoles are further games of the same program, such as one for each map. Each has its own Name, repository and loop, so they run on
 	// several cores, and must not share variables. All register the same classes. Only the first Game has Page, Flags and OtherRoles.

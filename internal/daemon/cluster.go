@@ -40,6 +40,8 @@ type cluster struct {
 	joined     atomic.Bool   // placer is set
 	trouble    atomic.Value  // string: what the log has said last about the database; empty: it works
 
+	spreader atomic.Pointer[spreader] // nil until the daemon has started
+
 	given, taken atomic.Uint64 // partitions that moved away from here, and here
 	failovers    atomic.Uint64 // shards that a standby here has taken from a dead owner
 	lost         atomic.Uint64 // partitions that were claimed here without their objects
@@ -259,6 +261,9 @@ type order struct {
 	Role     string          `json:"role,omitempty"`     // that role
 	Newcomer *newcomer       `json:"newcomer,omitempty"` // it wants to join: say whether you can live with it
 	Admin    json.RawMessage `json:"admin,omitempty"`    // answer this question of the admin API
+
+	TakeRole *placement.RoleMove `json:"take_role,omitempty"` // fetch a role from its daemon
+	GiveRole *placement.RoleMove `json:"give_role,omitempty"` // give it up when its handlers have ended
 }
 
 // result is the answer to an order.
@@ -281,6 +286,10 @@ func (c *cluster) answer(request []byte) []byte {
 		done.Status = new(c.d.own())
 	case o.Yield:
 		err = c.d.yield(o.Role)
+	case o.TakeRole != nil:
+		err = c.spreader.Load().take(o.TakeRole)
+	case o.GiveRole != nil:
+		err = c.spreader.Load().give(o.GiveRole)
 	case o.Newcomer != nil:
 		err = c.accept(c.d.hosting.stateCtx, o.Newcomer)
 	case o.Move != nil && c.joined.Load():

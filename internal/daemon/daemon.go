@@ -263,6 +263,7 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 	d.serve(s, sctx, "load", d.load.Run)
 	if d.cluster != nil {
 		d.serve(s, sctx, "cluster", d.turnAway)
+		d.serve(s, sctx, "cluster", d.cluster.spreadRoles)
 	}
 	d.backend.Keep()
 	d.up.Store(true)

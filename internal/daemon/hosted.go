@@ -56,6 +56,12 @@ type runningAI struct {
 	metrics atomic.Pointer[ai.Measured]        // nil: it does not serve
 	yield   atomic.Pointer[context.CancelFunc] // has it give up its role; nil: it cannot now
 	stuck   error                              // Set by runGame, and read when that has returned.
+
+	// For spread_roles.
+	mover    aicore.Mover
+	heir     atomic.Bool   // it should get the role if the holder ends
+	chosen   atomic.Bool   // the leader is moving the role here
+	requests atomic.Uint64 // how often it has asked for the role
 }
 
 // roleSeparator is between the roles that a daemon announces on the bus.
@@ -202,12 +208,14 @@ func (d *Daemon) awaitAgents(ctx context.Context) error {
 //
 // A waiting game asks for its role once a second, and says how near its daemon is to shard 0. That decides between equal releases when
 // the role is free. If it is not, the owner asks the daemon that has it to give it up, which only a
-// Restartable game does.
+// Restartable game does. With spread_roles, the leader moves roles instead: see spreader.
 
 // The values of aicore.AIConfig.Nearness. The standby is the next owner, after a failover and after a shutdown.
 const (
 	atStandby = "1"
 	atOwner   = "2"
+	atHeir    = "3"
+	atChosen  = "4"
 )
 
 // settleAsks is how often in a row a game asks for its role at the owner before the role is moved. By then the State knows where it waits.
@@ -220,7 +228,10 @@ func (d *Daemon) nearOwner(ctx context.Context, a *runningAI, ready func()) erro
 	for {
 		turn, yield := context.WithCancel(ctx)
 		var attracting sync.WaitGroup
-		if c := d.cluster; c != nil {
+		if c := d.cluster; c != nil && d.cfg.SpreadRoles {
+			turn = aicore.WithNearness(turn, func() string { return c.preference(a) })
+			turn = aicore.WithMover(turn, &a.mover)
+		} else if c != nil {
 			asks := make(chan string, 1)
 			turn = aicore.WithNearness(turn, func() string {
 				near := c.nearness()

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/otpd/otpd/do"
@@ -56,6 +57,7 @@ type role struct {
 	wake    *wire.WakeAI // the question, while it is for pages of objects
 	leaving bool         // the States keep what comes for the next process
 	silent  bool         // and nothing is under way any more
+	moving  atomic.Bool  // see RoleMoves. It is set on another goroutine
 
 	answered map[do.Partition]bool    // whose States have answered the question
 	early    map[do.ID][]wire.Message // by UberDOG: what comes before that which was kept for it
@@ -315,6 +317,9 @@ func (r *role) Left() bool {
 	}
 	if !r.silent || a.Doubts > 0 || !a.Writes.AllAnswered() {
 		return false
+	}
+	if r.RoleMoves() {
+		return !a.Scheduler.Waits(func(*repository.Handler) bool { return true })
 	}
 	called := func(run *repository.Handler) bool { return run.From != (repository.Caller{}) } // or was sent an event
 	return !a.Scheduler.Waits(called)

@@ -5,3 +5,6 @@ interests: permitted
 
 # Connections from one IP address. Players behind one router share it.
 per_address: 100
+
+# In a cluster, each machine runs its share of the game's roles, such as its maps. A role that moves is restarted.
+spread_roles: true
