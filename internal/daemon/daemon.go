@@ -263,6 +263,7 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 	d.serve(s, sctx, "load", d.load.Run)
 	if d.cluster != nil {
 		d.serve(s, sctx, "cluster", d.turnAway)
+		d.serve(s, sctx, "cluster", d.cluster.spreadRoles)
 	}
 	d.backend.Keep()
 	d.up.Store(true)
@@ -389,6 +390,9 @@ func (d *Daemon) stop(reason error) error {
 	}
 	for _, a := range d.ais {
 		errs = append(errs, a.stuck)
+	}
+	if d.replaced(reason) || (orderly && d.replaced(d.cluster.placer.err)) {
+		d.cluster.placer.saveUnclaimed()
 	}
 	if orderly && d.cluster.placer.err != nil {
 		errs = append(errs, fmt.Errorf("cluster: %w", d.cluster.placer.err))
