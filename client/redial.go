@@ -27,6 +27,7 @@ const (
 	dialRarely  = 2 * time.Second
 	dialHeir    = 50 * time.Millisecond // after which the session is also sought where it goes on if its daemon has died
 	dialTime    = 10 * time.Second      // that one attempt may take
+	dialBusy    = 2 * time.Second       // between two attempts at an address that accepts them, and does not answer
 	dialMost    = 4                     // attempts at once
 	welcomeTime = 3 * time.Second       // that a new session waits for its welcome; it doubles each time, for slow links and busy agents
 	welcomeMost = 30 * time.Second      // that an attempt of Dial may take in all, as in the other clients
@@ -168,8 +169,15 @@ func dialAny(ctx context.Context, dial dialFunc, all []string) (conn link.Conn, 
 
 // attempt is a dial that has neither ended nor been given up.
 type attempt struct {
+	link.Attempt
 	addr   string
+	began  time.Time
 	cancel context.CancelFunc
+}
+
+// holds reports whether the attempt waits for a busy server at addr, to which another one would only add work.
+func (a *attempt) holds(addr string) bool {
+	return a.addr == addr && a.Accepted() && time.Since(a.began) < dialBusy
 }
 
 // expendable returns the index of the attempt that makes room for a new one; open is in order of age. The oldest attempt to each address
@@ -191,23 +199,30 @@ func dialAgain(ctx context.Context, dial dialFunc, addresses *atomic.Pointer[[]s
 	}
 	all, cancel := context.WithCancel(ctx)
 	made := make(chan result)
-	begun, attempts := 0, 0
+	turns, attempts := 0, 0
 	var open []*attempt
 	begin := func() {
+		to := *addresses.Load()
+		addr := to[turns%len(to)]
+		turns++
+		if slices.ContainsFunc(open, func(a *attempt) bool { return a.holds(addr) }) {
+			return
+		}
+
 		if len(open) == dialMost {
 			i := expendable(open)
 			open[i].cancel()
 			open = slices.Delete(open, i, i+1)
 		}
-		to := *addresses.Load()
+
 		ctx, cancel := context.WithTimeout(all, dialTime)
-		a := &attempt{to[begun%len(to)], cancel}
+		a := &attempt{addr: addr, began: time.Now(), cancel: cancel}
+		a.Probe = slices.ContainsFunc(open, func(older *attempt) bool { return older.addr == addr })
 		open = append(open, a)
-		begun++
 		attempts++
 		go func() {
 			defer cancel()
-			conn, _ := dial(ctx, a.addr) // nil if it fails; the next attempt follows anyway
+			conn, _ := dial(a.Context(ctx), a.addr) // nil if it fails; the next attempt follows anyway
 			made <- result{a, conn}
 		}()
 	}

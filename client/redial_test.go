@@ -279,3 +279,36 @@ func TestChangedPinIsLoggedOnce(t *testing.T) {
 		require.Equal(t, 1, strings.Count(log.String(), "certificate has changed"))
 	})
 }
+
+// Only an address that has accepted an open attempt is spared. A dead path and a closed connection are not.
+func TestBusyServerIsDialedRarely(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dials := map[string]*atomic.Int32{"busy": {}, "dead": {}, "closing": {}}
+		dial := func(ctx context.Context, addr string) (link.Conn, error) {
+			dials[addr].Add(1)
+			if addr != "dead" {
+				link.NoteAccepted(ctx)
+			}
+			if addr != "closing" {
+				<-ctx.Done()
+			}
+			return nil, link.ErrRefused
+		}
+
+		ctx, stop := context.WithTimeout(t.Context(), 3900*time.Millisecond)
+		defer stop()
+		var addresses atomic.Pointer[[]string]
+		addresses.Store(&[]string{"busy", "closing"})
+		var searches sync.WaitGroup
+		searches.Go(func() { dialAgain(ctx, dial, &addresses, dialEvery) })
+
+		var dead atomic.Pointer[[]string]
+		dead.Store(&[]string{"dead"})
+		dialAgain(ctx, dial, &dead, dialEvery)
+		searches.Wait()
+
+		require.EqualValues(t, 2, dials["busy"].Load())
+		require.GreaterOrEqual(t, int(dials["closing"].Load()), 5)
+		require.GreaterOrEqual(t, int(dials["dead"].Load()), 10)
+	})
+}

@@ -206,6 +206,13 @@ func DialAny(ctx context.Context, d *Dialer, addr string, cfg DialConfig) (Conn,
 	if IsURL(addr) {
 		return DialTLS(ctx, addr, cfg)
 	}
+
+	if a, ok := ctx.Value(attemptKey{}).(*Attempt); ok && a.Probe && cfg.Tickets.tcpAfter() > 0 {
+		probing, cancel := context.WithCancel(ctx)
+		defer cancel()
+		go a.probe(probing, addr)
+	}
+
 	conn, err := dialEither(ctx, cfg.Tickets.tcpAfter(),
 		func(ctx context.Context) (Conn, error) { return d.Dial(ctx, addr, cfg) },
 		func(ctx context.Context) (Conn, error) { return DialTLS(ctx, addr, cfg) })
@@ -447,6 +454,9 @@ type turns struct {
 // dialTurns connects to where a request goes.
 func dialTurns(r *http.Request) (*turns, error) {
 	conn, err := dialTCP(r.Context(), r.URL)
+	if err == nil {
+		NoteAccepted(r.Context())
+	}
 	return &turns{Conn: conn}, err
 }
 

@@ -34,6 +34,8 @@ export declare class Search {
     private last?;
     /** The open attempts, the oldest first, with their address and carrier. */
     private open;
+    /** Those by WebSocket that are younger than dialBusy. */
+    private young;
     /** Ends the race for a first connection. */
     private racing?;
     private running;

@@ -12,6 +12,11 @@ const dialRarely = 2000
 /** How long one attempt may take, and how many are open at once. */
 const dialTime = 10000
 const dialMost = 4
+/**
+ * For how long an open attempt keeps others of its way from starting: they would only add to a busy server's work.
+ * A page cannot tell that from a dead path, but browsers open one WebSocket to a host at a time anyway (RFC 6455, 4.1).
+ */
+const dialBusy = 2000
 /** How soon after the first attempt the session is also sought where it goes on if its daemon has died. */
 const dialHeir = 50
 /**
@@ -59,6 +64,8 @@ export class Search {
   private last?: string
   /** The open attempts, the oldest first, with their address and carrier. */
   private open = new Map<AbortController, string>()
+  /** Those by WebSocket that are younger than dialBusy. */
+  private young = new Set<AbortController>()
   /** Ends the race for a first connection. */
   private racing?: (winner?: Link) => void
   private running = false
@@ -220,7 +227,7 @@ export class Search {
     const now = performance.now()
     const allowed = (better || now >= this.transport) && (this.only ?? this.best) !== 'websocket'
     const carrier = carriers(url, this.only).find(c => (c === 'websocket' ? !better : allowed))
-    if (!carrier) return
+    if (!carrier || [...this.young].some(stop => this.open.get(stop) === carrier + url)) return
     if (carrier === 'webtransport') this.transport = now + transportEvery
     if (this.open.size >= dialMost) {
       // The oldest attempt of each way is kept if possible, so that a slow handshake can complete.
@@ -239,9 +246,13 @@ export class Search {
   private dial(url: string, carrier: Carrier): Promise<Link> {
     const stop = new AbortController()
     const late = setTimeout(() => stop.abort(), dialTime)
+    const aging = setTimeout(() => this.young.delete(stop), dialBusy)
     this.open.set(stop, carrier + url)
+    if (carrier === 'websocket') this.young.add(stop)
     return this.line.dial(url, carrier, stop.signal).finally(() => {
       clearTimeout(late)
+      clearTimeout(aging)
+      this.young.delete(stop)
       this.open.delete(stop)
     })
   }

@@ -32,4 +32,14 @@ namespace Otpd
         /// <summary>Takes bytes that have arrived, and returns their number; 0 if there are none.</summary>
         int Receive(Span<byte> buffer);
     }
+
+    /// <summary>A connection that can tell a busy server from a dead path while it is being opened.</summary>
+    internal interface IProbing
+    {
+        /// <summary>Whether the server's machine has accepted the probe.</summary>
+        bool Accepted { get; }
+
+        /// <summary>Opens an empty TCP connection to the same address, and closes it again.</summary>
+        void Probe(Uri url);
+    }
 }

@@ -43,6 +43,23 @@ namespace Otpd
             return await Upgrade(connection, url, cancel).ConfigureAwait(false);
         }
 
+        /// <summary>Whether a host accepts a TCP connection. Behind a proxy that is assumed.</summary>
+        public static async Task<bool> Accepts(Uri url, CancellationToken cancel)
+        {
+            try
+            {
+                if (!OnMono && HasProxy(url)) return true;
+
+                var addresses = await Dns.GetHostAddressesAsync(url.IdnHost).ConfigureAwait(false);
+                using var probe = await Dialer.Connect(addresses, url.Port, cancel).ConfigureAwait(false);
+                return true;
+            }
+            catch (Exception)
+            {
+                return false; // the attempt beside the probe reports the cause
+            }
+        }
+
         private static bool HasProxy(Uri url)
         {
             if (url.IsLoopback) return false;

@@ -35,6 +35,8 @@ namespace Otpd
         private const double Patience = 3000;
         /// <summary>How long an attempt to connect may take, and how many are open at once.</summary>
         private const double DialTime = 10_000, DialMost = 4;
+        /// <summary>The time between two attempts at an address that accepts them, and does not answer.</summary>
+        private const double DialBusy = 2000;
         /// <summary>How long the first session may take to begin. It is generous, because the server may be busy.</summary>
         private const double WelcomeWithin = 30_000;
         /// <summary>How long an answer may take before the agent is asked for a sign of life, and then that.</summary>
@@ -305,7 +307,7 @@ namespace Otpd
         {
             bool needs = (link == null || doubt == Doubt.Silent) && (token != null || again);
             if (Known && !needs) Abandon();
-            if (needs && Search.Due(token != null) is { } to) Attempt(to);
+            if (needs && Search.Due(token != null) is { } to && !IsBusy(to)) Attempt(to);
             if (!Known && ways.Count > 0 && attempts.Count > 0 && attempts.Count < DialMost && loop.Now >= nextWayAt) NextWay("");
             for (int i = attempts.Count - 1; i >= 0; i--)
             {
@@ -325,6 +327,11 @@ namespace Otpd
             }
         }
 
+        /// <summary>Whether a recent attempt waits for that server, so that another one would only add work.</summary>
+        private bool IsBusy(Uri to) => attempts.Exists(a =>
+            a.Url == to && loop.Now < a.Deadline - DialTime + DialBusy
+            && a.Link.State == ConnectionState.Connecting && a.Link is not IProbing { Accepted: false });
+
         /// <summary>Dials. If it has to make room, it keeps the oldest attempt to each address if possible, so that a slow handshake can complete.</summary>
         private void Attempt(Uri to)
         {
@@ -334,7 +341,10 @@ namespace Otpd
                 attempts[old].Link.Dispose();
                 attempts.RemoveAt(old);
             }
-            attempts.Add((dial(to), to, loop.Now + DialTime));
+
+            var next = dial(to);
+            if (Known && next is IProbing probing) probing.Probe(to);
+            attempts.Add((next, to, loop.Now + DialTime));
         }
 
         /// <summary>Tries the next address for the first session, after one has failed for a cause, or beside those that are slow.</summary>

@@ -8,7 +8,7 @@ using System.Threading.Tasks;
 namespace Otpd
 {
     /// <summary>The runtime's WebSocket. It reads on the thread pool, and touches nothing but its own buffers there.</summary>
-    internal sealed class WebSocketConnection : IConnection
+    internal sealed class WebSocketConnection : IConnection, IProbing
     {
         /// <summary>Reading pauses while the game has not taken this many bytes. The server then holds updates back.</summary>
         private const int MostUnread = 4 << 20;
@@ -25,12 +25,17 @@ namespace Otpd
         private bool pumping, disposed;
         private volatile ConnectionState state;
         private WebSocket socket = null!; // set before the state is Open
+        private Task<bool>? probe; // used by the game's thread only
 
         public WebSocketConnection(Uri url) => Task.Run(() => Read(url));
 
         public ConnectionState State => state;
 
         public (int Code, string Text) Closure { get; private set; } = (0, "");
+
+        public bool Accepted => probe is { IsCompleted: true } && probe.Result;
+
+        public void Probe(Uri url) => probe = Task.Run(() => Handshake.Accepts(url, abort.Token));
 
         public void Send(ReadOnlySpan<byte> bytes)
         {

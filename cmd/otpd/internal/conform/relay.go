@@ -33,6 +33,7 @@ type network struct {
 	lump    int              // with a rate: how many bytes at most arrive together
 	silent  bool             // new TCP connections are never answered, and UDP is dropped
 	waiting int              // how many of those the client has used and not closed
+	dials   int              // how many it has used in all
 	dead    map[[4]byte]bool // the QUIC connection ids seen so far, by their first bytes; true: from before a cut
 	parked  []func()         // UDP packets that are held
 }
@@ -77,7 +78,10 @@ func (n *network) ignore(near net.Conn) (silent bool) {
 		return false
 	}
 	if _, err := near.Read(make([]byte, 1)); err == nil {
-		n.locked(func() { n.waiting++ })
+		n.locked(func() {
+			n.waiting++
+			n.dials++
+		})
 		_, _ = io.Copy(io.Discard, near)
 		n.locked(func() { n.waiting-- })
 	}

@@ -81,6 +81,7 @@ var verbs = map[string]verb{
 	"online":   {do: connection(false)},
 	"closed":   {do: (*play).expectClosed},
 	"attempts": {args: 2, do: (*play).attempts},
+	"dials":    {args: 2, do: (*play).dials},
 	"finish":   {do: (*play).finish},
 	"settle":   {do: (*play).settle},
 
@@ -250,6 +251,31 @@ func (p *play) attempts(ctx context.Context, args []string) error {
 		wait = 20 * time.Millisecond
 	}
 	return fmt.Errorf("%d attempts to connect are open, want at most %d", open, most)
+}
+
+// dials checks how many connections to a silent link the client uses within a time. If this process wakes up late, the
+// limit grows in proportion.
+func (p *play) dials(ctx context.Context, args []string) error {
+	limit, err := strconv.Atoi(args[0])
+	if err != nil {
+		return err
+	}
+	wait, err := time.ParseDuration(args[1])
+	if err != nil {
+		return err
+	}
+
+	r, began, dials := p.world.relays[0], time.Now(), 0
+	r.locked(func() { r.dials = 0 })
+	if !sleep.For(ctx, wait) {
+		return ctx.Err()
+	}
+	r.locked(func() { dials = r.dials })
+
+	if float64(dials)*wait.Seconds() > float64(limit)*time.Since(began).Seconds() {
+		return fmt.Errorf("%d attempts to connect within %v, want at most %d", dials, wait, limit)
+	}
+	return nil
 }
 
 // link changes the relay with that index.

@@ -10,6 +10,8 @@ const DIAL_HEIR = 0.05
 ## How long one attempt may take, and how many are open at once.
 const PATIENCE = 10.0
 const DIAL_MOST = 4
+## The time between two attempts at an address that accepts them, and does not answer.
+const DIAL_BUSY = 2.0
 ## How long a session dials only its own daemon before it also asks the others.
 const ELSEWHERE_AFTER = 3.0
 ## Holds what arrives between two polls, which may be the largest frame. On the web each attempt allocates twice this.
@@ -25,6 +27,29 @@ class Link extends WebSocketPeer:
 	var drops := OS.has_feature("web")
 	## A message may be missing after those that were taken, so the connection is of no more use.
 	var overflowed := false
+	## The server's machine has accepted a TCP connection. A page cannot find that out, and assumes it.
+	var accepted := OS.has_feature("web")
+	var _probe := StreamPeerTCP.new()
+	var _probed := ""
+
+	## Tells a busy server from a dead path. WebSocketPeer hides its TCP connection, so this opens an empty one.
+	func probe() -> void:
+		if accepted:
+			return
+
+		var host := get_connected_host() # the engine tries the addresses of a name in turn
+		if host != _probed and host.is_valid_ip_address():
+			_probed = host
+			end_probe()
+			_probe.connect_to_host(host, get_connected_port())
+
+		_probe.poll()
+		accepted = _probe.get_status() == StreamPeerTCP.STATUS_CONNECTED
+		if accepted:
+			end_probe()
+
+	func end_probe() -> void:
+		_probe.disconnect_from_host()
 
 	## Appends the messages that have arrived, up to the first one that may have found no room. Returns whether there were any.
 	func take(stream: PackedByteArray) -> bool:
@@ -117,9 +142,12 @@ func poll(now: float, returns: bool) -> Link:
 		var state := link.get_ready_state()
 		if state == WebSocketPeer.STATE_OPEN:
 			_attempts.erase(link)
+			link.end_probe()
 			return link
 		if state != WebSocketPeer.STATE_CONNECTING or now > link.deadline:
 			_give_up(link)
+		elif not _once:
+			link.probe()
 	if now >= _next and not (_once and _untried.is_empty()):
 		_began = _began if _began else now
 		if now - _began > DIAL_HARD:
@@ -127,7 +155,8 @@ func poll(now: float, returns: bool) -> Link:
 		_next = now + (DIAL_HEIR if _tries == 0 and heirs else _wait) * randf_range(0.5, 1.5)
 		_last = _where(now, returns)
 		_tries += 1
-		_dial(_last, now)
+		if _once or not _is_busy(_last, now):
+			_dial(_last, now)
 	return null
 
 
@@ -171,6 +200,14 @@ func _make_room() -> void:
 	if _once:
 		_untried.push_front(urls[old]) # it has not had its time
 	_give_up(_attempts[old])
+
+
+## Whether a recent attempt waits for that server, so that another one would only add work.
+func _is_busy(url: String, now: float) -> bool:
+	for link in _attempts:
+		if link.url == url and link.accepted and now < link.deadline - PATIENCE + DIAL_BUSY:
+			return true
+	return false
 
 
 func _dial(url: String, now: float) -> void:

@@ -97,7 +97,7 @@ func play(ctx context.Context, url string, carrier client.Carrier) (more bool, e
 	d := &driver{ctx: ctx, ws: ws, carrier: carrier, interests: map[string]client.Interest{}}
 	defer d.work.Wait()
 	defer cancel()
-	can := []string{"cancel"}
+	can := []string{"cancel", "patient"}
 	if carrier == client.QUIC {
 		can = append(can, "udp")
 	}
