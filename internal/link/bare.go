@@ -25,7 +25,7 @@ type barePort struct {
 }
 
 func (l *listener) serveBare(b boundEndpoint) {
-	p := &barePort{l: l, at: b.Endpoint, tcp: &tcpArrivals{TCPListener: b.tcp, l: l}}
+	p := &barePort{l: l, at: b.Endpoint, tcp: &tcpArrivals{TCPListener: b.tcp, l: l, plain: b.Scheme == "tcp"}}
 	p.mistakes.log = l.cfg.Web.Log
 	if b.Scheme == "tls" {
 		p.conf = l.tcpTLS()

@@ -123,12 +123,14 @@ type quicPort struct {
 	udp *holder
 	tr  *quic.Transport
 	ln  *quic.Listener
+
+	unfinished *unfinished
 }
 
 func (l *listener) serveQUIC(udp *net.UDPConn) (err error) {
 	cfg := &l.cfg
-	p := quicPort{udp: newHolder(udp, l.ctx.Done())}
-	p.tr = &quic.Transport{Conn: p.udp, VerifySourceAddress: proving(cfg.Unproven), ConnectionIDLength: connectionID}
+	p := quicPort{udp: newHolder(udp, l.ctx.Done()), unfinished: &unfinished{tooFast: proving(cfg.Unproven)}}
+	p.tr = &quic.Transport{Conn: p.udp, VerifySourceAddress: p.unfinished.mustProve, ConnectionIDLength: connectionID}
 	if len(cfg.ResetKey) > 0 {
 		key := quic.StatelessResetKey(cfg.ResetKey)
 		p.tr.StatelessResetKey = &key
@@ -194,6 +196,7 @@ func (l *listener) run(p quicPort) {
 			l.cancel() // the socket may have failed: Accept returns that
 			return
 		}
+		p.unfinished.finish(conn.RemoteAddr())
 		a := newArrival(conn)
 		if !l.arrive(a) {
 			continue
@@ -385,7 +388,19 @@ func (l *listener) give(a *arrival, c Conn) {
 // tcpArrivals books the connections that it accepts, until they are sessions.
 type tcpArrivals struct {
 	*net.TCPListener
-	l *listener
+	l     *listener
+	plain bool // the port never has TLS, so any bytes are the application's
+}
+
+// abandoned reports whether a client has left while its connection waited to be accepted. Without TLS, a client may
+// close its side after its request, and still wait for the answer.
+func (t *tcpArrivals) abandoned(c *net.TCPConn) bool {
+	if t.plain {
+		return false
+	}
+
+	hungUp, first := hasHungUp(c)
+	return hungUp && (first < 0 || first == tlsHandshake)
 }
 
 // aliveEvery lets a connection whose client is gone end about as soon as one of QUIC.
@@ -398,6 +413,11 @@ func (t *tcpArrivals) Accept() (*tcpConn, error) {
 		if err != nil {
 			return nil, err
 		}
+		if t.abandoned(c) {
+			_ = c.Close()
+			continue
+		}
+
 		_ = c.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: aliveEvery, Interval: aliveEvery, Count: 2})
 		keepLittle(c)
 		conn := &tcpConn{TCPConn: c, l: t.l, proxied: within(t.l.cfg.Web.Proxies, addressOf(c.RemoteAddr()))}

@@ -47,6 +47,30 @@ func keepLittle(c *net.TCPConn) {
 	}
 }
 
+// hasHungUp reports whether the peer has closed or reset a connection, even if its last bytes are still unread.
+// first is the next of those bytes, or -1.
+func hasHungUp(c *net.TCPConn) (hungUp bool, first int) {
+	first = -1
+	raw, err := c.SyscallConn()
+	if err != nil {
+		return false, first
+	}
+
+	_ = raw.Control(func(fd uintptr) { // if the socket is closed, the next read says so
+		events := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}
+		if n, _ := unix.Poll(events, 0); n <= 0 {
+			return
+		}
+		hungUp = true
+
+		var b [1]byte
+		if n, _, _ := unix.Recvfrom(int(fd), b[:], unix.MSG_PEEK); n > 0 {
+			first = int(b[0])
+		}
+	})
+	return hungUp, first
+}
+
 // limitUnacknowledged ends a connection whose output is not acknowledged for so long. Keep-alives are sent only while there is no such
 // output, and retransmissions go on for a quarter of an hour.
 func limitUnacknowledged(c syscall.Conn, limit time.Duration) {

@@ -15,6 +15,8 @@ func tcpRoundTrip(Conn) time.Duration { return 0 }
 
 func keepLittle(*net.TCPConn) {}
 
+func hasHungUp(*net.TCPConn) (hungUp bool, first int) { return false, -1 }
+
 func limitUnacknowledged(syscall.Conn, time.Duration) {}
 
 // Yielder lets others run. On Linux these include everybody who has something to read.

@@ -289,6 +289,11 @@ func (s *webSockets) meet(below *tcpConn) {
 		_ = below.Close()
 		return
 	}
+	if hungUp, _ := hasHungUp(below.TCPConn); hungUp && below.secure { // it cannot finish a handshake
+		_ = below.Close()
+		return
+	}
+
 	r, read, behind, err := firstRequest(conn)
 	harmless := err == nil || errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || errors.Is(err, bufio.ErrBufferFull)
 	if !harmless && below.proxied && !below.announced { // after a PROXY header, the mistake is the client's
