@@ -62,7 +62,7 @@ const (
 // logged in elsewhere, and the newer login is refused; Denied, the name, password, token or ticket is wrong, or the session may
 // not do this; Rate, too many attempts for this name or from this address; Overload, too many logins at once; Gone, the session
 // has ended; Away, the issuer of the tickets cannot be reached. For Rate and Overload, and for NoAI, when no process serves Auth,
-// [RetryAfter] returns when to try again.
+// [RetryAfter] returns when to try again. So it does for NotReady, if a login did not get its turn in time.
 type Auth struct {
 	do.Object
 	// Register and Login are SignUp and SignIn for names of a to z, digits, - and _.
@@ -240,6 +240,10 @@ func RetryAfter(err error) (wait time.Duration, ok bool) {
 	case wire.CodeNoAI: // no process serves logins at the moment
 		return time.Second, true
 	case wire.CodeOverload, wire.CodeRate:
+	case wire.CodeNotReady: // only a login that did not get its turn says when to try again
+		if !strings.Contains(e.Text, retryText) {
+			return 0, false
+		}
 	default:
 		return 0, false
 	}

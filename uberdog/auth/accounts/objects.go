@@ -148,6 +148,7 @@ func (s *service) acquire(ctx context.Context, session do.Channel, p ai.Place, e
 		if !s.now().Before(end) {
 			return fmt.Errorf("%w, owned by %s", errStillActive, t.owner)
 		}
+		s.endTurn(session) // other logins need not wait for this account's last session
 		if err := s.sleep(ctx, pause); err != nil {
 			return err
 		}

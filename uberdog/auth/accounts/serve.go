@@ -26,6 +26,10 @@ type Config struct {
 	Queue    int           // logins that may wait for a hash; more are refused with Overload; 0: 256
 	Patience time.Duration // logins that would wait longer are refused with Overload; 0: 5 s
 
+	// Concurrent is how many logins run at once, apart from those that wait for a hash or the Authenticator; 0: 64.
+	// The others wait in order. Raise it if Objects waits for a slow service.
+	Concurrent int
+
 	// Burst is the number of attempts for one name, of which Interval restores one; 0: 10, 6 s. A success restores all.
 	Burst    int
 	Interval time.Duration
@@ -73,6 +77,7 @@ type Config struct {
 func (c Config) withDefaults() Config {
 	c.Hashes = cmp.Or(c.Hashes, runtime.GOMAXPROCS(0))
 	c.Queue = cmp.Or(c.Queue, 256)
+	c.Concurrent = cmp.Or(c.Concurrent, 64)
 	c.Burst = cmp.Or(c.Burst, 10)
 	c.AddressBurst = cmp.Or(c.AddressBurst, 60)
 	c.Patience = cmp.Or(c.Patience, 5*time.Second)
@@ -100,6 +105,7 @@ func (c Config) validate() error {
 		{"Hashes", c.Hashes > 0, c.Hashes},
 		{"Queue", c.Queue > 0, c.Queue},
 		{"Patience", c.Patience > 0, c.Patience},
+		{"Concurrent", c.Concurrent > 0, c.Concurrent},
 		{"Burst", c.Burst > 0, c.Burst},
 		{"Interval", c.Interval > 0, c.Interval},
 		{"AddressInterval", c.AddressInterval > 0, c.AddressInterval},
@@ -186,6 +192,7 @@ func newService(cfg Config) (*service, error) {
 		cfg: cfg, hasher: h, hashing: queue(cfg.Hashes, uint64(cfg.Memory)), authenticating: queue(maxAuthenticating, 0),
 		names: newLimiter(cfg.Burst, cfg.Interval), addresses: newLimiter(cfg.AddressBurst, cfg.AddressInterval),
 		locks: accountLocks{waiting: make(map[do.ID][]*lockWaiter)}, loggingIn: make(map[do.Channel]bool), log: cfg.Log,
+		turns:       loginTurns{limit: cfg.Concurrent, running: make(map[do.Channel]time.Time)},
 		newGuests:   newLimiter(cfg.AddressBurst, cfg.AddressInterval),
 		afterAnswer: func(fn func(context.Context)) { fn(context.Background()) },
 		linkedTo:    func(context.Context, Subject) (*account, error) { return nil, nil },
@@ -205,6 +212,9 @@ func (s *service) OnSignIn(ctx context.Context, c auth.Login) (auth.Identity, er
 // counts are the service's counters, which Metrics reads on other goroutines.
 type counts struct {
 	registered, admitted, resumed, denied, refusedNew, limitedName, limitedAddress, activated atomic.Uint64
+
+	queued     atomic.Int64  // logins that wait for their turn
+	turnedAway atomic.Uint64 // those that did not get it in time
 }
 
 // Metrics are the numbers of this process: see ai.MetricsHandler.
@@ -226,7 +236,8 @@ func (u *AuthUD) Metrics() []ai.Metric {
 		count("refused", refused, c.refusedNew.Load(), "cause", "elsewhere"),
 		count("refused", refused, c.limitedName.Load(), "cause", "name_rate"),
 		count("refused", refused, c.limitedAddress.Load(), "cause", "address_rate"),
-		count("refused", refused, h.refused, "cause", "overload"),
+		count("refused", refused, h.refused+c.turnedAway.Load(), "cause", "overload"),
+		gauge("logins_waiting", "Logins waiting for their turn.", float64(c.queued.Load())),
 		count("hashes", "Password hashing requests served.", h.served),
 		gauge("hashes_running", "Password hashes running now.", float64(h.running)),
 		gauge("hashes_waiting", "Logins waiting in the queue for password hashing.", float64(h.waiting)),

@@ -101,6 +101,7 @@ type service struct {
 	newGuests      *limiter  // by address
 	logins         *loginsUD // nil without Config.Logins
 	locks          accountLocks
+	turns          loginTurns
 	loggingIn      map[do.Channel]bool // sessions with a login under way
 	log            *slog.Logger
 	counts         counts
@@ -148,7 +149,15 @@ func (s *service) beginLogin(ctx context.Context) (c loginAttempt, end func(), e
 		return loginAttempt{}, nil, refused(wire.CodeNotReady, "this session is already logging in")
 	}
 	s.loggingIn[who.Channel] = true
-	end = func() { delete(s.loggingIn, who.Channel) }
+	end = func() {
+		delete(s.loggingIn, who.Channel)
+		s.endTurn(who.Channel)
+	}
+	if err := s.takeTurn(ctx, who.Channel); err != nil {
+		end()
+		return loginAttempt{}, nil, err
+	}
+
 	c.session = who.Channel
 	if c.network, err = s.countAddress(ctx, c.session); err != nil {
 		end()
@@ -422,6 +431,8 @@ func (s *service) check(ctx context.Context, session do.Channel, a *account, pas
 // offloadQueued runs fn on another goroutine when the queue allows it. Meanwhile the client is told its place in the queue,
 // or when to try again if the queue is too long.
 func (s *service) offloadQueued(ctx context.Context, queue *workQueue, session do.Channel, need uint64, what string, fn func() error) error {
+	s.endTurn(session) // this queue sets the pace from here on, and a silent provider must not hold up other logins
+
 	place, ahead, wait, err := queue.reserve(need)
 	if err != nil {
 		return auth.Busy(wire.CodeOverload, ErrBusy.Error(), wait)

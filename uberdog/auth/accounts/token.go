@@ -55,7 +55,11 @@ func (s *service) issueToken(ctx context.Context, a *account, device string) (au
 	if err != nil {
 		return auth.Token{}, fmt.Errorf("accounts: token for %s: %w", a.id, err)
 	}
-	return auth.Token{Secret: base64.RawURLEncoding.EncodeToString(append(a.id[:], secret...)), Expires: expires}, nil
+	return auth.Token{Secret: formatToken(a.id, secret), Expires: expires}, nil
+}
+
+func formatToken(account do.ID, secret []byte) string {
+	return base64.RawURLEncoding.EncodeToString(append(account[:], secret...))
 }
 
 // makeRoomForToken drops the oldest tokens. Reset codes do not count, since anybody can ask for one.
@@ -191,18 +195,20 @@ func (s *service) OnGuest(ctx context.Context, r auth.Resumption) (auth.GuestLog
 	if err != nil {
 		return auth.GuestLogin{}, err
 	}
+
+	var login auth.GuestLogin
 	if a != nil {
 		s.addresses.giveBack(from.network)
 		s.counts.resumed.Add(1)
+		if login, err = s.guestLogin(ctx, a, r.Secret); err != nil {
+			return auth.GuestLogin{}, err
+		}
 	} else if err := s.countNewGuest(from, token); err != nil {
 		return auth.GuestLogin{}, err
-	} else if a, err = s.createGuest(ctx, from.session); err != nil {
+	} else if a, login.Token, err = s.createGuest(ctx, from.session); err != nil {
 		return auth.GuestLogin{}, fmt.Errorf("accounts: create a guest: %w", err)
 	}
-	login, err := s.guestLogin(ctx, a, r.Secret)
-	if err != nil {
-		return auth.GuestLogin{}, err
-	}
+
 	from.proof = s.tokenProof(parseToken(login.Token.Secret))
 	if login.Identity, err = s.admit(ctx, a, from); err != nil {
 		return auth.GuestLogin{}, err
@@ -227,24 +233,35 @@ func (s *service) countNewGuest(from loginAttempt, token presentedToken) error {
 
 // createGuest makes a guest account, or returns the one that an interrupted login of the session has made. To find
 // that, the name is a digest of the session's id. If another account has the name, it gets one character longer.
-func (s *service) createGuest(ctx context.Context, session do.Channel) (*account, error) {
+// A new row has its token from the start, which saves a write.
+func (s *service) createGuest(ctx context.Context, session do.Channel) (*account, auth.Token, error) {
+	secret, err := s.hasher.bytes(tokenSecret)
+	if err != nil {
+		return nil, auth.Token{}, err
+	}
+	sum := sha256.Sum256(secret)
+	stored := auth.StoredToken{Sum: sum[:], Expires: s.stamp().Add(s.cfg.TokenLife), Device: guestDevice}
+
 	digest := accountrow.Digest(string(session.ID[:]))
 	for length := 6; ; length++ {
 		a := &account{name: auth.GuestPrefix + digest[:length], created: s.stamp(), maker: session.ID}
+		a.tokens = []auth.StoredToken{stored}
 		err := s.store.create(ctx, a)
 		if err == nil {
 			s.counts.registered.Add(1)
+			return a, auth.Token{Secret: formatToken(a.id, secret), Expires: stored.Expires}, nil
 		}
 		if !errors.Is(err, wire.CodeUnique) || length == 12 {
-			return a, err
+			return nil, auth.Token{}, err
 		}
 
 		a, err = s.store.byName(ctx, a.name)
 		if err != nil && !errors.Is(err, wire.CodeNoObject) {
-			return nil, err
+			return nil, auth.Token{}, err
 		}
 		if err == nil && a.maker == session.ID {
-			return a, nil
+			token, err := s.issueToken(ctx, a, guestDevice)
+			return a, token, err
 		}
 	}
 }
