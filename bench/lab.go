@@ -204,6 +204,12 @@ func (l *lab) measure(ctx context.Context, r row) (result load.Result, err error
 	if t.standby != nil {
 		cfg.Beside = t.standby.Cmd.Process.Pid
 	}
+	if r.workload == world.Logins {
+		return t.logins(ctx, cfg)
+	}
+	if r.workload == world.Idle {
+		cfg.Agents = idleAgents
+	}
 	return load.Run(ctx, cfg)
 }
 
@@ -245,6 +251,12 @@ func (t *trial) startOTPD(ctx context.Context, ports []int) error {
 	if t.program() == "crowd" {
 		game = []string{t.path(t.commit, "crowd"), "--players", strconv.Itoa(t.players)}
 	}
+	if t.program() == "lobby" {
+		game = []string{t.path("lobby")}
+	}
+	if t.workload == world.Idle {
+		daemon = append(daemon, "--agents", strconv.Itoa(idleAgents))
+	}
 	if t.workload == world.Wedding {
 		game = append(game, "--wedding")
 	}
@@ -264,7 +276,7 @@ func (t *trial) startOTPD(ctx context.Context, ports []int) error {
 	if t.halved {
 		daemon = append(daemon, "--beat", (2 * time.Second / world.TemplateRate).String())
 	}
-	if t.workload == world.Transfers || t.system.standby {
+	if t.workload == world.Transfers || t.system.standby || t.program() == "lobby" {
 		if err := onServerCore(func() (err error) { t.database, err = testpg.Start(ctx, testpg.WithFsync()); return err }); err != nil {
 			return err
 		}

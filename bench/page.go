@@ -25,6 +25,9 @@ const (
 
 // line is one run in the terminal. s/M are seconds of CPU time for a million deliveries, and gen is the generator's part of its core.
 func line(r row, x load.Result) string {
+	if r.program() == "lobby" {
+		return sessionLine(r, x)
+	}
 	return fmt.Sprintf(lineFormat, r.name(), figure(x.Rate, 0), figure(100*x.Came, 1), figure(x.Cores, 3), figure(cost(x), 2),
 		figure(x.P50, 1), figure(x.P99, 1), figure(x.P999, 1), figure(x.Bytes, 1), figure(x.Memory, 0),
 		figure(x.Generator, 2), notes(x)+weddingLine(r, x))
@@ -63,7 +66,7 @@ func (all results) median(r row) (m load.Result) {
 	figures := func(x *load.Result) []*float64 {
 		return []*float64{
 			&x.Rate, &x.Came, &x.Cores, &x.Memory, &x.Bytes, &x.P50, &x.P99, &x.P999, &x.Generator, &x.Others,
-			&x.NearRate, &x.Oldest, &x.CallP99,
+			&x.NearRate, &x.Oldest, &x.CallP99, &x.Failures,
 		}
 	}
 	for i, to := range figures(&m) {
@@ -149,6 +152,10 @@ func (all results) writePage(o *options) error {
 		switch name {
 		case "transfers":
 			table = all.transfers
+		case "logins":
+			table = all.logins
+		case "idle":
+			table, runs = all.idle, "Observed for "
 		case "fog":
 			runs = "Compared for "
 		case "bytes":
@@ -156,7 +163,11 @@ func (all results) writePage(o *options) error {
 		case "budget", "slow":
 			table, runs = all.wedding, "Observed for "
 		}
-		text := begin + table(rows).String() + "\n" + runs + o.conditions() + " <!-- end -->"
+		runs += fmt.Sprintf("%.0f s", o.time.Seconds())
+		if name == "logins" { // they take as long as they need
+			runs = "Measured"
+		}
+		text := begin + table(rows).String() + "\n" + runs + conditions() + " <!-- end -->"
 		page = between.ReplaceAllLiteral(page, []byte(text))
 	}
 
@@ -168,12 +179,12 @@ func (all results) writePage(o *options) error {
 }
 
 // conditions is the end of the line below a table.
-func (o *options) conditions() string {
+func conditions() string {
 	commit, _ := exec.Command("git", "rev-parse", "--short=8", "HEAD").Output()
 	info, _ := os.ReadFile("/proc/cpuinfo")
 	cpu := "an unknown processor"
 	if m := regexp.MustCompile(`model name\s*: (.*)`).FindSubmatch(info); m != nil {
 		cpu = string(m[1])
 	}
-	return fmt.Sprintf("%.0f s at commit %s, on %s.", o.time.Seconds(), strings.TrimSpace(string(commit)), cpu)
+	return fmt.Sprintf(" at commit %s, on %s.", strings.TrimSpace(string(commit)), cpu)
 }

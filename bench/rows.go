@@ -43,6 +43,7 @@ type row struct {
 	system                    system
 	players, group, creatures int
 	hot                       bool
+	killed                    bool   // the players log in again after their server was killed
 	unrewarded                bool   // nobody on the grid gets a reward, so nothing is stored
 	halved                    bool   // two inputs share a packet, and the server beats at that rate
 	whole                     bool   // players do not read small values
@@ -59,6 +60,9 @@ func (r row) name() string {
 	}
 	if r.unrewarded {
 		name += "-unrewarded"
+	}
+	if r.killed {
+		name += "-killed"
 	}
 	if r.halved {
 		name += "-halved"
@@ -80,6 +84,8 @@ func (r row) title() string {
 	switch {
 	case r.unrewarded:
 		return r.system.title + ", without rewards"
+	case r.killed:
+		return r.system.title + ", after a kill"
 	case r.whole:
 		return r.system.title + ", whole values"
 	case r.halved:
@@ -110,6 +116,8 @@ func (r row) program() string {
 		return "colyseus"
 	case r.table == "fog":
 		return "fog"
+	case r.workload == world.Logins || r.workload == world.Idle:
+		return "lobby"
 	case r.system.bare:
 		return "floor"
 	case r.workload == world.Template:
@@ -181,5 +189,5 @@ func allRows(commits ...string) (rows []row) {
 			rows = append(rows, r)
 		}
 	}
-	return rows
+	return append(rows, sessionRows()...)
 }

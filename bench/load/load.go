@@ -19,6 +19,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -51,6 +52,7 @@ type Config struct {
 	Whole     bool       // players do not read small values
 
 	Port      int
+	Agents    int // that share the WebSockets, at Port and the ports after it; 0 means one
 	TLS       *tls.Config
 	Processes []int // of the server, whose CPU time and memory count
 	Beside    int   // a process that shares the generator's core, and whose time counts as the generator's; 0: none
@@ -73,7 +75,9 @@ type Result struct {
 	// Of a wedding.
 	NearRate float64 // values in a second of a mover in the nearest cells
 	Oldest   float64 // the most milliseconds without a value of a mover
-	CallP99  float64 // milliseconds
+	CallP99  float64 // milliseconds; also of logins
+
+	Failures float64 // of logins: how often a client gave up
 }
 
 const (
@@ -92,6 +96,7 @@ type run struct {
 	walkers   bool // the game is bench/crowd
 	metronome *os.File
 	quic      quicNet
+	dials     atomic.Int32
 	rooms     sync.Map // ids of Colyseus, by group
 
 	mu sync.Mutex
@@ -125,7 +130,7 @@ func Run(ctx context.Context, cfg Config) (Result, error) {
 		r.sendEvery = time.Second / world.TemplateRate
 	}
 	r.walkers = cfg.Workload == world.Walk || cfg.Workload == world.Wedding
-	r.onGrid = r.onGrid || r.walkers
+	r.onGrid = r.onGrid || r.walkers || cfg.Workload == world.Idle
 	defer r.close()
 	if err := r.open(); err != nil {
 		return Result{}, err
@@ -144,6 +149,9 @@ func Run(ctx context.Context, cfg Config) (Result, error) {
 	r.mu.Unlock()
 	if cfg.Workload == world.Transfers {
 		return r.transfer(ctx)
+	}
+	if cfg.Workload == world.Idle {
+		return r.idle(ctx)
 	}
 	return r.play(ctx, byPhase)
 }
@@ -168,7 +176,10 @@ func (r *run) close() {
 
 func (r *run) now() time.Duration { return time.Since(r.zero) }
 
-func (r *run) address() string { return fmt.Sprint("127.0.0.1:", r.Port) }
+// address returns that of each agent in turn.
+func (r *run) address() string {
+	return fmt.Sprint("127.0.0.1:", r.Port+int(r.dials.Add(1))%max(1, r.Agents))
+}
 
 // fail ends the run. The caller holds mu.
 func (r *run) fail(format string, args ...any) {
@@ -214,7 +225,8 @@ func (r *run) joinAll(ctx context.Context) error {
 		}
 	}
 	next := 0
-	done, err := r.until(ctx, r.now()+joinTime, func() bool {
+	limit := joinTime * time.Duration(1+len(order)/5000)
+	done, err := r.until(ctx, r.now()+limit, func() bool {
 		for ; next < len(order) && next-r.inside < joinMost; next++ {
 			p := order[next]
 			if first := r.players[p.i-p.i%r.Group]; first != p && !first.in {
@@ -231,7 +243,7 @@ func (r *run) joinAll(ctx context.Context) error {
 		return r.inside == len(r.players)
 	})
 	if err == nil && !done {
-		err = fmt.Errorf("not all players came in within %v", joinTime)
+		err = fmt.Errorf("not all players came in within %v", limit)
 	}
 	return err
 }

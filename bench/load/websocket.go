@@ -89,7 +89,7 @@ func (r *run) dial(path string, start func(*webSocket)) error {
 	c := &webSocket{socket: socket{Conn: below}}
 	c.tls = tls.Client(&c.socket, r.TLS)
 	fmt.Fprintf(c.tls, "GET %s HTTP/1.1\r\nHost: %s\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"+
-		"Sec-WebSocket-Key: AAECAwQFBgcICQoLDA0ODw==\r\n\r\n", path, r.address())
+		"Sec-WebSocket-Key: AAECAwQFBgcICQoLDA0ODw==\r\n\r\n", path, below.RemoteAddr())
 	in := bufio.NewReader(c.tls)
 	answer, err := http.ReadResponse(in, nil)
 	if err != nil {

@@ -19,6 +19,8 @@ const (
 	Tick      Workload = "tick"      // the same with events, and one Tick for all
 	Template  Workload = "template"  // the game of otpd new
 	Transfers Workload = "transfers" // clients move money between stored accounts
+	Logins    Workload = "logins"    // all players log in at once
+	Idle      Workload = "idle"      // players are logged in, and do nothing
 )
 
 const (

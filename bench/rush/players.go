@@ -1,0 +1,170 @@
+package rush
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/otpd/otpd/client"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/sleep"
+	"github.com/otpd/otpd/uberdog/auth"
+)
+
+const (
+	// One player in callerEvery makes a call each callEvery once it is in.
+	callerEvery = 50
+	callEvery   = 250 * time.Millisecond
+	// waveTime is how long all players may take to come in.
+	waveTime = 3 * time.Minute
+)
+
+// Wave is what the players have seen while they came in.
+type Wave struct {
+	Entries  []time.Time     // when each was logged in, and saw its surroundings
+	Calls    []time.Duration // the round trips of players who were in
+	Failures int             // how often a client gave up, and its player had to start it again
+}
+
+// Players are guests of a server on loopback.
+type Players struct {
+	// Set by Start, then read-only.
+	count  int
+	addr   string
+	config client.Config
+	cancel context.CancelFunc
+	work   sync.WaitGroup
+
+	mu sync.Mutex
+	// Guarded by mu.
+	wave    Wave
+	entered map[int]bool
+	failure error // the last one
+}
+
+// Start lets all players dial at once.
+func Start(ctx context.Context, count, port int, carrier client.Carrier, trust *tls.Config) (*Players, error) {
+	p := &Players{count: count, addr: fmt.Sprint("127.0.0.1:", port), entered: map[int]bool{}}
+	p.config = client.Config{Registry: do.NewRegistry(), TLS: trust, Carrier: carrier}
+	p.config.Log = slog.New(slog.DiscardHandler)
+	if err := Classes(p.config.Registry); err != nil {
+		return nil, err
+	}
+
+	ctx, p.cancel = context.WithCancel(ctx)
+	for i := range count {
+		p.work.Go(func() { (&player{all: p, number: i}).play(ctx) })
+	}
+	return p, nil
+}
+
+// Stop ends all sessions.
+func (p *Players) Stop() {
+	p.cancel()
+	p.work.Wait()
+}
+
+// Await returns when each player has logged in since the last call.
+func (p *Players) Await(ctx context.Context) (Wave, error) {
+	ctx, cancel := context.WithTimeout(ctx, waveTime)
+	defer cancel()
+	for complete := false; !complete && sleep.For(ctx, 10*time.Millisecond); {
+		p.locked(func() { complete = len(p.entered) == p.count })
+	}
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.entered) < p.count {
+		return Wave{}, fmt.Errorf("%d of %d came in: %w", len(p.entered), p.count, errors.Join(ctx.Err(), p.failure))
+	}
+
+	wave := p.wave
+	p.wave = Wave{}
+	clear(p.entered)
+	return wave, nil
+}
+
+func (p *Players) locked(f func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	f()
+}
+
+// player belongs to the loop of its client.
+type player struct {
+	all    *Players
+	number int
+	token  string
+}
+
+// play starts the client again whenever it gives up, as a person would.
+func (p *player) play(ctx context.Context) {
+	config := p.all.config
+	config.Login = p.login
+
+	for ctx.Err() == nil {
+		c, err := client.Dial(ctx, p.all.addr, config)
+		if err == nil {
+			err = c.Run(ctx)
+		}
+
+		p.all.locked(func() {
+			p.all.wave.Failures++
+			p.all.failure = err
+		})
+		sleep.For(ctx, time.Second+rand.N(time.Second))
+	}
+}
+
+func (p *player) login(ctx context.Context, c *client.Repository) error {
+	a, err := client.UberDOG[auth.Auth](c, auth.ID())
+	if err != nil {
+		return err
+	}
+	guest, err := a.Guest.Call(ctx, auth.Resumption{Secret: p.token})
+	if err != nil {
+		return err
+	}
+	p.token = guest.Token.Secret
+
+	me, err := client.AwaitOwn[Visitor](ctx, c)
+	if err != nil {
+		return err
+	}
+	view, err := c.Follow(&me.Object, 0)
+	if err != nil {
+		return err
+	}
+	if err := view.Wait(ctx); err != nil {
+		return err
+	}
+
+	p.all.locked(func() {
+		if !p.all.entered[p.number] {
+			p.all.entered[p.number] = true
+			p.all.wave.Entries = append(p.all.wave.Entries, time.Now())
+		}
+	})
+	if p.number%callerEvery == 0 {
+		c.Every(callEvery, func(ctx context.Context) error { return p.call(ctx, me) }).For(&me.Object)
+	}
+	return nil
+}
+
+// call measures a round trip to the game. A call that fails counts, too, unless its server was killed.
+func (p *player) call(ctx context.Context, me *Visitor) error {
+	sent := time.Now()
+	_, err := me.Echo.Call(ctx, 1)
+
+	p.all.locked(func() {
+		if p.all.entered[p.number] {
+			p.all.wave.Calls = append(p.all.wave.Calls, time.Since(sent))
+		}
+	})
+	return err
+}
