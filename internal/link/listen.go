@@ -406,44 +406,47 @@ func (t *tcpArrivals) abandoned(c *net.TCPConn) bool {
 // aliveEvery lets a connection whose client is gone end about as soon as one of QUIC.
 const aliveEvery = 10 * time.Second
 
-// Accept waits for the next one.
-func (t *tcpArrivals) Accept() (*tcpConn, error) {
-	for {
-		c, err := t.AcceptTCP()
-		if err != nil {
-			return nil, err
-		}
-		if t.abandoned(c) {
-			_ = c.Close()
-			continue
-		}
-
-		_ = c.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: aliveEvery, Interval: aliveEvery, Count: 2})
-		keepLittle(c)
-		conn := &tcpConn{TCPConn: c, l: t.l, proxied: within(t.l.cfg.Web.Proxies, addressOf(c.RemoteAddr()))}
-		conn.arrival = &arrival{drop: func(wire.Reason, string) { _ = conn.hangUp() }}
-		if t.l.arrive(conn.arrival) {
-			return conn, nil
-		}
-	}
-}
-
 // acceptAgain is when to look again if the system has no room for another connection.
 const acceptAgain = 10 * time.Millisecond
 
-// each calls meet for each connection, until the port is closed.
-func (t *tcpArrivals) each(meet func(*tcpConn)) {
-	defer t.l.dropTCP()
+// fill accepts connections into a backlog, until the port is closed.
+func (t *tcpArrivals) fill(waiting *backlog) {
+	defer waiting.close()
+
 	for {
-		c, err := t.Accept()
+		if waiting.full() && t.l.ctx.Err() == nil {
+			time.Sleep(acceptAgain)
+			continue
+		}
+
+		c, err := t.AcceptTCP()
 		switch {
 		case err == nil:
-			t.l.gate.admit()
-			meet(c)
+			waiting.add(c)
 		case errors.Is(err, net.ErrClosed):
 			return
 		default:
 			time.Sleep(acceptAgain)
+		}
+	}
+}
+
+// each calls meet for each connection, until the port is closed.
+func (t *tcpArrivals) each(meet func(*tcpConn)) {
+	defer t.l.dropTCP()
+
+	waiting := newBacklog(t.abandoned)
+	go t.fill(waiting)
+
+	for c := waiting.next(); c != nil; c = waiting.next() {
+		_ = c.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: aliveEvery, Interval: aliveEvery, Count: 2})
+		keepLittle(c)
+
+		conn := &tcpConn{TCPConn: c, l: t.l, proxied: within(t.l.cfg.Web.Proxies, addressOf(c.RemoteAddr()))}
+		conn.arrival = &arrival{drop: func(wire.Reason, string) { _ = conn.hangUp() }}
+		if t.l.arrive(conn.arrival) {
+			t.l.gate.admit()
+			meet(conn)
 		}
 	}
 }
