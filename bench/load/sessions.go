@@ -17,7 +17,7 @@ func Logins(ctx context.Context, cfg Config, restart func() (pid int, err error)
 	r := &run{Config: cfg, zero: time.Now()}
 	carrier := client.WebSocket
 	if cfg.Protocol == QUIC {
-		carrier = "" // the default
+		carrier = client.QUIC
 	}
 
 	before := r.usage()

@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"sync"
 	"time"
 
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/sleep"
 	"github.com/otpd/otpd/uberdog/auth"
 )
@@ -20,6 +20,11 @@ const (
 	// One player in callerEvery makes a call each callEvery once it is in.
 	callerEvery = 50
 	callEvery   = 250 * time.Millisecond
+	// maxDials is how many handshakes are open at once. A handshake costs a client as much as its server, so the
+	// generator's one core would otherwise be the first to be overloaded. For that reason clients never redial.
+	maxDials = 256
+	// redialAfter is the pause after a dial that has failed.
+	redialAfter = 250 * time.Millisecond
 	// waveTime is how long all players may take to come in.
 	waveTime = 3 * time.Minute
 )
@@ -37,6 +42,7 @@ type Players struct {
 	count  int
 	addr   string
 	config client.Config
+	dials  chan struct{} // has an element for each open handshake
 	cancel context.CancelFunc
 	work   sync.WaitGroup
 
@@ -51,6 +57,7 @@ type Players struct {
 func Start(ctx context.Context, count, port int, carrier client.Carrier, trust *tls.Config) (*Players, error) {
 	p := &Players{count: count, addr: fmt.Sprint("127.0.0.1:", port), entered: map[int]bool{}}
 	p.config = client.Config{Registry: do.NewRegistry(), TLS: trust, Carrier: carrier}
+	p.dials = make(chan struct{}, maxDials)
 	p.config.Log = slog.New(slog.DiscardHandler)
 	if err := Classes(p.config.Registry); err != nil {
 		return nil, err
@@ -102,23 +109,68 @@ type player struct {
 	token  string
 }
 
-// play starts the client again whenever it gives up, as a person would.
+// dial tries until it has a connection, or ctx ends.
+func (p *Players) dial(ctx context.Context) (client.Conn, error) {
+	p.dials <- struct{}{}
+	defer func() { <-p.dials }()
+
+	by := link.DialTLS
+	if p.config.Carrier == client.QUIC {
+		by = link.Dial
+	}
+
+	for {
+		conn, err := by(ctx, p.addr, link.DialConfig{TLS: p.config.TLS})
+		if err == nil || !sleep.For(ctx, redialAfter) {
+			return conn, err
+		}
+	}
+}
+
+// watchedConn reports its end.
+type watchedConn struct {
+	client.Conn
+	ended func()
+}
+
+func (c watchedConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if err != nil {
+		c.ended()
+	}
+	return n, err
+}
+
+// play begins another session whenever one has ended.
 func (p *player) play(ctx context.Context) {
+	for ctx.Err() == nil {
+		if err := p.session(ctx); err != nil {
+			p.all.locked(func() {
+				p.all.wave.Failures++
+				p.all.failure = err
+			})
+			sleep.For(ctx, time.Second)
+		}
+	}
+}
+
+// session returns nil if it has lasted as long as its connection.
+func (p *player) session(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+
+	conn, err := p.all.dial(ctx)
+	if err != nil {
+		return err
+	}
+
 	config := p.all.config
 	config.Login = p.login
-
-	for ctx.Err() == nil {
-		c, err := client.Dial(ctx, p.all.addr, config)
-		if err == nil {
-			err = c.Run(ctx)
-		}
-
-		p.all.locked(func() {
-			p.all.wave.Failures++
-			p.all.failure = err
-		})
-		sleep.For(ctx, time.Second+rand.N(time.Second))
+	c, err := client.Open(ctx, watchedConn{conn, cancel}, config)
+	if err != nil {
+		return err
 	}
+	return c.Run(ctx)
 }
 
 func (p *player) login(ctx context.Context, c *client.Repository) error {
