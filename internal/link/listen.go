@@ -123,12 +123,14 @@ type quicPort struct {
 	udp *holder
 	tr  *quic.Transport
 	ln  *quic.Listener
+
+	unfinished *unfinished
 }
 
 func (l *listener) serveQUIC(udp *net.UDPConn) (err error) {
 	cfg := &l.cfg
-	p := quicPort{udp: newHolder(udp, l.ctx.Done())}
-	p.tr = &quic.Transport{Conn: p.udp, VerifySourceAddress: proving(cfg.Unproven), ConnectionIDLength: connectionID}
+	p := quicPort{udp: newHolder(udp, l.ctx.Done()), unfinished: &unfinished{tooFast: proving(cfg.Unproven)}}
+	p.tr = &quic.Transport{Conn: p.udp, VerifySourceAddress: p.unfinished.mustProve, ConnectionIDLength: connectionID}
 	if len(cfg.ResetKey) > 0 {
 		key := quic.StatelessResetKey(cfg.ResetKey)
 		p.tr.StatelessResetKey = &key
@@ -194,6 +196,7 @@ func (l *listener) run(p quicPort) {
 			l.cancel() // the socket may have failed: Accept returns that
 			return
 		}
+		p.unfinished.finish(conn.RemoteAddr())
 		a := newArrival(conn)
 		if !l.arrive(a) {
 			continue
@@ -385,45 +388,65 @@ func (l *listener) give(a *arrival, c Conn) {
 // tcpArrivals books the connections that it accepts, until they are sessions.
 type tcpArrivals struct {
 	*net.TCPListener
-	l *listener
+	l     *listener
+	plain bool // the port never has TLS, so any bytes are the application's
+}
+
+// abandoned reports whether a client has left while its connection waited to be accepted. Without TLS, a client may
+// close its side after its request, and still wait for the answer.
+func (t *tcpArrivals) abandoned(c *net.TCPConn) bool {
+	if t.plain {
+		return false
+	}
+
+	hungUp, first := hasHungUp(c)
+	return hungUp && (first < 0 || first == tlsHandshake)
 }
 
 // aliveEvery lets a connection whose client is gone end about as soon as one of QUIC.
 const aliveEvery = 10 * time.Second
 
-// Accept waits for the next one.
-func (t *tcpArrivals) Accept() (*tcpConn, error) {
-	for {
-		c, err := t.AcceptTCP()
-		if err != nil {
-			return nil, err
-		}
-		_ = c.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: aliveEvery, Interval: aliveEvery, Count: 2})
-		keepLittle(c)
-		conn := &tcpConn{TCPConn: c, l: t.l, proxied: within(t.l.cfg.Web.Proxies, addressOf(c.RemoteAddr()))}
-		conn.arrival = &arrival{drop: func(wire.Reason, string) { _ = conn.hangUp() }}
-		if t.l.arrive(conn.arrival) {
-			return conn, nil
-		}
-	}
-}
-
 // acceptAgain is when to look again if the system has no room for another connection.
 const acceptAgain = 10 * time.Millisecond
 
-// each calls meet for each connection, until the port is closed.
-func (t *tcpArrivals) each(meet func(*tcpConn)) {
-	defer t.l.dropTCP()
+// fill accepts connections into a backlog, until the port is closed.
+func (t *tcpArrivals) fill(waiting *backlog) {
+	defer waiting.close()
+
 	for {
-		c, err := t.Accept()
+		if waiting.full() && t.l.ctx.Err() == nil {
+			time.Sleep(acceptAgain)
+			continue
+		}
+
+		c, err := t.AcceptTCP()
 		switch {
 		case err == nil:
-			t.l.gate.admit()
-			meet(c)
+			waiting.add(c)
 		case errors.Is(err, net.ErrClosed):
 			return
 		default:
 			time.Sleep(acceptAgain)
+		}
+	}
+}
+
+// each calls meet for each connection, until the port is closed.
+func (t *tcpArrivals) each(meet func(*tcpConn)) {
+	defer t.l.dropTCP()
+
+	waiting := newBacklog(t.abandoned)
+	go t.fill(waiting)
+
+	for c := waiting.next(); c != nil; c = waiting.next() {
+		_ = c.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: aliveEvery, Interval: aliveEvery, Count: 2})
+		keepLittle(c)
+
+		conn := &tcpConn{TCPConn: c, l: t.l, proxied: within(t.l.cfg.Web.Proxies, addressOf(c.RemoteAddr()))}
+		conn.arrival = &arrival{drop: func(wire.Reason, string) { _ = conn.hangUp() }}
+		if t.l.arrive(conn.arrival) {
+			t.l.gate.admit()
+			meet(conn)
 		}
 	}
 }
