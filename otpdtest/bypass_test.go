@@ -278,3 +278,50 @@ func TestRowGetsTheLastStepOfAnObjectThatIsUnloaded(t *testing.T) {
 		return nil
 	})
 }
+
+func TestWhatATickHasDoneForAnInputIsNotRepeatedAfterACrash(t *testing.T) {
+	t.Parallel()
+	for _, atomic := range []bool{false, true} {
+		classes := do.NewRegistry()
+		require.NoError(t, errors.Join(classes.Class(Arena{}), classes.Class(Runner{})))
+		a := &arena{World: New(t, classes, DirectSteps()), t: t}
+		victim, shooter := do.New[Runner](), do.New[Runner]()
+
+		hit := func(context.Context) error {
+			ai.Find[Runner](a.game, victim.ID()).Hits++
+			return nil
+		}
+		start := func(name string) {
+			var err error
+			a.game, err = ai.Connect(a.Context(name), ai.Config{Registry: classes, Role: "track"})
+			require.NoError(t, err)
+			a.Do(a.game, func(context.Context) error { return nil })
+
+			ai.TickEach(a.game, frame, func(ctx context.Context, r *Runner, _ time.Duration) error {
+				for in := range r.Stick.Take() {
+					r.Body = Step(r.Body, in)
+					if in.Fire && atomic {
+						return ai.Atomic(ctx, hit)
+					} else if in.Fire {
+						return hit(ctx)
+					}
+				}
+				return nil
+			})
+		}
+
+		start("game")
+		a.Do(a.game, func(ctx context.Context) error { return buildArena(ctx, a.game) })
+		other, p := a.joinAs("victim", victim, victim, Link{}), a.joinAs("shooter", shooter, shooter, Link{})
+		p.hold(Stick{X: 1}, 500*time.Millisecond)
+		a.Advance(200 * time.Millisecond)
+		require.NoError(t, p.Input(Stick{Fire: true}))
+		a.Advance(2 * frame)
+		require.EqualValues(t, 1, other.me.Hits)
+
+		a.Kill("game")
+		start("next")
+		a.Advance(time.Second)
+		require.EqualValues(t, 1, other.me.Hits, "inside Atomic: %t", atomic)
+	}
+}

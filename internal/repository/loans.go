@@ -47,6 +47,8 @@ type loans struct {
 	reportTimer *Timer      // for the first of them; may be nil
 	reporter    ticker      // stands for the tick that has made a report, since nothing depends on one
 	op          Op          // memory for the report that is being sent
+
+	visit visit
 }
 
 // borrower is the port of an AI.

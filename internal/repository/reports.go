@@ -24,6 +24,51 @@ type dueReport struct {
 	at int64
 }
 
+// visit has the steps of the running tick, or of one visit of a TickEach. If that does anything else, such as hitting
+// another object, its steps must not be taken back by a crash: the next process would make them, and the hit, again.
+type visit struct {
+	handler uint64    // its number
+	stepped []*Object // whose steps it has sent to the agents, while it has not acted
+	acted   bool      // it has done something else, so its further steps take the lane
+}
+
+// visitOf returns the record of a tick's present visit.
+func (ls *loans) visitOf(a *Handler) *visit {
+	v := &ls.visit
+	if v.handler != a.number {
+		*v = visit{handler: a.number, stepped: slices.Delete(v.stepped, 0, len(v.stepped))}
+	}
+	return v
+}
+
+// beforeEffect is called before a handler, which may be nil, sends or starts anything but a step.
+func (ls *loans) beforeEffect(a *Handler) {
+	if a == nil || a.tick == nil {
+		return
+	}
+
+	if v := ls.visitOf(a); !v.acted {
+		v.acted = true
+		for _, o := range v.stepped {
+			o.report()
+		}
+	}
+}
+
+// onlyMoves reports whether ops do nothing but move an object within its parent.
+func onlyMoves(ops []Op) bool {
+	for i := range ops {
+		switch p := &ops[i]; {
+		case p.Kind == OpMove && p.walked:
+		case p.Kind != OpSet || len(p.Old) != 1 || len(p.rowOnly) > 0:
+			return false
+		case p.Object.loan == nil || p.Old[0].Field != p.Object.loan.field:
+			return false
+		}
+	}
+	return true
+}
+
 // owes reports whether the State lacks a step. l may be nil.
 func (l *loan) owes() bool { return l != nil && len(l.owed) > 0 }
 
@@ -40,6 +85,14 @@ func (ls *loans) sendStep(a *Handler, p *Op, l *loan) bool {
 	serial := max(l.serial+1, 1) // 0 stands for none
 	if serial-l.confirmed > bypass.MaxAhead {
 		return false
+	}
+
+	if a.tick != nil {
+		v := ls.visitOf(a)
+		if v.acted {
+			return false
+		}
+		v.stepped = append(v.stepped, p.Object)
 	}
 
 	if !l.owes() {

@@ -279,6 +279,9 @@ func (a *Handler) sendTick() {
 		}
 		a.noteSending(ops)
 		ops = mergeSets(ops, false)
+		if !onlyMoves(ops) {
+			ws.loans.beforeEffect(a)
+		}
 		if sent := ws.sendInLane(a, ops); !sent {
 			ws.sendOrHold(&Write{Ops: ops, tick: a.tick})
 		}
@@ -308,6 +311,7 @@ func (a *Handler) sendTick() {
 		}
 	}
 	if len(messages) > 0 {
+		ws.loans.beforeEffect(a)
 		ws.Emit(messages, &Write{})
 	}
 }
@@ -354,6 +358,7 @@ func Atomic(ctx context.Context, fn func(ctx context.Context) error) error {
 		}
 		return a.allOrNothing(func() error { return fn(ctx) }, func() error { return nil })
 	}
+	s.Writes.loans.beforeEffect(a)
 	a.findStrays()
 	a.sendTick()
 	run := func() error {

@@ -21,6 +21,7 @@ type timerOrigin struct {
 // noteTimer is told of each timer that the game starts.
 func (s *State) noteTimer(t *Timer) {
 	a := s.running()
+	s.Writes.loans.beforeEffect(a)
 	if a == nil || (len(a.timers) == 0 && !a.repeatable()) {
 		return
 	}
