@@ -50,7 +50,8 @@ const (
 
 const (
 	loanSweepEvery = int64(500 * time.Millisecond)
-	// maxLoanSilence is after how many sweeps a loan is revoked. Unlike time, sweeps do not pass while the State stalls.
+	// maxLoanSilence is after how many sweeps a loan is revoked. Unlike time, sweeps do not pass while the State
+	// stalls.
 	maxLoanSilence = 7
 )
 

@@ -252,7 +252,8 @@ func (ss *schemas) learn(schema *do.Schema) {
 	for i, c := range schema.Classes() {
 		ss.classes[i] = newClass(c)
 		ss.classes[i].watchable = schema.Marks().Any(fields.Watch | fields.Hidden)
-		if !schema.Marks().Has(fields.Hidden) { // a step could overtake the update that hides its object, or an ancestor
+		// A step could overtake the update that hides its object, or an ancestor.
+		if !schema.Marks().Has(fields.Hidden) {
 			ss.classes[i].lendable = bypass.Field(c)
 		}
 	}

@@ -149,7 +149,8 @@ func (w *world) observeInputs(from do.Channel, u *wire.Update) {
 		if now.input == other.input && now.again && now.value == other.value {
 			continue
 		}
-		if now.input == other.input && w.tellings.drifted[parseBody(value).Path] { // a tick has moved it, without an input
+		// A tick has moved it, without an input.
+		if now.input == other.input && w.tellings.drifted[parseBody(value).Path] {
 			continue
 		}
 		if now.version.Compare(other.version) != cmp.Compare(now.input, other.input) {
