@@ -38,7 +38,6 @@ type loop struct {
 
 const (
 	partsMost    = 10
-	smallParts   = 4 // a tick gets more parts only if each has twice Config.PartLeast objects
 	prefetched   = 32
 	stepLeast    = int64(3 * time.Millisecond)
 	balanceEvery = int64(time.Second)
@@ -181,7 +180,7 @@ func (sp *spread) arrange() {
 		}
 		total, most = total+n, max(most, n)
 	}
-	want := sp.partsFor(total)
+	want := max(1, min(total/cmp.Or(sp.s.Config.PartLeast, 100), partsMost, int(sp.period/stepLeast)))
 	if sp.s.now-sp.balanced >= balanceEvery && (want != sp.parts() && want != sp.parts()-1 || most > total/want*3/2) {
 		sp.balanced = sp.s.now
 		sp.balance(want)
@@ -196,14 +195,6 @@ func (sp *spread) arrange() {
 		}
 		l.loose = nil
 	}
-}
-
-// partsFor returns how many parts so many objects should have. Each part wakes the State and the agents, and each one
-// shortens the latency by less than the one before.
-func (sp *spread) partsFor(objects int) int {
-	small := objects / cmp.Or(sp.s.Config.PartLeast, 100)
-	parts := max(min(small, smallParts), small/2)
-	return max(1, min(parts, partsMost, int(sp.period/stepLeast)))
 }
 
 // balance divides the zones into at most so many parts with about as many objects each.

@@ -77,26 +77,6 @@ func TestPartsOfASpreadTickSayWhichTheyAre(t *testing.T) {
 	require.Equal(t, []string{"4 sets in 0 of 0, 0s", "2 sets in 0 of 2, 50ms", "2 sets in 1 of 2, 50ms"}, parts)
 }
 
-func TestPartsGrowOnceThereAreFour(t *testing.T) {
-	for crabs, want := range map[int]uint8{6: 3, 8: 4, 16: 4, 20: 5, 50: 10} {
-		x, meadow, all := fourCrabs(t)
-		for i := len(all); i < crabs; i++ {
-			x.crab(fmt.Sprint("crab", i), zoneOf(meadow, do.Zone(i+1)))
-		}
-		x.eachCrab(func(_ context.Context, c *CrabAI) error { c.Pos.Y++; return nil })
-
-		var parts uint8
-		for range 5 {
-			x.tick(int64(period))
-			for _, b := range x.bodies() {
-				parts = b.(*wire.SetEach).Phase.Parts
-				x.acceptEach(b)
-			}
-		}
-		require.Equal(t, want, parts, "%d crabs", crabs)
-	}
-}
-
 func TestSpreadTickEndsWithItsLastLoop(t *testing.T) {
 	x, _, _ := newCrab(t)
 	loop := func(name string) *repository.Timer {
