@@ -276,9 +276,10 @@ func TestQUICAndWebTransportWorkInBeats(t *testing.T) {
 
 func dialAt(t *testing.T, addr string) (Listener, Conn) {
 	probe, err := net.ListenPacket("udp", addr)
-	if err != nil {
-		t.Skip(err)
+	if err != nil && addr[0] == '[' {
+		t.Skip("this machine has no IPv6:", err)
 	}
+	require.NoError(t, err)
 	require.NoError(t, probe.Close())
 
 	l, cert := serve(t, func(c *ListenConfig) { c.Addr = addr })

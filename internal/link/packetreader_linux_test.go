@@ -17,9 +17,10 @@ func TestPacketsAreReadAsByPackageIPv4(t *testing.T) {
 	for _, host := range []string{"127.0.0.1", "::1"} {
 		t.Run(host, func(t *testing.T) {
 			udp, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.ParseIP(host)})
-			if err != nil {
-				t.Skip(err)
+			if err != nil && host == "::1" {
+				t.Skip("this machine has no IPv6:", err)
 			}
+			require.NoError(t, err)
 			defer udp.Close()
 
 			r := newPacketReader(udp)
