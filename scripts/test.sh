@@ -316,7 +316,9 @@ failed_tests=
 
 # summarize prints the lines of go test's output that say which tests have failed, and where.
 summarize() {
-	grep -aE -m 15 '^(--- FAIL|panic:|FAIL[[:space:]]|[[:space:]]+Error( Trace)?:)' "$1" | cut -c -200 || true
+	local failed='--- FAIL|panic:|FAIL[[:space:]]|[[:space:]]+Error( Trace)?:'
+	local hung='[[:space:]]+Test[^ ]+ \([0-9hms]+\)$'
+	grep -aE -m 15 "^($failed|$hung)" "$1" | cut -c -200 || true
 }
 
 run() {

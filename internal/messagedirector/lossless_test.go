@@ -268,8 +268,8 @@ func TestWhoSeveralDoNotAnswerEndsItself(t *testing.T) {
 	for _, m := range []*Node{n, deaf} {
 		require.NoError(t, m.inbound.Unsubscribe())
 	}
-	alone.director.Join("a").Route([]wire.Message{subscribe(zone20)}) // all are told
-	<-alone.Done()
+	alone.director.Join("a").Route([]wire.Message{subscribe(do.Group(street))}) // all are told, unlike of a zone
+	require.Eventually(t, func() bool { return alone.Err() != nil }, time.Minute, time.Millisecond)
 	require.ErrorIs(t, alone.Err(), ErrCut)
 	require.NoError(t, n.Err())
 	rec, err := n.registry.get(t.Context(), n.id)
