@@ -29,6 +29,8 @@ class Link extends WebSocketPeer:
 	var overflowed := false
 	## The server's machine has accepted a TCP connection. A page cannot find that out, and assumes it.
 	var accepted := OS.has_feature("web")
+	## An earlier attempt at the address was still open when this one began.
+	var repeats := false
 	var _probe := StreamPeerTCP.new()
 	var _probed := ""
 
@@ -146,7 +148,7 @@ func poll(now: float, returns: bool) -> Link:
 			return link
 		if state != WebSocketPeer.STATE_CONNECTING or now > link.deadline:
 			_give_up(link)
-		elif not _once:
+		elif link.repeats and not _once:
 			link.probe()
 	if now >= _next and not (_once and _untried.is_empty()):
 		_began = _began if _began else now
@@ -215,6 +217,7 @@ func _dial(url: String, now: float) -> void:
 		_make_room()
 	var link := Link.new()
 	link.url = url
+	link.repeats = _attempts.any(func(earlier: Link) -> bool: return earlier.url == url)
 	link.deadline = now + PATIENCE
 	link.inbound_buffer_size = BUFFER
 	link.outbound_buffer_size = BUFFER
