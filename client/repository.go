@@ -137,6 +137,8 @@ type Repository struct {
 	dialing context.CancelFunc // ends the search for another one; nil: there is none
 	work    sync.WaitGroup     // goroutines that search, or close an old one
 
+	visiting context.CancelFunc // ends the last visit; may be nil. Owned by the loop
+
 	addresses atomic.Pointer[[]string] // where to search, set by the loop
 
 	clock  atomic.Pointer[clientcore.Clock] // a copy for other goroutines
@@ -277,6 +279,7 @@ func open(ctx context.Context, conn link.Conn, dial dialFunc, host repository.Ho
 		CaughtUp: cfg.CaughtUp, Draining: cfg.Draining, Returns: dial != nil, Connected: cfg.Connected, Login: r.login(cfg.Login),
 		Small:       host == nil, // in otpdtest, a seeded link must lose the values that it always has
 		Maintenance: true,
+		Visit:       r.visit,
 	})
 	r.loop = repository.NewLoop(r.core, shell)
 	if host != nil {
@@ -354,6 +357,7 @@ func (r *Repository) Close() {
 		c.awaitAgent()
 	}
 	r.line.Close()
+	r.endVisit()
 	r.work.Wait()
 }
 

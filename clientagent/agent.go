@@ -42,6 +42,9 @@ type AgentConfig struct {
 	Grace time.Duration
 	// Restrictions, for otpd's own packages, are orders as for Restrict, which hold from the first client on.
 	Restrictions []wire.Body
+	// LocalAIs, if set, returns the AIs that run in this daemon now. Sessions then follow their avatars between the
+	// daemons that have any. It is called on the agent's goroutine.
+	LocalAIs func() []do.Channel
 }
 
 func (c *AgentConfig) validate() error {
@@ -105,6 +108,8 @@ type Agent struct {
 	slot    int       // slot of the last flush
 	turn    int       // how often all slots were flushed
 	counted int       // ticks since the counters were published
+	invited time.Time // when moveInvited last ran
+	syncing bool      // see serveWaits
 }
 
 // timed is an input and the time at which it came.
@@ -223,6 +228,7 @@ func (a *Agent) loop(ctx context.Context) error {
 			a.drained(0)
 			a.publish()
 			a.moveClaimed(ctx)
+			a.moveInvited(ctx)
 		case <-flush.C:
 		case err := <-a.closed:
 			return fmt.Errorf("clientagent: %s: accept: %w", a.cfg.Name, err)
@@ -260,6 +266,7 @@ func (a *Agent) loop(ctx context.Context) error {
 			}
 			a.makeUpFor(time.Since(begin))
 		}
+		a.serveWaits(ctx)
 		if wait := a.flush(time.Now()); wait > 0 {
 			flush.Reset(wait)
 		}

@@ -125,7 +125,7 @@ func (fo *fanout) deliver(o *object, u *wire.Update, writer *session) {
 	if len(o.viewers) > 0 {
 		fo.deliverToViewers(o, u, writer, owner)
 	}
-	if c := &fo.cuts.owner; owner != nil && owner != writer && c.n > 0 {
+	if c := &fo.cuts.owner; owner != nil && owner != writer && c.n > 0 && !o.owner.deferred() {
 		fo.deliverTo(owner, c.frames, c.n, c)
 	}
 }

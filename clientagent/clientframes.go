@@ -112,6 +112,8 @@ func (s *State) clientOther(t *session, f wire.Frame) {
 		s.hello(t, f)
 	case *wire.ClientReturn:
 		s.comeBack(t, f)
+	case *wire.ClientVisit:
+		s.visit(t, f)
 	case *wire.ClientDisconnect:
 		t.drop()
 	case *wire.ClientHeartbeat:
@@ -196,7 +198,7 @@ func (t *session) accepts(f *inFrame, datagram bool, now int64) verdict {
 		if f.kind == wire.FrameClientHeartbeat && (t.seeks.ask != nil || t.offered) { // see partFrames
 			return verdict{}
 		}
-		if f.kind != wire.FrameClientHello && f.kind != wire.FrameClientReturn {
+		if f.kind != wire.FrameClientHello && f.kind != wire.FrameClientReturn && f.kind != wire.FrameClientVisit {
 			return fault(wire.ReasonNoHello, "%s before Hello", f.kind)
 		}
 		return verdict{}
@@ -209,7 +211,7 @@ func (t *session) accepts(f *inFrame, datagram bool, now int64) verdict {
 			return fault(wire.ReasonBadType, "%s before login", f.kind)
 		}
 	}
-	if f.kind == wire.FrameClientHello || f.kind == wire.FrameClientReturn {
+	if f.kind == wire.FrameClientHello || f.kind == wire.FrameClientReturn || f.kind == wire.FrameClientVisit {
 		return fault(wire.ReasonBadType, "a second Hello")
 	}
 	return verdict{}

@@ -94,6 +94,10 @@ func (s *State) announce(m *wire.Message, b *wire.Announce) {
 	o.knownBy++ // keeps the object, and so its alias, until all sessions are told
 	event := directedFrame(o.alias, b.Fields)
 	for _, t := range slices.Clone(s.sessions.addressees(m)) {
+		if t.holdsBack(m) {
+			continue
+		}
+
 		k := s.objects.known(t, b.DO)
 		if k == nil && t.state < wire.StateEstablished {
 			continue

@@ -399,6 +399,9 @@ func (fo *fanout) update(m *wire.Message, u *wire.Update) {
 		fo.zones.update(u)
 	}
 	o := fo.objects.byID[u.DO]
+	if len(fo.handovers.gaps) > 0 && !u.Latest && o != nil && o.owner != nil && o.owner.t.gap != nil {
+		o.owner.keepForOwner(m, u)
+	}
 	if o == nil || u.Version.Compare(o.version) <= 0 {
 		return
 	}
@@ -430,6 +433,8 @@ func (fo *fanout) update(m *wire.Message, u *wire.Update) {
 		fo.updateLatest(o, u, writer)
 		return
 	}
+	fo.handovers.recordUpdate(m, o, u)
+	fo.handovers.noteTold(o, u)
 	if p := o.patch(u.Fields); p.changed != 0 {
 		fo.deliverPatched(o, u, p, writer)
 		return
@@ -449,11 +454,16 @@ func (fo *fanout) directed(m *wire.Message, id do.ID, set fields.Map) {
 		class := dog.class
 		k := fo.objects.known(t, id)
 		switch {
+		case t.holdsBack(m):
+			continue
 		case uberdog:
 			alias = wire.UberDOGAlias(id)
 		case k != nil && k.told && !k.awaited:
 			alias, class = k.o.alias, k.o.class
 			k.bases &^= k.o.bases.of(set)
+		case t.gap != nil: // the object may be about to be loaded
+			t.gap.held = append(t.gap.held, *m)
+			continue
 		default:
 			continue
 		}

@@ -56,6 +56,13 @@ func (rq *requests) routeInputs(m *wire.Message, b *wire.RouteInputs) {
 		return
 	}
 	if _, value := o.class.Lone(r.last); bypass.LastInput(value) != b.Last {
+		rq.repeatInput(t, o, r)
+	}
+}
+
+// repeatInput gives the State the last input that has taken a route, which may be nil.
+func (rq *requests) repeatInput(t *session, o *object, r *inputRoute) {
+	if r != nil && len(r.last) > 0 {
 		set := &wire.SetFields{DO: o.id, Fields: r.last, Serial: r.serial, Latest: true}
 		rq.out.SendTo(do.ObjectChannel(o.id), t.channel, set)
 	}

@@ -237,6 +237,7 @@ type Stats struct {
 	OpeningTimeouts                uint64
 	Away, Returns                  uint64 // how often a session lost its connection, and its client came back
 	Adopted                        uint64 // sessions that were taken over from dead agents
+	Followed                       uint64 // sessions that have followed their avatars here
 	Pauses                         uint64 // how often a session was paused because its client did not read
 	Missed                         uint64 // events that paused sessions did not get
 	Beats                          uint64 // how often all clients were read at once

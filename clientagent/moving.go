@@ -88,9 +88,12 @@ func (m *moving) choose(b *wire.MoveSessions) {
 	}
 	m.order, m.chosen, m.failure = *b, nil, nil
 	from, most := s.sessions.order, int(b.Most)
-	if most == 0 {
+	switch {
+	case b.Invited:
+		from, most = s.takeVisited(b.To), MoveAtOnce
+	case most == 0:
 		from, most = m.takeClaimed(b.To), MoveAtOnce
-	} else {
+	default:
 		m.leave()
 	}
 	for _, t := range from {
@@ -172,8 +175,9 @@ func (m *moving) handOver() {
 		return // it was given up
 	}
 	m.context = s.context()
-	m.sends = &wire.TakeSessions{Context: m.context}
+	m.sends = &wire.TakeSessions{Context: m.context, Invited: m.order.Invited}
 	for _, t := range m.chosen {
+		s.closeGap(t)
 		if t.ended || t.closing.set {
 			continue
 		}
@@ -184,12 +188,17 @@ func (m *moving) handOver() {
 		m.sends.Sessions = append(m.sends.Sessions, m.image(t))
 		m.handed = append(m.handed, handedOver{t.channel, m.carrierOf(t)})
 		t.conn.closed = true
-		s.forget(t)
 		for _, h := range t.handles {
 			if h.op != nil {
 				h.op.answered, h.op.asker = true, do.Channel{} // the other agent answers
 			}
 		}
+		if m.order.Invited {
+			s.startRecorder(t)
+			continue
+		}
+
+		s.forget(t)
 		s.interests.abandonInterests(t)
 		s.openings.forgetQuestions(t)
 	}
@@ -218,7 +227,7 @@ func (m *moving) taken() {
 	if s.inCluster() {
 		s.out.SendTo(m.order.To, s.self, &wire.Done{Context: m.context, Of: m.sends.Type()})
 	}
-	if m.order.Most == 0 {
+	if m.order.Most == 0 && !m.order.Invited {
 		m.unreached = 1 + s.stats.BytesIn
 	}
 	m.sendOn(m.handed, m.order.Addr)
@@ -412,7 +421,11 @@ func (m *moving) take(asked *wire.Message, b *wire.TakeSessions) {
 		s.out.SendTo(asked.From, s.self, &wire.Failed{Context: b.Context, Of: b.Type(), Code: wire.CodeAway, Text: "shutting down"})
 	case slices.Contains(s.wills.ended, asked.From): // its wills have overtaken this message
 	default:
-		for _, t := range m.reviveAll(b.Sessions) {
+		var recorder do.Channel
+		if b.Invited {
+			recorder = asked.From
+		}
+		for _, t := range m.reviveFrom(recorder, b.Sessions) {
 			t.will.first = asked.From
 			m.unconfirmed = append(m.unconfirmed, t)
 		}
@@ -421,13 +434,21 @@ func (m *moving) take(asked *wire.Message, b *wire.TakeSessions) {
 }
 
 // reviveAll makes sessions from their images, and loads their views. Those without a stream are adopted.
-func (m *moving) reviveAll(images []wire.SessionImage) (all []*session) {
+func (m *moving) reviveAll(images []wire.SessionImage) []*session {
+	return m.reviveFrom(do.Channel{}, images)
+}
+
+// reviveFrom is reviveAll with the agent that records what the sessions miss, which may be zero.
+func (m *moving) reviveFrom(recorder do.Channel, images []wire.SessionImage) (all []*session) {
 	s := m.state
 	var channels []do.Channel
 	for i := range images {
 		t, own := m.revive(&images[i])
 		if images[i].Stream.Sent > 0 {
 			m.reviveStream(t, &images[i])
+			if !recorder.IsZero() {
+				s.openGap(t, &images[i], recorder)
+			}
 		} else {
 			t.adopted = adoptedOwned
 			t.env.hurrySweeps()
@@ -449,6 +470,7 @@ func (m *moving) reviveAll(images []wire.SessionImage) (all []*session) {
 // revive makes a session from its image, and returns the channels to which it listens.
 func (m *moving) revive(i *wire.SessionImage) (*session, []do.Channel) {
 	s := m.state
+	s.stopRecorder(i.Session) // its handover has failed
 	t := s.newSession(i.Session)
 	t.state, t.schema, t.enters, t.reads, t.missed, t.welcomed = i.State, string(i.Schema), i.Enters, i.Reads, i.Missed, true
 	t.toldAway, t.heard, t.versions = i.Stream.Away, slices.Clone(i.Stream.Heard), make(map[do.ID]do.Version, len(i.Known))
@@ -606,6 +628,9 @@ func (m *moving) arrived(t *session) {
 		s.objects.release(k, false)
 	}
 	s.requests.giveUp(t, (*request).hasReply)
+	if t.gap != nil {
+		s.askMissed(t)
+	}
 	if t.adopted != adoptedNot {
 		t.conn.send(&wire.ClientCaughtUp{})
 		s.admitSeekers(t)

@@ -75,6 +75,9 @@ func (vs *views) enterOwner(m *wire.Message, e *wire.Entry) {
 
 // showOwner sends an entry to the owner.
 func (vs *views) showOwner(k *knownObject, e *wire.Entry) {
+	if g := k.t.gap; g != nil {
+		delete(g.deferred, e.DO)
+	}
 	vs.zones.reviewOwner(k)
 	k.awaited, k.o.direct = false, later(k.o.direct, e.Version)
 	k.o.notePosition(e.Fields)

@@ -146,7 +146,7 @@ func (fo *fanout) deliverPatched(o *object, u *wire.Update, p patchedUpdate, wri
 	var held baseSet
 	for _, k := range o.holders() {
 		c, had := cutFor(k.relation()), k.bases
-		if k.bases &^= p.changed; k.t == writer || c.whole.n == 0 {
+		if k.bases &^= p.changed; k.t == writer || c.whole.n == 0 || k.deferred() {
 			continue
 		}
 		if k.t.readsPatches() && !k.t.conn.paused {

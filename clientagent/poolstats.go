@@ -60,6 +60,7 @@ func (s *Stats) add(o *Stats) {
 	s.Away += o.Away
 	s.Returns += o.Returns
 	s.Adopted += o.Adopted
+	s.Followed += o.Followed
 	s.Pauses += o.Pauses
 	s.Missed += o.Missed
 	s.Beats += o.Beats

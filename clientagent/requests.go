@@ -184,6 +184,8 @@ func (s *State) zoneEntries(b *wire.ZoneEntries) {
 			s.loaded = append(s.loaded, o.owner.t)
 		}
 		s.views.answeredGap(o, b)
+	} else if t := s.invitations.asks[b.Context]; t != nil {
+		s.learnAI(t, b)
 	} else if r := s.zones.asks[b.Context]; r != nil {
 		s.zones.answered(r, b.Entries)
 		s.watching.answered(r.parent, b)

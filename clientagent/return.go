@@ -108,6 +108,10 @@ const quietAfter = int64(6e9)
 
 // tellAway tells the AIs of what the session owns when its client goes away, and when it is back.
 func (s *State) tellAway(t *session) {
+	if s.now < t.expectedUntil && !t.toldAway {
+		return
+	}
+
 	away := t.conn.away() || t.conn.keeps && s.now-t.conn.heard > quietAfter
 	if away == t.toldAway || t.hooked && s.schema.current == nil { // without the schema the hook could not be sent
 		return
@@ -161,7 +165,7 @@ func (s *State) comeBack(x *session, f *wire.ClientReturn) {
 		s.redirect(x, t.id, last)
 		return
 	}
-	if t.adopted != adoptedNot && t.arriving || !t.will.first.IsZero() {
+	if (t.adopted != adoptedNot && t.arriving) || !t.will.first.IsZero() || t.gap != nil {
 		s.await(x, f)
 		return
 	}
@@ -184,6 +188,7 @@ func (s *State) comeBack(x *session, f *wire.ClientReturn) {
 	c := &t.conn
 	c.tokens.issue(x.conn.token)
 	t.claim = claim{}
+	t.expectedUntil = 0
 	t.changeWill()
 	c.resent = append(wire.AppendFrame(nil, answer), missed...)
 	c.drained(0)

@@ -39,6 +39,11 @@ type session struct {
 	hookBefore *wire.AddPostRemove  // lastHook of that agent
 	renamed    []renaming           // one for each ClientAliases that the client has not answered
 
+	trip          trip
+	recorder      *recorder // set once it was handed over to another agent
+	gap           *gap      // set while it is handed over to this one
+	expectedUntil int64     // until then its client is on its way here, and does not count as away
+
 	hooked   bool              // the game hears what becomes of it
 	data     map[string]string // that the game keeps on it
 	toldAway bool              // the AIs of what it owns were told that its client is away
@@ -155,7 +160,7 @@ func (t *session) eject(reason wire.Reason, text string) {
 func (t *session) drop() { t.endWith(closing{set: true, silent: true}) }
 
 func (t *session) endWith(c closing) {
-	if t.closing.set {
+	if t.closing.set || t.recorder != nil {
 		return
 	}
 	t.closing = c
@@ -176,7 +181,7 @@ func (s *State) end(t *session) {
 	t.conn.out.Sought = t.seeks.ask != nil
 	s.sessions.rememberReason(t)
 	s.sessions.ends.add(t)
-	if t.adopted != adoptedNot || !t.will.first.IsZero() {
+	if t.adopted != adoptedNot || !t.will.first.IsZero() || t.gap != nil {
 		s.admitSeekers(t)
 	}
 	for _, m := range t.lastInputs() {
@@ -200,11 +205,16 @@ func (s *State) end(t *session) {
 // forget removes a session from the tables.
 func (s *State) forget(t *session) {
 	t.ended = true
+	s.views.forgetSession(t)
+	s.detach(t)
+}
+
+// detach is the part of forget that leaves the session its view.
+func (s *State) detach(t *session) {
 	if t.welcomed {
 		s.sessions.welcomed--
 	}
 	s.sessions.remove(t)
-	s.views.forgetSession(t)
 	gone := append([]do.Channel{t.channel}, s.sessions.unbind(t)...)
 	s.unlisten(gone...)
 	s.waiting.drop(t)

@@ -37,6 +37,8 @@ type State struct {
 	seekers  []*session   // connections whose clients wait for their sessions
 	unasked  []do.Channel // sessions that were adopted or have moved here since the last sweep
 
+	invitations invitations
+
 	sweepAt int64 // when deadlines are checked next
 	swept   int   // number of sessions that were checked in this round
 	unswept int   // sessions that the present sweep has yet to check
@@ -74,6 +76,7 @@ func New(cfg Config) (*State, error) {
 	}
 	s.fanout = fanout{env: e, output: &s.output, schema: &s.schema, sessions: &s.sessions, zones: &s.zones, objects: &s.objects}
 	s.requests = requests{env: e, sessions: &s.sessions, zones: &s.zones, objects: &s.objects, permissions: &s.permissions}
+	s.invitations = invitations{seats: map[do.ID]int64{}, asks: map[uint32]*session{}}
 	s.deletions = deletions{env: e}
 	s.waiting.state, s.moving.state = s, s
 	return s, nil
@@ -131,10 +134,16 @@ func (s *State) step(m *wire.Message) error {
 		s.moving.choose(b)
 	case *wire.SendSessions:
 		s.moving.handOver()
+	case *wire.LocalAIs:
+		s.setLocalAIs(b.AIs)
+	case *wire.AgentSynced:
+		s.handovers.synced(int(b.Waits))
 
 	// From other agents.
 	case *wire.TakeSessions:
-		s.moving.take(m, b)
+		s.takeSessions(m.From, b)
+	case *wire.Handover:
+		s.handover(m.From, b)
 	case *wire.AdoptSession:
 		s.moving.adopt(b)
 	case *wire.OfferHeir:
@@ -168,6 +177,7 @@ func (s *State) step(m *wire.Message) error {
 	case *wire.TickEnd:
 		s.tickEnd(b)
 	case *wire.SendFields:
+		s.handovers.recordForGroups(m)
 		s.fanout.directed(m, b.DO, b.Fields)
 	case *wire.EnterLocation:
 		s.views.enterLocation(&b.Entry)
@@ -219,10 +229,13 @@ func (s *State) step(m *wire.Message) error {
 	case *wire.SetClientID:
 		return s.sessions.each(m, func(t *session) { s.setClientID(t, b.Account) })
 	case *wire.Eject:
+		s.handovers.recordForGroups(m)
 		return s.sessions.each(m, func(t *session) { t.eject(b.Reason, b.Text) })
 	case *wire.Drop:
+		s.handovers.recordForGroups(m)
 		return s.sessions.each(m, func(t *session) { t.drop() })
 	case *wire.Announce:
+		s.handovers.recordForGroups(m)
 		s.announce(m, b)
 	case *wire.DeclareObject:
 		return s.declare(m, b)
@@ -323,6 +336,7 @@ func (s *State) tick(unix int64) {
 	s.views.sweepMoving()
 	s.beginSweep()
 	s.moving.sweep()
+	s.sweepHandovers()
 	s.deletions.sweep()
 	s.askAdopted()
 	if unix-s.wills.offered >= offerEvery {
@@ -351,6 +365,7 @@ type env struct {
 	hooks    hooks // what the game wants to hear of sessions
 
 	restrictions restrictions
+	handovers    handovers
 
 	beforeDecode func(b []byte) // hook for tests; may be nil
 
@@ -460,6 +475,7 @@ func (s *State) sweepSession(t *session) {
 	s.waiting.sweepAsked(t)
 	s.tellAway(t)
 	t.sweepWill()
+	s.sweepTrip(t)
 	if t.adopted == adoptedOwned {
 		s.loaded = append(s.loaded, t) // another session may have got what it waits for
 		s.hurrySweeps()

@@ -97,6 +97,11 @@ func (vs *views) present(k *knownObject, e *wire.Entry, loaded bool) {
 	k.outdated = false
 	k.open = k.t.watchList.opens(k.o.id)
 	k.sentEntry(e, fields.Views)
+	if k.t.recorder != nil {
+		k.recordEntry(e)
+	} else if k.t.gap != nil && !k.silent {
+		k.t.gap.noteShown(k.o)
+	}
 	switch {
 	case k.silent:
 		k.sendValues(e)

@@ -31,7 +31,9 @@ func (c *Config) sessionShare() int {
 }
 
 // full reports whether this worker refuses the next client that says Hello.
-func (s *State) full() bool { return s.sessions.welcomed >= s.cfg.sessionShare() }
+func (s *State) full() bool {
+	return s.sessions.welcomed+len(s.invitations.seats) >= s.cfg.sessionShare()
+}
 
 // serves reports whether a session belongs to this worker of the heir's agent.
 func (h heir) serves(session do.ID) bool { return workerOf(session, int(h.Workers)) == int(h.Worker) }

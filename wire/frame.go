@@ -202,6 +202,8 @@ const (
 	FrameClientHeirs          FrameType = 27
 	FrameClientAdopted        FrameType = 28
 	FrameClientProbe          FrameType = 29
+	FrameClientInvite         FrameType = 30
+	FrameClientVisit          FrameType = 31
 	FrameClientSmall          FrameType = 109
 	FrameClientLatest         FrameType = 110
 	FrameClientSetLatest      FrameType = 111
@@ -271,6 +273,8 @@ var frames = specs[FrameType, Frame]{
 	frame[ClientHeirs](fromAgent),
 	frame[ClientAdopted](fromAgent),
 	frame[ClientProbe](fromAgent),
+	frame[ClientInvite](fromAgent),
+	frame[ClientVisit](fromClient),
 	frame[ClientSmall](fromAgent),
 	frame[ClientLatest](fromAgent),
 	frame[ClientSetLatest](fromClient),

@@ -37,6 +37,7 @@ const (
 	ReadsSmall       Reads = 4096 // ClientSmall and ClientProbe; it counts only together with ReadsLatestBatch
 
 	ReadsMaintenance Reads = 16384 // ClientEject with reason 156; other clients get its text with reason 154
+	ReadsInvite      Reads = 32768 // ClientInvite: the session can follow its avatar to another daemon
 
 	ReadsAll = ReadsCaughtUp // what every client of this version reads
 )

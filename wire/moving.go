@@ -45,6 +45,8 @@ type MoveSessions struct {
 	To   do.Channel // the other agent
 	Addr string     // where clients reach it
 	Most uint32     // 0: the sessions that the other agent has claimed
+
+	Invited bool // in place of these, the sessions whose clients have visited it
 }
 
 func (*MoveSessions) Type() Type       { return 5407 }
@@ -55,6 +57,9 @@ func (m *MoveSessions) code(c *coder) {
 	c.channel("to", &m.To)
 	c.string("addr", &m.Addr)
 	num(c, "most", &m.Most)
+	if c.optional(!m.Invited) {
+		c.bool("invited", &m.Invited)
+	}
 }
 
 // SendSessions has the core let go of the chosen sessions, because it has everything that was sent to them before. A second one has it send
@@ -76,6 +81,7 @@ func (m *SendSessions) code(*coder) {}
 type TakeSessions struct {
 	Context  uint32
 	Sessions []SessionImage
+	Invited  bool // the sender records what they miss: see Handover
 }
 
 func (*TakeSessions) Type() Type       { return 5140 }
@@ -85,6 +91,9 @@ func (m *TakeSessions) Facts() Facts   { return Facts{Kind: Request, Context: m.
 func (m *TakeSessions) code(c *coder) {
 	num(c, "context", &m.Context)
 	list(c, "sessions", &m.Sessions, 9, nest[*SessionImage])
+	if c.optional(!m.Invited) {
+		c.bool("invited", &m.Invited)
+	}
 }
 
 // SessionImage is what another agent needs in order to go on with a session. What the client sees is loaded again.

@@ -36,6 +36,8 @@ type Hosted struct {
 	AIs []HostedAI
 	// Heirs has an address for each agent, and makes the agents each other's heirs. So the conformance suite fails over without a cluster.
 	Heirs []string
+	// AIsAt, with Heirs, returns the AIs whose avatars draw sessions to an agent. It may be nil.
+	AIsAt func(agent int) []do.Channel
 
 	release wire.Program // set by StartWith; zero without a game
 }
@@ -111,6 +113,14 @@ func (d *Daemon) Crash(agent int) {
 	for _, worker := range d.agents[agent].Workers() {
 		worker.Abandon()
 	}
+}
+
+// Followed returns how many sessions have followed their avatars to the agents of this daemon.
+func (d *Daemon) Followed() (n uint64) {
+	for _, a := range d.agents {
+		n += a.Stats().Followed
+	}
+	return n
 }
 
 // StartWith is Start for a daemon with a game in its process.

@@ -129,6 +129,7 @@ func (m metrics) Collect(ch chan<- prometheus.Metric) {
 		count("sessions_away_total", "Sessions that lost their connection and waited for the client to reconnect.", c.Away, agent)
 		count("sessions_returned_total", "Sessions resumed by their client.", c.Returns, agent)
 		count("sessions_adopted_total", "Sessions taken over from a daemon that has died.", c.Adopted, agent)
+		count("sessions_followed_total", "Sessions that have followed their avatars here.", c.Followed, agent)
 		gauge("agent_unreachable", "1 if its players have had to go to other daemons, and none has reached it since.", one[c.Unreachable], agent)
 		count("beats_total", "Times that a busy worker read all its clients at once.", c.Beats, agent)
 		count("small_values_total", "Deliveries of latest values in the small format.", c.SmallValues, agent)

@@ -279,6 +279,16 @@ func (s *spreader) give(m *placement.RoleMove) error {
 	return nil
 }
 
+// localAIs returns the channels of the roles that serve here. Sessions follow the avatars of these roles.
+func (d *Daemon) localAIs() (all []do.Channel) {
+	for _, a := range d.ais {
+		if a.Role != "" && a.metrics.Load() != nil {
+			all = append(all, aicore.RoleChannel(a.Role))
+		}
+	}
+	return all
+}
+
 func pollUntil(ctx context.Context, done func() bool) error {
 	for !done() {
 		if !sleep.For(ctx, placement.TickEvery) {

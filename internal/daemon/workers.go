@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/clientagent"
 	"github.com/otpd/otpd/database/sqldb"
+	"github.com/otpd/otpd/do"
 	adminapi "github.com/otpd/otpd/internal/admin"
 	"github.com/otpd/otpd/internal/link"
 )
@@ -108,8 +109,14 @@ func (d *Daemon) agentConfig(i int, l link.Listener) (clientagent.AgentConfig, e
 	switch {
 	case d.game.Heirs != nil:
 		cfg.Address, cfg.Daemon = d.game.Heirs[i], newID()
+		if d.game.AIsAt != nil {
+			cfg.LocalAIs = func() []do.Channel { return d.game.AIsAt(i) }
+		}
 	case d.cluster != nil:
 		cfg.Address, cfg.Daemon = d.publicAddr(i, l.Addr()), d.node.ID()
+		if d.cfg.SpreadRoles {
+			cfg.LocalAIs = d.localAIs
+		}
 	}
 	return cfg, nil
 }

@@ -33,6 +33,8 @@ type ClientConfig struct {
 
 	// Maintenance asks the agent for wire.ReasonMaintenance. Without it, such a session ends with wire.ReasonKicked.
 	Maintenance bool
+	// Visit answers an invitation to another agent, and must not keep its ticket. nil: the client gets none.
+	Visit func(*wire.ClientInvite)
 }
 
 // Client is the repository of a game's client: a session with an agent. It has the objects, interests and calls of the session,
@@ -124,6 +126,9 @@ func (c *Client) hello(early bool) {
 	}
 	if c.cc.Draining != nil {
 		reads |= wire.ReadsDraining
+	}
+	if c.cc.Returns && c.cc.Visit != nil {
+		reads |= wire.ReadsInvite
 	}
 	if c.cc.Maintenance {
 		reads |= wire.ReadsMaintenance

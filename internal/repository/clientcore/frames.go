@@ -188,6 +188,10 @@ func (c *Client) receiveFrame(f wire.Frame) error {
 		return c.receiveAdopted(f)
 	case *wire.ClientHeirs:
 		c.heirs, c.link.hasHeir = f.To, len(f.To) > 0
+	case *wire.ClientInvite:
+		if c.cc.Returns && c.cc.Visit != nil {
+			c.cc.Visit(f)
+		}
 	case *wire.ClientMoving:
 		c.receiveMoving(f)
 	case *wire.ClientAliases:
