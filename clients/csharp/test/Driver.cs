@@ -16,7 +16,7 @@ namespace Otpd.Tests
     /// <summary>Plays one scenario of docs/games/writing-a-client.md with the library's public API.</summary>
     internal sealed class Driver : IDisposable
     {
-        private static readonly string[] Abilities = { "cancel", "patient", "send-rate", "draw" };
+        private static readonly string[] Abilities = { "cancel", "patient", "send-rate", "draw", "visit" };
 
         private readonly GameClient client = new();
         private readonly ClientWebSocket suite = new();

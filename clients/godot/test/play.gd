@@ -43,7 +43,7 @@ func _process(_delta: float) -> void:
 		queue_free()
 	elif _socket.get_ready_state() == WebSocketPeer.STATE_OPEN and not _greeted:
 		_greeted = true
-		_say({"can": ["cancel", "patient", "send-rate", "draw"]})
+		_say({"can": ["cancel", "patient", "send-rate", "draw", "visit"]})
 	while _socket.get_available_packet_count() > 0:
 		_answer(Form.parse(_socket.get_packet().get_string_from_utf8()))
 

@@ -55,7 +55,7 @@ async function play(url, setup) {
   const socket = new WebSocket(url);
   const driver = new Driver(schema, setup, (m) => socket.readyState === WebSocket.OPEN && socket.send(JSON.stringify(m)));
   return new Promise((resolve, reject) => {
-    const can = ["cancel", "patient", "send-rate", "draw"];
+    const can = ["cancel", "patient", "send-rate", "draw", "visit"];
     if (setup.carrier === "webtransport") can.push("udp");
     socket.onopen = () => socket.send(JSON.stringify({ can }));
     socket.onmessage = (m) => {

@@ -30,6 +30,8 @@ export declare const enum F {
     Adopted = 28,
     Probe = 29,
     Small = 109,
+    Invite = 30,
+    Visit = 31,
     Latest = 110,
     SetLatest = 111,
     Updates = 112,

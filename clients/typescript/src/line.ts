@@ -7,6 +7,7 @@ import { F } from './frames.js'
 import { dial, patience, type Carrier, type Link } from './link.js'
 import { Search } from './search.js'
 import { Clock } from './time.js'
+import { visit } from './visit.js'
 
 /** What the session does with its line. */
 interface Ends {
@@ -324,6 +325,7 @@ export class Line {
         return this.link && this.carry()
       }
       case F.Heirs: return this.search.inherit(Array.from({ length: r.array() }, () => r.string()))
+      case F.Invite: return void visit(this.link!, r.string(), r.bytes())
       case F.Moving: {
         this.received-- // nor is this
         this.search.moved(this.link!.url, r.string())

@@ -250,9 +250,9 @@ export class Session<G extends Game = Game> {
     // A schema from the first release lacks exact limits. An unknown fingerprint makes the server send its own.
     const hash = early || schema.anonymous ? unhex(schema.hash) : new Uint8Array(32)
     const w = new Writer().array(7).int(F.Hello).string(this.options.version ?? '').bytes(hash)
-    // It reads tokens, a draining server's successor, Moving, schemas as JSON and their changes, patches, longer types, batches, heirs
-    // and small values; and Draining, if the game wants it.
-    this.line.greet(w.string(this.options.meta ?? '').bool(early).bool(false).int(122 | 128 | 256 | 1024 | 2048 | 4096 | 16384 | (this.options.draining ? 4 : 0)))
+    // It reads tokens, a draining server's successor, Moving, schemas as JSON and their changes, patches, longer types, batches, heirs,
+    // small values and invitations; and Draining, if the game wants it.
+    this.line.greet(w.string(this.options.meta ?? '').bool(early).bool(false).int(122 | 128 | 256 | 1024 | 2048 | 4096 | 16384 | 32768 | (this.options.draining ? 4 : 0)))
   }
 
   /** Takes in the server's schema. Returns false if the session has ended because of it. */

@@ -57,6 +57,7 @@ namespace Otpd
 
         private readonly Loop loop;
         private readonly ILineUser user;
+        private readonly Visit visit = new();
         private readonly Writer inbox = new(), frame = new();
         /// <summary>The frames that the agent has not acknowledged, sent or not.</summary>
         private readonly Writer kept = new();
@@ -127,6 +128,7 @@ namespace Otpd
         {
             Send(Begin(Frame.Disconnect, 0));
             (over, Last) = (true, link);
+            visit.End();
             HangUp(true);
             Abandon();
         }
@@ -157,6 +159,7 @@ namespace Otpd
             if (link != null) Read(link);
             if (over) return;
             Dial();
+            visit.Poll(loop.Now);
             double now = loop.Now;
             if (Open && now >= beatAt) Beat(now);
             if (Open && now >= pingAt)
@@ -250,6 +253,11 @@ namespace Otpd
                 case Frame.Heirs:
                     Search.Heirs.Clear();
                     for (int n = r.Array(); n > 0; n--) Search.Heirs.Add(Address.Beside(url!, r.String()));
+                    break;
+                case Frame.Invite:
+                    string to = r.String();
+                    byte[] answer = Begin(Frame.Visit, 1).Bytes(r.Bytes()).Span.ToArray();
+                    visit.Begin(() => dial(Address.Beside(url!, to)), answer, loop.Now + DialTime);
                     break;
                 case Frame.Moving:
                     received--; // nor is this

@@ -67,6 +67,8 @@ var verbs = map[string]verb{
 
 	"daemon restart": {do: (*play).restart},
 	"daemon crash":   {do: (*play).crash},
+	"daemon attract": {do: (*play).attract},
+	"followed":       {do: (*play).followed},
 	"link":           {args: 1, do: link(0)},
 	"link2":          {args: 1, do: link(1)},
 
@@ -217,7 +219,8 @@ func (p *play) restart(ctx context.Context, args []string) error {
 		return err
 	}
 	schema, heir := strings.CutSuffix(strings.Join(args, " "), "with-heir")
-	p.world.heir = heir
+	schema, p.world.maps = strings.CutSuffix(schema, "with-maps")
+	p.world.heir = heir || p.world.maps
 	return p.world.start(ctx, strings.TrimSpace(schema))
 }
 
@@ -227,6 +230,23 @@ func (p *play) crash(context.Context, []string) error {
 	}
 	p.world.daemon.Crash(0)
 	return nil
+}
+
+func (p *play) attract(context.Context, []string) error {
+	if !p.world.maps {
+		return errors.New("the daemon was not restarted with-maps")
+	}
+	p.world.attracts.Store(new(p.world.repo.Channel()))
+	return nil
+}
+
+func (p *play) followed(ctx context.Context, _ []string) error {
+	return p.eventually(ctx, func(context.Context) error {
+		if p.world.daemon.Followed() == 0 {
+			return errors.New("the session has not moved, so the second address has had no Visit")
+		}
+		return nil
+	})
 }
 
 // attempts waits for a time, and then checks how many connections the client keeps open to a silent link. The relay may see a new

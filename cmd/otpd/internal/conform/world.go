@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"time"
 
 	"github.com/otpd/otpd/ai"
@@ -38,6 +39,9 @@ type world struct {
 	logic   logic
 	heir    bool       // the daemon has a second agent, to which the second relay leads
 	created []creation // repeated by each new daemon
+
+	maps     bool                       // sessions can follow their avatars to the second agent
+	attracts atomic.Pointer[do.Channel] // the AI that counts as running there; may be nil
 
 	// Replaced by start.
 	daemon   *daemon.Daemon // nil: stopped
@@ -84,10 +88,16 @@ func (w *world) start(ctx context.Context, schema string) (err error) {
 	if w.heir {
 		hosted.Heirs = []string{w.relays[0].Addr(), w.relays[1].Addr()}
 	}
+	bus := ""
+	if w.maps {
+		hosted.AIsAt = w.aisAt
+		bus = "127.0.0.1:0" // sessions move only in a daemon with a bus
+	}
 	w.daemon, err = daemon.StartWith(ctx, daemon.Config{
 		Listen: "127.0.0.1:0", Data: w.dir, Dev: true, Migrate: "auto", Version: gameVersion, World: "never",
 		Partitions: 2, Shards: 1, Agents: max(1, len(hosted.Heirs)), Linger: time.Hour, // no session ends because the machine is slow
 		Workers: 3, // the same on every machine
+		Bus:     bus,
 	}, log, hosted)
 	if err != nil {
 		return fmt.Errorf("daemon: %w", err)
@@ -100,6 +110,14 @@ func (w *world) start(ctx context.Context, schema string) (err error) {
 		r.Change(func(p *relay.Path) { p.To = addrs[i%len(addrs)].String() })
 	}
 	return nil
+}
+
+// aisAt is Hosted.AIsAt. An agent needs some AI in order to give sessions away.
+func (w *world) aisAt(agent int) []do.Channel {
+	if game := w.attracts.Load(); game != nil && agent == 1 {
+		return []do.Channel{*game}
+	}
+	return []do.Channel{do.AI(do.WellKnown(1))}
 }
 
 func (w *world) startAI(ctx context.Context, log *slog.Logger) error {

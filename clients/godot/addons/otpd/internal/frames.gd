@@ -30,6 +30,8 @@ enum {
 	HEIRS = 27,
 	ADOPTED = 28,
 	PROBE = 29,
+	INVITE = 30,
+	VISIT = 31,
 	SMALL = 109,
 	LATEST = 110,
 	SET_LATEST = 111,

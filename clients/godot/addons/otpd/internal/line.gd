@@ -20,6 +20,7 @@ const Clock = preload("clock.gd")
 const Dialer = preload("dialer.gd")
 const F = preload("frames.gd")
 const Reader = preload("reader.gd")
+const Visit = preload("visit.gd")
 const Writer = preload("writer.gd")
 
 ## How long an answer may take before the agent is asked for a sign of life, and then that.
@@ -91,6 +92,7 @@ var _polled_at := 0.0
 ## There was a long frame since [method start].
 var _stalled := false
 var _restarts := 0
+var _visit := Visit.new()
 
 
 func _init() -> void:
@@ -100,6 +102,7 @@ func _init() -> void:
 		F.RETURNED: _on_returned,
 		F.ADOPTED: _on_adopted,
 		F.HEIRS: _on_heirs,
+		F.INVITE: _on_invite,
 		F.MOVING: _on_moving,
 		F.EJECT: _on_eject,
 		F.ACKNOWLEDGED: _on_acknowledged,
@@ -180,6 +183,7 @@ func poll() -> void:
 	if not _running:
 		return
 	var now := Clock.local()
+	_visit.poll(now)
 	if open:
 		_keep_alive(now)
 	if now >= _doubt_at:
@@ -332,6 +336,12 @@ func _on_heirs(r: Reader) -> void:
 		dialer.heirs.append(dialer.beside(r.text()))
 
 
+func _on_invite(r: Reader) -> void:
+	var url := dialer.beside(r.text())
+	var answer := Writer.new().array(2).integer(F.VISIT).bytes(r.bytes()).take()
+	_visit.begin(url, dialer.tls, answer, Clock.local())
+
+
 func _on_moving(r: Reader) -> void:
 	_received -= 1 # nor is this
 	dialer.at = _link.url
@@ -413,6 +423,7 @@ func _hang_up(quietly: bool) -> void:
 
 
 func _reset() -> void:
+	_visit.end()
 	_hang_up(true)
 	_give_up_at = INF
 	_token = PackedByteArray()
