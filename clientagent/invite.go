@@ -125,7 +125,8 @@ func (s *State) sweepTrip(t *session) {
 	case tripSettles:
 		tr.asked, tr.due = s.context(), s.now+seekEvery
 		in.asks[tr.asked] = t
-		s.out.SendTo(do.ObjectChannel(o.id), s.self, &wire.AskEntries{Context: tr.asked, Asker: s.self, DOs: []do.ID{o.id}})
+		ask := &wire.AskEntries{Context: tr.asked, Asker: s.self, DOs: []do.ID{o.id}}
+		s.out.SendTo(do.ObjectChannel(o.id), s.self, ask)
 	case tripKnown, tripSeeks:
 		if !slices.Contains(in.ais, tr.ai) {
 			tr.stage, tr.due = tripSeeks, s.now+seekEvery
@@ -149,8 +150,8 @@ func (s *State) learnAI(t *session, b *wire.ZoneEntries) {
 func (s *State) reserveSeat(from do.Channel, id do.ID) {
 	seats := s.invitations.seats
 	old, _ := s.wills.heirAt(from)
-	told := old.Address != "" && old.Address != s.cfg.Address // behind one address, a client cannot choose its daemon
-	if !told || workerOf(id, s.cfg.Workers) != s.cfg.Worker || s.full() || s.leaves() || len(seats) >= maxSeats {
+	apart := old.Address != "" && old.Address != s.cfg.Address // or else a client cannot choose between them
+	if !apart || workerOf(id, s.cfg.Workers) != s.cfg.Worker || s.full() || s.leaves() || len(seats) >= maxSeats {
 		return
 	}
 

@@ -206,13 +206,19 @@ func (l *listener) march(to do.ID) {
 func TestSessionFollowsItsAvatarAndMissesNothing(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
+	for _, shards := range []string{"1", "3"} {
+		t.Run("shards="+shards, func(t *testing.T) { followAvatars(t, shards) })
+	}
+}
+
+func followAvatars(t *testing.T, shards string) {
 	db := testpg.URL(t)
 	start := func(role string) *server.Server {
 		game := drumGame("land", land)
 		game.OtherRoles = []server.Game{drumGame("cave", cave)}
 		s, err := server.Start(t.Context(), game, freePorts(t.TempDir(), "--spread-roles", "--cluster", "--db", db,
 			"--bus-token=a-token-of-this-test", "--migrate=auto", "--interests=any", "--workers=2",
-			"--node-name", role, "--ai-roles", role)...)
+			"--node-name", role, "--ai-roles", role, "--shards", shards)...)
 		require.NoError(t, err)
 		t.Cleanup(func() { _ = s.Stop() })
 		return s

@@ -112,6 +112,7 @@ func TestAMemberTooFewIsAnError(t *testing.T) {
 // optional is how many members there are with the first that may be missing.
 var optional = map[string]int{
 	"MoveSessions": 4, "TakeSessions": 3,
+
 	"ZoneState": 7,
 	"AwaitRows": 4,
 	"Set":       5,
