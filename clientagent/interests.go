@@ -391,7 +391,7 @@ func (op *operation) answer(number uint16, code wire.Code, text string) {
 func (op *operation) answerAsker(number uint16) {
 	if !op.asker.IsZero() {
 		op.t.changeWill()
-		op.t.env.acknowledge(op.asker, op.t.channel, &wire.SessionInterestDone{Context: op.askerCtx, Handle: number})
+		op.t.env.acknowledge(op.asker, &wire.SessionInterestDone{Context: op.askerCtx, Handle: number}, op.t.channel)
 		op.asker = do.Channel{}
 	}
 }

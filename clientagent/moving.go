@@ -416,6 +416,7 @@ func (m *moving) take(asked *wire.Message, b *wire.TakeSessions) {
 			t.will.first = asked.From
 			m.unconfirmed = append(m.unconfirmed, t)
 		}
+		s.wills.ordered = append(s.wills.ordered, s.self)
 		s.wills.answers = append(s.wills.answers, wire.Message{To: []do.Channel{asked.From}, From: s.self, Body: done})
 	}
 }

@@ -357,7 +357,7 @@ func (ss *sessions) each(m *wire.Message, f func(*session)) error {
 		return err
 	}
 	if context := m.Body.Facts().Context; context != 0 {
-		ss.acknowledge(m.From, m.To[0], &wire.Done{Context: context, Of: m.Body.Type()})
+		ss.acknowledge(m.From, &wire.Done{Context: context, Of: m.Body.Type()}, m.To...)
 	}
 	return nil
 }

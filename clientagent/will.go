@@ -24,7 +24,8 @@ type wills struct {
 
 	changed    []*session                // whose wills are written at the end of this Step
 	answers    []wire.Message            // to the orders of this Step
-	confirming map[uint32][]wire.Message // the same until all daemons have the wills, by the context of that question
+	confirming map[uint32][]wire.Message // the same until the wills are safe, by the context of that question
+	ordered    []do.Channel              // the recipients of this Step's orders
 }
 
 // heir is an agent of another daemon, or one of its workers.
@@ -181,13 +182,17 @@ func (t *session) sweepWill() {
 	}
 }
 
-// acknowledge answers an order of the cluster when all daemons have what it did to the wills. So no failover undoes a kick or a revocation
-// that was acknowledged.
-func (e *env) acknowledge(to, from do.Channel, b wire.Body) {
+// acknowledge answers an order of the cluster, in the name of its first recipient, when other daemons have what it did
+// to the wills. So no failover undoes a kick or a revocation that was acknowledged. Only for a session that goes on
+// may the director leave out a daemon that is behind.
+func (e *env) acknowledge(to do.Channel, b wire.Body, recipients ...do.Channel) {
+	from := recipients[0]
 	if len(e.wills.heirs) == 0 {
 		e.out.SendTo(to, from, b)
 		return
 	}
+
+	e.wills.ordered = append(e.wills.ordered, recipients...)
 	e.wills.answers = append(e.wills.answers, wire.Message{To: []do.Channel{to}, From: from, Body: b})
 }
 
@@ -204,7 +209,8 @@ func (s *State) writeWills() {
 	if len(w.answers) > 0 {
 		context := s.context()
 		w.confirming[context], w.answers = w.answers, nil
-		s.control(&wire.AddChannels{Context: context})
+		s.control(&wire.AddChannels{Context: context, Wills: w.ordered})
+		w.ordered = nil
 	}
 }
 

@@ -54,6 +54,7 @@ var packets = specs[PacketType, Packet]{
 	packet[BusPart](),
 	packet[BusSync](),
 	packet[BusFollow](),
+	packet[BusEstate](),
 }
 
 // String is the name of the packet.
@@ -274,6 +275,24 @@ func (m *BusFollow) code(c *coder) {
 	c.nested("source", &m.Source)
 	list(c, "add", &m.Add, 1, plainID)
 	list(c, "remove", &m.Remove, 1, plainID)
+}
+
+// BusEstate tells the other daemons that the sender runs the will of a dead one. They acknowledge nothing more to that
+// daemon, and answer with the wills of the sessions that have begun after the last one that the sender has heard.
+type BusEstate struct {
+	Source
+	Dead  do.ID
+	Heard uint64    // the highest Revision of an AdoptSession that the sender got from the dead daemon
+	Wills []Message // only in an answer
+}
+
+func (*BusEstate) PacketType() PacketType { return 12 }
+
+func (m *BusEstate) code(c *coder) {
+	c.nested("source", &m.Source)
+	c.id("dead", &m.Dead)
+	num(c, "heard", &m.Heard)
+	list(c, "wills", &m.Wills, 5, plainMessage)
 }
 
 // AppendPacket appends p.

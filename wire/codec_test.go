@@ -122,7 +122,7 @@ var optional = map[string]int{
 	"SetFields": 9, "DeleteFields": 7, "DeleteDisk": 3, "DeleteZones": 4,
 	"DBCreate": 5, "DBSet": 9, "DBDelete": 4, "DBCommit": 7,
 
-	"DBResult": 9, "OfferHeir": 3, "AdoptSession": 3,
+	"DBResult": 9, "OfferHeir": 3, "AdoptSession": 3, "AddChannels": 3,
 
 	"Flush": 5, "DBWorked": 5, "DBSchemaIs": 6, "DBWritten": 4, "DBWrite": 8, "DBWriteAll": 3, "BusHello": 6,
 	"Bundle": 5, "DBFind": 7, "DBList": 5, "DBSelect": 10, "DBFound": 3, "DeleteChildren": 3, "DeleteRAM": 3,

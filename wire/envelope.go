@@ -160,6 +160,7 @@ func (c *coder) trace(v **Trace) {
 type AddChannels struct {
 	Context  uint32
 	Channels []do.Channel
+	Wills    []do.Channel // without Channels: only the post-removes under these keys count, so their heirs may suffice
 }
 
 func (*AddChannels) Type() Type       { return TypeAddChannels }
@@ -169,6 +170,11 @@ func (m *AddChannels) Facts() Facts   { return Facts{Kind: Request, Context: m.C
 func (m *AddChannels) code(c *coder) {
 	num(c, "context", &m.Context)
 	list(c, "channels", &m.Channels, 1, plainChannel)
+
+	_, traces := c.sink.(*printing) // a trace has the wills themselves
+	if !traces && c.optional(len(m.Wills) == 0) {
+		list(c, "wills", &m.Wills, 1, plainChannel)
+	}
 }
 
 // ChannelsAdded answers AddChannels and AddRanges.

@@ -307,6 +307,7 @@ type AdoptSession struct {
 	Session   SessionImage // without the stream, the requests, and what the client sees
 	Otherwise []Message    // end the session, if no heir lives
 	Revision  uint64       // set by the director, which counts all wills of its sessions
+	First     uint64       // the Revision of the session's first will; 0: it has had another agent
 }
 
 func (*AdoptSession) Type() Type       { return 5165 }
@@ -316,8 +317,11 @@ func (*AdoptSession) Facts() Facts     { return Facts{} }
 func (m *AdoptSession) code(c *coder) {
 	c.nested("session", &m.Session)
 	list(c, "otherwise", &m.Otherwise, 1, plainMessage)
-	if c.optional(m.Revision == 0) {
+	if c.optional(m.Revision == 0 && m.First == 0) {
 		num(c, "revision", &m.Revision)
+	}
+	if c.optional(m.First == 0) {
+		num(c, "first", &m.First)
 	}
 }
 

@@ -172,10 +172,13 @@ func (d *Director) apply(p *Participant, m *wire.Message) (answer wire.Body, wai
 		d.node.loseUnprotected()
 	}
 	var context uint32
-	daemons := false
+	var wills *wire.AddChannels
 	switch b := m.Body.(type) {
 	case *wire.AddChannels:
-		context, daemons = b.Context, len(b.Channels) == 0
+		context = b.Context
+		if len(b.Channels) == 0 {
+			wills = b
+		}
 	case *wire.AddRanges:
 		context = b.Context
 	case *wire.AddPostRemove:
@@ -187,7 +190,7 @@ func (d *Director) apply(p *Participant, m *wire.Message) (answer wire.Body, wai
 		return nil, false
 	}
 	added := &wire.ChannelsAdded{Context: context}
-	return added, d.node != nil && d.node.await(p, m.From, added, daemons)
+	return added, d.node != nil && d.node.await(p, m.From, added, wills)
 }
 
 // will tells the peers the post-removes that p has under a key.

@@ -1,6 +1,8 @@
 package messagedirector
 
 import (
+	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -99,4 +101,151 @@ func TestSessionWithoutLivingHeirsEndsByItsLastWill(t *testing.T) {
 	w.execute(w.agent)
 	got := received(t, w.bystander.Participant)
 	require.Equal(t, 2, number(got[len(got)-1]))
+}
+
+// confirms asks whether the will is safe, and reports whether the answer comes when the agent's patience has run out.
+func (w *family) confirms() bool {
+	return w.confirmsAfter(func() { w.agent.node.leaveBehind(w.agent.node.number) })
+}
+
+func (w *family) confirmsAtOnce() bool { return w.confirmsAfter(func() {}) }
+
+func (w *family) confirmsAfter(meanwhile func()) bool {
+	context := w.rand.Uint32() | 1
+	w.agent.route(control(&wire.AddChannels{Context: context, Wills: []do.Channel{w.session}}))
+	w.settle()
+	meanwhile()
+
+	return slices.ContainsFunc(received(w.t, w.agent.Participant), func(m wire.Message) bool {
+		return m.Body.Facts().Context == context
+	})
+}
+
+func (w *family) end() {
+	w.agent.route(unsubscribe(w.session), control(&wire.ClearPostRemoves{Key: w.session}))
+	w.settle()
+}
+
+func TestWhomAnOrderWaitsFor(t *testing.T) {
+	for name, change := range map[string]func(*family){
+		"an heir":                 func(w *family) { w.second.deaf = true },
+		"a host":                  func(w *family) { hosting(w.bystander.Participant); w.settle() },
+		"all, for other heirs":    func(w *family) { w.heirs = w.heirs[1:]; w.write(1) },
+		"all, if no heir is left": func(w *family) { w.kill(w.first); w.kill(w.second) },
+		"all, for a kick":         (*family).end,
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newFamily(t)
+			w.bystander.deaf = true
+			w.write(1)
+			require.True(t, w.confirms(), "a login does not wait for a bystander")
+
+			change(w)
+			require.False(t, w.confirms())
+
+			w.second.deaf = false
+			w.bystander.deaf = false
+			require.True(t, w.confirms())
+		})
+	}
+}
+
+func TestLoginsWaitOnlyOnceForEachPauseOfABystander(t *testing.T) {
+	w := newFamily(t)
+	w.write(1)
+
+	for range 2 {
+		w.bystander.deaf = true
+		require.False(t, w.confirmsAtOnce(), "its game may be about to use the session")
+		require.True(t, w.confirms())
+		require.True(t, w.confirmsAtOnce())
+
+		w.bystander.deaf = false
+		w.settle()
+	}
+}
+
+func TestSessionIsAdoptedOnceThoughTheLeaderNeverHeardOfIt(t *testing.T) {
+	w := newFamily(t)
+	w.link(w.agent, w.leader).stalled = true
+	w.write(1)
+	w.write(2)
+	require.True(t, w.confirms())
+
+	w.execute(w.agent)
+	require.Equal(t, []int{2}, w.adoptions(w.first))
+	require.Empty(t, w.adoptions(w.second))
+
+	w.execute(w.first)
+	require.Equal(t, []int{2}, w.adoptions(w.second))
+}
+
+func TestHeirThatIsBehindBringsNoSessionBack(t *testing.T) {
+	w := newFamily(t)
+	w.write(1)
+	w.link(w.agent, w.first).stalled = true
+	w.end()
+
+	w.execute(w.agent)
+	require.Empty(t, w.adoptions(w.first))
+}
+
+// The agent's daemon is declared dead but still runs, and the heirs have not heard of that from the registry.
+func TestNoOrderIsAcknowledgedAfterTheWillWasRun(t *testing.T) {
+	w := newFamily(t)
+	w.write(1)
+	w.leader.bury(w.agent)
+	w.leader.node.execute(w.agent.node.id, "agent")
+	w.settle()
+
+	w.write(2)
+	require.False(t, w.confirms())
+}
+
+func TestKickReachesALoginOfWhichItsDaemonHasNotHeard(t *testing.T) {
+	w, account := newFamily(t), do.Account(do.NewID(1, 1, 2))
+	w.link(w.agent, w.bystander).stalled = true
+	w.agent.route(subscribe(w.session, account))
+	w.settle()
+	kicks := func(by *meshNode, to do.Channel, reason wire.Reason) int {
+		by.route(wire.Message{To: []do.Channel{to}, Body: &wire.Eject{Reason: reason}})
+		w.settle()
+		return len(received(t, w.agent.Participant))
+	}
+
+	require.Equal(t, 1, kicks(w.bystander, account, wire.ReasonKicked))
+	require.Equal(t, 1, kicks(w.bystander, w.session, wire.ReasonLoggedInElsewhere))
+	require.Equal(t, 1, kicks(w.leader, account, wire.ReasonKicked), "from a daemon that has heard")
+	require.Zero(t, kicks(w.bystander, account, wire.ReasonLoggedInElsewhere), "each login sends this")
+}
+
+// Links stall and recover at random, while the session changes its interests and its heirs. Then its agent dies.
+func TestOneHeirAdoptsAllThatWasAcknowledged(t *testing.T) {
+	for seed := range uint64(200) {
+		w := newFamily(t)
+		w.rand = rand.New(rand.NewPCG(seed, 0))
+		others := w.nodes[1:]
+		acknowledged := 0
+		for i := range 1 + w.rand.IntN(6) {
+			l := w.link(w.agent, others[w.rand.IntN(len(others))])
+			l.stalled = !l.stalled
+			if w.rand.IntN(4) == 0 {
+				order := w.rand.Perm(len(others))
+				w.heirs = []*meshNode{others[order[0]], others[order[1]]}
+			}
+
+			w.write(i + 1)
+			if w.confirms() {
+				acknowledged = i + 1
+			}
+		}
+
+		w.execute(w.agent)
+		var adopted []int
+		for _, n := range others {
+			adopted = append(adopted, w.adoptions(n)...)
+		}
+		require.Len(t, adopted, 1, "seed %d", seed)
+		require.GreaterOrEqual(t, adopted[0], acknowledged, "seed %d", seed)
+	}
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -100,7 +101,8 @@ type wait struct {
 	to          do.Channel
 	answer      *wire.ChannelsAdded
 	number      uint64
-	daemons     bool // all daemons have to, also those without partitions
+	daemons     bool    // all daemons that are not behind have to, also those without partitions
+	witnesses   []*peer // these daemons have to, however far they are behind
 }
 
 // ID is the node's name in the cluster, made for this epoch.
@@ -238,28 +240,61 @@ func (n *Node) snapshot(p *peer) {
 	p.queue(&wire.BusSync{Number: n.syncs})
 }
 
-// await keeps an answer until every node that hosts partitions has acknowledged all changes so far. It returns false if
-// they have already. Called under the director's mu.
-func (n *Node) await(p *Participant, to do.Channel, answer *wire.ChannelsAdded, daemons bool) bool {
-	if daemons { // an empty change, whose acknowledgement covers the wills before it
+// needs reports whether the answer depends on a peer. One that has not sent all its subscriptions yet may host
+// partitions.
+func (w *wait) needs(p *peer) bool {
+	switch {
+	case p.hosts || !p.synced:
+		return true
+	case !w.daemons || !p.daemon || p.closed:
+		return false
+	default:
+		return p.acked >= p.overdue || slices.Contains(w.witnesses, p)
+	}
+}
+
+// await keeps an answer until every node that hosts partitions has acknowledged all changes so far. wills is nil unless
+// the question is about post-removes. It returns false if nobody has to be waited for. Called under the director's mu.
+func (n *Node) await(p *Participant, to do.Channel, answer *wire.ChannelsAdded, wills *wire.AddChannels) bool {
+	w := wait{participant: p, to: to, answer: answer, daemons: wills != nil}
+	if w.daemons { // an empty change, whose acknowledgement covers the wills before it
+		w.witnesses = n.witnesses(p.member, wills.Wills)
 		n.number++
 		for _, q := range n.peers {
-			q.queue(n.change(Delta{}, false))
+			if q.daemon || q.follows[allParents] { // no other node may host partitions
+				q.queue(n.change(Delta{}, false))
+			}
 		}
 	}
-	if n.acknowledged(n.number, daemons) {
+
+	w.number = n.number
+	if n.acknowledged(&w) {
 		return false
 	}
-	n.waits = append(n.waits, wait{participant: p, to: to, answer: answer, number: n.number, daemons: daemons})
+
+	n.waits = append(n.waits, w)
+	if w.daemons {
+		time.AfterFunc(n.config.Lease/patiencesPerLease, func() { n.leaveBehind(w.number) })
+	}
 	return true
 }
 
-// acknowledged reports whether all nodes that may host partitions have applied the changes up to number. A peer that has not
-// sent all its subscriptions yet may host some.
-func (n *Node) acknowledged(number uint64, daemons bool) bool {
-	return !slices.ContainsFunc(n.peers, func(p *peer) bool {
-		return (p.hosts || !p.synced || daemons && p.daemon && !p.closed) && p.acked < number
+// patiencesPerLease sets how long a login waits for a daemon that it does not need: 200 ms by default.
+const patiencesPerLease = 15
+
+// leaveBehind has the peers that have not acknowledged a change count as behind, until they have.
+func (n *Node) leaveBehind(number uint64) {
+	n.locked(func() {
+		for _, p := range n.peers {
+			p.overdue = max(p.overdue, number)
+		}
+		n.settle()
 	})
+}
+
+// acknowledged reports whether all peers on which an answer depends have applied the changes before its question.
+func (n *Node) acknowledged(w *wait) bool {
+	return !slices.ContainsFunc(n.peers, func(p *peer) bool { return p.acked < w.number && w.needs(p) })
 }
 
 // settle sends the answers that need not wait any more. Called under the director's mu when a peer has acknowledged something, joined
@@ -268,7 +303,7 @@ func (n *Node) settle() {
 	close(n.changed)
 	n.changed = make(chan struct{})
 	n.waits = slices.DeleteFunc(n.waits, func(w wait) bool {
-		if !n.acknowledged(w.number, w.daemons) {
+		if !n.acknowledged(&w) {
 			return false
 		}
 		w.participant.answer(w.to, w.answer)
@@ -379,6 +414,7 @@ func (n *Node) bury(p *peer, why string) {
 func (n *Node) execute(node do.ID, name string) {
 	d := n.director
 	d.mu.Lock()
+	n.askForWills(node)
 	wills, ok := n.estates[node]
 	var messages []wire.Message
 	for _, id := range slices.Sorted(maps.Keys(wills)) {

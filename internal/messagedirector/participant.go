@@ -67,6 +67,9 @@ func (p *Participant) routeAll(messages []wire.Message) {
 			p.director.control(p, m)
 			continue
 		}
+		if kick, ok := m.Body.(*wire.Eject); ok {
+			p.director.spreadKick(m, *kick)
+		}
 		p.deliver(m, p.member)
 	}
 	p.publish()
@@ -197,7 +200,9 @@ type keyed struct {
 	since    uint64
 	messages []wire.Message
 
-	revised wire.Message // the will of this node's session as the peers were last told it; zero for other messages
+	// For a session of this node. See heirs.go.
+	revised    wire.Message // its will as the peers were last told it; zero for other messages
+	everywhere uint64       // a daemon that has acknowledged this change of subscriptions knows the present heirs
 }
 
 func (p *postRemoves) add(key do.Channel, m wire.Message) {

@@ -51,6 +51,11 @@ type peer struct {
 	selects bool    // it understands wire.BusFollow
 	knownAt uint64  // the BusSync with whose answer this node has all of its subscriptions
 
+	// Guarded by the director's mu, too. See heirs.go.
+	revision uint64 // the highest of the wills of its sessions that have come
+	overdue  uint64 // it is behind until it has acknowledged this change of subscriptions
+	executed bool   // another daemon runs its will, so later changes would not count, and are not acknowledged
+
 	pieces []byte // Owned by the reader: of a packet that comes in parts
 
 	mu sync.Mutex

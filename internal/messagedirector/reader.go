@@ -40,6 +40,10 @@ func (n *Node) receive(data []byte, in *sending) {
 		n.deliver(p, batch.Messages, in)
 		return
 	}
+	if answer, ok := packet.(*wire.BusEstate); ok && len(answer.Wills) > 0 {
+		n.executeLate(answer)
+		return
+	}
 	carryOut := func() {
 		if n.find(p.id, p.epoch) == p {
 			n.carryOut(p, packet)
@@ -110,6 +114,11 @@ func (n *Node) carryOut(p *peer, packet wire.Packet) {
 	case *wire.BusWill:
 		n.succeeded(nil, q)
 		p.keep(q)
+		if will := adoption(q.Messages); will != nil {
+			p.revision = max(p.revision, will.Revision)
+		}
+	case *wire.BusEstate:
+		n.handInWills(p, q)
 	case *wire.BusSubscribe:
 		n.subscribed(p, q)
 	case *wire.BusFollow:
@@ -151,7 +160,9 @@ func (n *Node) subscribed(p *peer, s *wire.BusSubscribe) {
 	p.hosted = join(p.hosted, partitionsOf(s.AddRanges))
 	n.replaced(p.id, p.epoch, partitionsOf(s.AddRanges))
 	n.loseUnprotected()
-	p.queue(&wire.BusAck{Number: s.Number})
+	if !p.executed {
+		p.queue(&wire.BusAck{Number: s.Number})
+	}
 	n.settle()
 }
 
