@@ -31,7 +31,7 @@ const (
 type link struct {
 	// Set by open, then read-only.
 	url  string
-	role string // empty: the process has none
+	self messagedirector.NodeConfig
 
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -76,7 +76,10 @@ func credential(url string) string {
 
 // open joins for the first time, and waits for a daemon that is not up yet.
 func (l *link) open(ctx context.Context, r *Repository, cfg *Config) (err error) {
-	l.url, l.role = cfg.URL, cfg.Role
+	l.url = cfg.URL
+	l.self = messagedirector.NodeConfig{
+		Name: r.name, Replaceable: cfg.Role != "", Role: cfg.soleRole(), Program: r.program,
+	}
 	if r.director, err = messagedirector.New(messagedirector.Config{Log: r.log}); err != nil {
 		return err
 	}
@@ -85,7 +88,7 @@ func (l *link) open(ctx context.Context, r *Repository, cfg *Config) (err error)
 		address, err := l.address()
 		if err == nil {
 			l.at = address
-			l.node, err = r.director.Connect(ctx, address, messagedirector.NodeConfig{Name: r.name, Replaceable: l.role != "", Role: l.role, Program: r.program})
+			l.node, err = r.director.Connect(ctx, address, l.self)
 		}
 		if err == nil {
 			l.ctx, l.cancel = context.WithCancel(context.Background())
@@ -186,7 +189,8 @@ func (l *link) joinAgain(r *Repository, before *messagedirector.Node) (node *mes
 	for wait := againFirst; ; wait = min(2*wait, againMost) {
 		address, err := l.address()
 		if err == nil {
-			cfg := messagedirector.NodeConfig{Name: r.name, After: before.ID(), Replaceable: l.role != "", Role: l.role, Program: r.program}
+			cfg := l.self
+			cfg.After = before.ID()
 			if node, err = r.director.Connect(l.ctx, before.Elsewhere(address), cfg); err == nil {
 				return node, address
 			}

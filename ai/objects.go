@@ -380,6 +380,7 @@ func (r *Repository) Runs(id do.ID) bool { return r.core.Runs(id) && r.core.Mess
 //
 // Wait of the result returns when the objects that were there have entered. Alter takes other zones instead, and Remove takes no more;
 // neither gives anything back. Nothing stops two processes from taking the same zone: each object then goes to one of them.
+// For the cells of a grid, use [Repository.TakeCells].
 func (r *Repository) TakeZones(parent do.ID, zones ...do.Zone) (Interest, error) {
 	w, err := r.core.TakeZones(parent, zones...)
 	if err != nil {

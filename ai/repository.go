@@ -82,6 +82,9 @@ type Config struct {
 	// with the same Role gets them: see the package's doc. Without a role, objects are deleted when their process ends.
 	Role  string
 	Grace time.Duration // how long the objects of a role wait for the next process; 0: 30 s
+	// Pool lets all processes with this Role run at once. [Repository.PlaceIn] finds the one with the least load.
+	// When one ends, its objects go on in another. They wait for Grace only if there is none.
+	Pool bool
 
 	// Restore runs as a handler after objects of this process were lost with their State, or while the process was cut off. It
 	// can create them again. Before it runs, the lost objects have had OnDelete, or OnDisable if the database has them, and the
@@ -108,6 +111,9 @@ func (c *Config) validate(host repository.Host) error {
 	}
 	if c.Role != "" && !c.Instance.IsZero() {
 		return fmt.Errorf("ai: connect: %w: give either Role or Instance", ErrConfig)
+	}
+	if c.Pool && (c.Role == "" || c.Keep || c.Grace < 0) {
+		return fmt.Errorf("ai: connect: %w: Pool needs a Role, and neither Keep nor a negative Grace", ErrConfig)
 	}
 	if c.HangTimeout < 0 {
 		return fmt.Errorf("ai: connect: %w: HangTimeout is negative: use 0 for no limit", ErrConfig)
@@ -256,7 +262,7 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 	r.core = aicore.NewAI(core, aicore.AIConfig{
 		Instance: cfg.Instance, Guest: cfg.Guest, Keep: cfg.Keep, Restore: restore, Role: cfg.Role, Grace: cfg.Grace,
 		Program: r.program, Differs: r.logDifference, Nearness: aicore.NearnessOf(ctx),
-		PreferRows: prefersRows(host),
+		PreferRows: prefersRows(host), Pool: cfg.Pool,
 	})
 	r.core.Limits.Log = r.logRefusals
 	r.loop = repository.NewLoop(r.core, shell)

@@ -187,7 +187,11 @@ func (g Game) hosted(cfg ai.Config, list string) (h daemon.Hosted, _ *do.Registr
 		run := func(ctx context.Context, director *messagedirector.Director, ready func(ai.Measured)) error {
 			return r.named(r.run(ctx, ai.Config{Director: director, Log: cfg.Log, Dev: cfg.Dev}, ready))
 		}
-		h.AIs = append(h.AIs, daemon.HostedAI{Role: r.roleName(), Run: run, Restartable: r.Restartable})
+		hosted := daemon.HostedAI{Role: r.roleName(), Run: run, Restartable: r.Restartable}
+		if r.AI.Pool { // it runs in every daemon, so there is no role to move or to wait for
+			hosted = daemon.HostedAI{Run: run}
+		}
+		h.AIs = append(h.AIs, hosted)
 	}
 	return h, roles[0].classes, nil
 }

@@ -289,7 +289,7 @@ func (s *State) goOnWithRole(m *wire.Message) {
 		if x := rs.of(b.Role); x.process.IsZero() {
 			x.process, x.turn, x.joins = m.From, b.Turn, b.Joins
 		} else {
-			x.next = append(x.next, candidate{requestOf(m), b.Joins, b.Rank})
+			x.next = append(x.next, candidate{requestOf(m), b.Joins, b.Rank, b.Again})
 		}
 	case *wire.LeaveRole:
 		x := rs.of(b.Role)

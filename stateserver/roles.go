@@ -19,6 +19,7 @@ type roles struct {
 	state *State
 	all   map[do.Channel]*roleState
 	ends  agenda.List[*roleState] // roles without a process, by the time at which their objects are deleted
+	saved []do.Channel            // seats of pools that have objects in a saved world
 
 	uberdogs map[do.ID]*uberdog // that processes with a role serve
 	again    int64              // when messages to UberDOGs that are served are passed on; 0: there are none
@@ -34,6 +35,7 @@ type roleState struct {
 	vacant  bool       // no process has the role
 	asked   uint32     // context of the question who has it
 	next    []candidate
+	seat    seat
 }
 
 // candidate is a process that waits for a role.
@@ -41,6 +43,7 @@ type candidate struct {
 	request
 	joins uint32
 	rank  string // see wire.Program
+	again bool   // it waits only to learn whether the role is free
 }
 
 // take gives the role to the sender, at once or when its turn comes.
@@ -50,7 +53,7 @@ func (rs *roles) take(m *wire.Message, b *wire.TakeRole, out *wire.Outbox) error
 		return rs.state.fail(r, wire.CodeMalformed, "no role", out)
 	}
 	rs.state.note(b.Role.ID)
-	x, by := rs.of(b.Role), candidate{r, b.Joins, b.Rank}
+	x, by := rs.of(b.Role), candidate{r, b.Joins, b.Rank, b.Again}
 	if x.process == m.From || x.process.IsZero() && (x.vacant || b.Again && !b.Back) {
 		rs.give(x, by, out)
 		return nil
@@ -76,9 +79,20 @@ func (rs *roles) nobody(context uint32, out *wire.Outbox) {
 		if x.asked == context && x.process.IsZero() && len(x.next) > 0 {
 			rs.state.note(x.ai.ID)
 			rs.giveNext(x, out)
+			rs.refuseOthers(x, out)
 			return
 		}
 	}
+}
+
+// refuseOthers answers the processes that wanted a role only if it was free. Those of a pool then try the next seat.
+func (rs *roles) refuseOthers(x *roleState, out *wire.Outbox) {
+	for _, c := range x.next {
+		if c.again {
+			_ = rs.state.fail(c.request, wire.CodeExists, "another process has the role", out)
+		}
+	}
+	x.next = slices.DeleteFunc(x.next, func(c candidate) bool { return c.again })
 }
 
 // of returns a role, and makes it if there is none.
@@ -95,6 +109,7 @@ func (rs *roles) give(x *roleState, to candidate, out *wire.Outbox) {
 	rs.ends.Remove(x)
 	if x.process != to.From {
 		x.process, x.turn = to.From, max(uint64(rs.state.now), x.turn+1, rs.state.turns[x.ai]+1)
+		x.seat = seat{}
 	}
 	x.joins, x.vacant = to.joins, false
 	to.Done(rs.state.self, out).Version.Inc = do.Incarnation(x.turn)
@@ -135,6 +150,7 @@ func (rs *roles) leave(m *wire.Message, b *wire.LeaveRole, out *wire.Outbox) {
 		rs.giveNext(x, out)
 	case b.Grace >= 0:
 		rs.ends.Add(rs.state.now+b.Grace, x)
+		rs.passToHeir(x, out)
 	}
 }
 
@@ -145,6 +161,7 @@ func (rs *roles) expire(out *wire.Outbox) {
 		x := rs.ends.First()
 		rs.ends.Remove(x)
 		rs.state.note(x.ai.ID)
+		rs.passToHeir(x, out)
 		delete(rs.all, x.ai)
 		rs.forget(x, out)
 		rs.tellAll(&wire.DeleteAIObjects{AI: x.ai}, out)
@@ -155,13 +172,14 @@ func (rs *roles) expire(out *wire.Outbox) {
 func (rs *roles) tellAll(b wire.Body, out *wire.Outbox) {
 	m := wire.Message{To: []do.Channel{do.Control(do.RoleStateServer)}, From: rs.state.self, Body: b}
 	out.Send(m.To, m.From, m.Body)
-	_ = rs.state.dispatch(&m, out) // neither message is refused
+	_ = rs.state.dispatch(&m, out) // none of these messages is refused
 }
 
 // mailbox keeps the calls and events for an AI that is between two processes, for the next one. Values need not be kept,
 // because the next process gets the objects.
 type mailbox struct {
 	gone   bool // the process has ended; before that it still gets values and answers
+	passed bool // the AI is a seat whose objects go to an heir: see passAI
 	kept   []keptMessage
 	weight int // of what is kept
 	scale  wire.Scale
@@ -237,6 +255,7 @@ func (s *State) wakeAI(m *wire.Message, b *wire.WakeAI, out *wire.Outbox) {
 		}
 		s.note(b.AI.ID)
 		s.turns[b.AI] = b.Turn
+		s.reportSavedSeats(b.AI, out)
 		delete(s.backlogs, b.AI)
 		if b.Page != 0 { // calls and events must not come before their objects
 			s.mailbox(b.AI).gone = false

@@ -387,6 +387,14 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 		s.restAI(m, b, out)
 	case *wire.WakeAI:
 		s.wakeAI(m, b, out)
+	case *wire.PoolLoad:
+		s.roles.reported(m.From, b, out)
+	case *wire.PickAI:
+		return s.roles.pick(m, b, out)
+	case *wire.SeatSaved:
+		s.roles.noteSaved(b.AI)
+	case *wire.PassAI:
+		s.passAI(b, out)
 
 	// Questions about zones.
 	case *wire.GetZonesObjects:

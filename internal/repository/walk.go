@@ -245,7 +245,7 @@ type farGrids interface {
 
 // gridAround returns the grid of an object's parent, or the zero Grid.
 func (s *State) gridAround(o *Object) (do.Grid, bool) {
-	if far, ok := s.port.(farGrids); ok && s.Objects[o.At.Parent] == nil {
+	if far, ok := s.port.(farGrids); ok && !s.KnowsParent(o.At.Parent) {
 		return far.FarGrid(o)
 	}
 	return s.GridBelow(o.At.Parent)
@@ -257,11 +257,17 @@ type parsedGrid struct {
 	err   error
 }
 
-// GridBelow returns the grid of an object that is here.
+// KnowsParent reports whether GridBelow can tell if an object has a grid.
+func (s *State) KnowsParent(id do.ID) bool {
+	return s.Objects[id] != nil || s.SharedGrids[id] != do.Grid{}
+}
+
+// GridBelow returns the grid of an object that is here, or of which this AI has taken cells.
 func (s *State) GridBelow(parent do.ID) (g do.Grid, ok bool) {
 	o := s.Objects[parent]
 	if o == nil {
-		return g, false
+		g, ok = s.SharedGrids[parent]
+		return g, ok
 	}
 	f := o.Class.Marked(fields.Grid)
 	if f == nil || o.Values[f.Slot] == nil {

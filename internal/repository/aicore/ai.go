@@ -24,6 +24,8 @@ type AIConfig struct {
 	Keep bool
 	// Role is the name of the AI that this process is to be, as one of several, one at a time. It has that one's channel then.
 	Role string
+	// Pool lets all processes with this Role run at once, each with a channel of its own.
+	Pool bool
 	// Grace is how long the objects of a role wait for the next process; below 0: for good.
 	Grace time.Duration
 	// Restore puts back what is missing after objects of the AI were lost with a State, or while it was cut off. It is a
@@ -74,6 +76,7 @@ type AI struct {
 	farGrids   farGrids
 	unstored   unstored
 	courier    courier
+	pool       pool
 }
 
 // NewAI makes an AI. Start makes it join.
@@ -86,6 +89,8 @@ func NewAI(cfg repository.Config, ac AIConfig) *AI {
 	a.Scheduler.HoldBack, a.Shards.Ask = a.HoldBack, a.askShards
 	a.schemas.a, a.reloads.a, a.creations.a, a.transactions.a = a, a, a, a
 	a.inherited.a = a
+	a.pool.a = a
+	a.SharedGrids = make(map[do.ID]do.Grid)
 	a.courier.a, a.MessageSender = a, a
 	a.mistakes = mistakes{a: a, warned: make(map[*do.Behaviour]bool), placed: make(map[*do.Class]bool), parents: make(map[do.ID]int64)}
 	a.takeovers, a.farGrids.byParent = takeovers{a: a, byRoot: make(map[do.ID]*takeover)}, make(map[do.ID]*farGrid)
@@ -142,6 +147,9 @@ func (a *AI) learnShard(b *wire.Shard) {
 	before := a.Program()
 	a.bus = b.Protocol
 	a.LearnShard(b)
+	if a.ac.Pool && b.Protocol < poolProtocol {
+		a.fail(errNoPools)
+	}
 	if a.Program() != before && a.role.asked > 0 && !a.role.taken && !a.role.loaded {
 		a.role.join(false) // with its rank
 	}
@@ -224,7 +232,7 @@ func (a *AI) settleLocal() {
 // Step handles one message that arrived at now.
 func (a *AI) Step(m wire.Message, now int64) {
 	a.Advance(now)
-	a.dispatch(m)
+	a.pool.receive(m)
 	a.Scheduler.Drain()
 	a.settleLocal()
 	a.restorer.begin(a)

@@ -7,6 +7,7 @@
 //	creations      makes objects
 //	zoneView       opens zones; clients leave that to their agent
 //	role           makes this process the AI of a role, one process after the other
+//	pool           finds a free seat among the roles of a pool, and takes in the objects of others
 //	takeovers      wait until objects that were given to this AI have entered
 //	transactions   change rows in the database directly
 //	lastWrites     writes what the AI has changed on objects that are gone

@@ -20,6 +20,8 @@ type Watch struct {
 	repository.BaseInterest
 	a     *AI
 	takes bool // it takes what is in its zones, and shows nothing: see TakeZones
+
+	ofCells bool // TakeCells has opened it
 }
 
 var _ repository.Interest = (*Watch)(nil)
@@ -393,6 +395,7 @@ func (v *zoneView) closeWatches(which func(*Watch) bool, err error) {
 	v.watches = left
 	for _, w := range closing {
 		w.IsClosed = true
+		v.a.loseCells(w)
 		v.uncover(w.Parent, w.Zones, w.takes)
 		w.Complete(err)
 	}

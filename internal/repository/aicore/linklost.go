@@ -127,6 +127,7 @@ func (a *AI) cutOff() {
 func (a *AI) Away(now int64) {
 	a.Advance(now)
 	a.earlyMessages, a.reloads.away = nil, true // Rejoin will ask for the present state
+	a.pool.forget()
 	a.Shards.Doubt()
 	a.cutOff()
 	a.Scheduler.Drain()

@@ -119,6 +119,7 @@ func (r *role) end() {
 
 // join asks for the role. again: this process had it before it was cut off.
 func (r *role) join(again bool) {
+	again = again || r.a.ac.Pool // it does not wait for a seat that is taken
 	r.asked, r.pause = 0, roleAgain
 	r.ask(do.ObjectChannel(r.ai.ID), func(context uint32) wire.Body {
 		r.asked++
@@ -195,7 +196,11 @@ func (r *role) askStates(question func(context uint32) wire.Body) {
 
 // refused takes in why this process does not get the role. Only the loss of it is final.
 func (r *role) refused(b *wire.Failed) {
-	if b.Code == wire.CodeExists {
+	switch {
+	case b.Code != wire.CodeExists:
+	case r.a.ac.Pool && !r.taken && !r.loaded:
+		r.a.pool.tryNextSeat()
+	default:
 		r.end()
 		r.a.fail(fmt.Errorf("repository: %w", ErrRole))
 	}
@@ -287,6 +292,7 @@ func (r *role) Begin() {
 		a.Scheduler.Drain()
 	}
 	a.inherited.doubtAll()
+	a.pool.begin()
 	a.Scheduler.Release()
 	a.Scheduler.Drain()
 	a.settleLocal()
@@ -296,7 +302,7 @@ func (r *role) Begin() {
 func (r *role) Loads() bool { return r.taken && (!r.loaded || r.a.inherited.delays()) }
 
 // Waits reports whether another process has the role of this one.
-func (r *role) Waits() bool { return r.wanted() && !r.taken && r.asked > 1 }
+func (r *role) Waits() bool { return r.wanted() && !r.taken && r.asked > 1 && !r.a.ac.Pool }
 
 // LeaveRole has the States keep the calls and events that come from now on for the next process of the role. This one goes on with
 // what it has.

@@ -13,9 +13,9 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// Walk is walk on the grid of a parent that this AI runs, owns or watches.
+// Walk is walk on the grid of a parent that this AI runs, owns, watches or has taken cells of.
 func (a *AI) Walk(x *do.Object) error {
-	if at := x.Location(); !at.IsZero() && a.Objects[at.Parent] == nil {
+	if at := x.Location(); !at.IsZero() && !a.KnowsParent(at.Parent) {
 		return fmt.Errorf("repository: walk %s: %w: its parent %s, which has the grid", x.ID(), repository.ErrNoObject, at.Parent)
 	}
 	return a.WalkOn(x, a.GridBelow)

@@ -1,0 +1,82 @@
+package wire
+
+import "github.com/otpd/otpd/do"
+
+// How the processes of a pool share instances. Each process has a role of its own, its seat. The ids of a pool's seats
+// differ only in their last two bytes. All of these messages exist since BusProtocol 5.
+
+// PoolLoad says how much a process of a pool runs, and that it can take more. It is repeated each second.
+//
+//	AI, on the channel of its seat → the seat's state server
+type PoolLoad struct {
+	Objects   uint32
+	Instances uint32 // those of the objects whose parents it does not run
+}
+
+func (*PoolLoad) Type() Type       { return 5870 }
+func (m *PoolLoad) String() string { return text(m) }
+func (m *PoolLoad) Facts() Facts   { return Facts{} }
+
+func (m *PoolLoad) code(c *coder) {
+	num(c, "objects", &m.Objects)
+	num(c, "instances", &m.Instances)
+}
+
+// PickAI asks for the seat with the least load, and counts one more instance there. GetAIResp answers it.
+//
+//	AI → the state server of the pool's seats
+type PickAI struct {
+	Context uint32
+	Pool    do.Channel // any of its seats
+}
+
+func (*PickAI) Type() Type       { return 5871 }
+func (m *PickAI) String() string { return text(m) }
+func (m *PickAI) Facts() Facts   { return Facts{Kind: Request, Context: m.Context} }
+
+func (m *PickAI) code(c *coder) {
+	num(c, "context", &m.Context)
+	c.channel("pool", &m.Pool)
+}
+
+// PassAI gives Heir all that a seat without a process runs and owns, with the calls and events that were kept for it.
+// It is repeated each second until the seat's grace ends. A State ignores it if the seat has a process again.
+//
+//	the seat's state server → control stateserver
+type PassAI struct {
+	AI   do.Channel
+	Heir do.Channel
+}
+
+func (*PassAI) Type() Type       { return 5872 }
+func (m *PassAI) String() string { return text(m) }
+func (m *PassAI) Facts() Facts   { return Facts{} }
+
+func (m *PassAI) code(c *coder) {
+	c.channel("ai", &m.AI)
+	c.channel("heir", &m.Heir)
+}
+
+// Passing comes before and after the entries that PassAI causes, so that no handler sees only a part of them.
+//
+//	state server → the heir
+type Passing struct {
+	Done bool
+}
+
+func (*Passing) Type() Type       { return 5873 }
+func (m *Passing) String() string { return text(m) }
+func (m *Passing) Facts() Facts   { return Facts{} }
+func (m *Passing) code(c *coder)  { c.bool("done", &m.Done) }
+
+// SeatSaved says that objects of a saved world wait for a seat. It is sent when another seat of the pool is taken.
+//
+//	state server → the seat's state server
+type SeatSaved struct {
+	AI do.Channel
+}
+
+func (*SeatSaved) Type() Type       { return 5874 }
+func (m *SeatSaved) String() string { return text(m) }
+func (m *SeatSaved) Facts() Facts   { return Facts{} }
+func (m *SeatSaved) code(c *coder)  { c.channel("ai", &m.AI) }
