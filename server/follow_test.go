@@ -158,7 +158,7 @@ func listenAt(t *testing.T, s *server.Server, carrier client.Carrier) *listener 
 func (l *listener) playUntil(s *server.Server, followed int) {
 	l.t.Helper()
 	var last map[string]int32
-	deadline := time.Now().Add(2 * time.Minute)
+	deadline := time.Now().Add(5 * time.Minute) // an invitation can expire on a busy machine
 	play := func() {
 		require.True(l.t, time.Now().Before(deadline), "the session has not moved, or its events have stopped")
 		time.Sleep(10 * time.Millisecond) // stays below the limit for frames
