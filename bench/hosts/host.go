@@ -1,0 +1,96 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/subprocess"
+)
+
+// host is a machine with one daemon.
+type host struct {
+	*namespace
+	name      string
+	args, env []string
+	log       *os.File
+	process   *subprocess.Process
+}
+
+// public returns the address for players.
+func (h *host) public() string { return playerNet.address(h.number) + ":7198" }
+
+func (h *host) start() error {
+	cmd := exec.Command(h.args[0], h.args[1:]...)
+	cmd.Env = h.env
+	cmd.Stdout, cmd.Stderr = h.log, h.log
+	cmd.SysProcAttr = subprocess.OwnGroup(syscall.SIGKILL)
+
+	return h.do(func() (err error) {
+		h.process, err = subprocess.Start(cmd)
+		return err
+	})
+}
+
+func (h *host) kill() { _ = h.process.Wait(0) }
+
+// get asks the daemon's admin port, on the host's own loopback.
+func (h *host) get(ctx context.Context, path string) ([]byte, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://127.0.0.1:7180"+path, nil)
+	if err != nil {
+		return nil, err
+	}
+	web := http.Client{Transport: &http.Transport{DialContext: h.dial, DisableKeepAlives: true}, Timeout: time.Minute}
+	answer, err := web.Do(request)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", h.name, err)
+	}
+	defer answer.Body.Close()
+
+	if answer.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("%s: %s: %s", h.name, path, answer.Status)
+	}
+	return io.ReadAll(answer.Body)
+}
+
+func (h *host) status(ctx context.Context) (s daemon.Status, err error) {
+	text, err := h.get(ctx, "/status")
+	if err != nil {
+		return s, err
+	}
+	err = json.Unmarshal(text, &s)
+	return s, err
+}
+
+// metrics returns the sum of each metric over its labels.
+func (h *host) metrics(ctx context.Context) (map[string]float64, error) {
+	text, err := h.get(ctx, "/metrics")
+	sums := map[string]float64{}
+	for line := range strings.SplitSeq(string(text), "\n") {
+		value, err := strconv.ParseFloat(line[strings.LastIndexByte(line, ' ')+1:], 64)
+		if end := strings.IndexAny(line, "{ "); err == nil && end > 0 {
+			sums[line[:end]] += value
+		}
+	}
+	return sums, err
+}
+
+// cpuSeconds reads the daemon's CPU clock, as clock_getcpuclockid names it.
+func (h *host) cpuSeconds() (float64, error) {
+	var used unix.Timespec
+	err := unix.ClockGettime(int32(^h.process.Cmd.Process.Pid<<3|2), &used)
+	return float64(used.Nano()) / 1e9, err
+}
