@@ -123,22 +123,30 @@ func (c *cluster) addHost(ctx context.Context, command []string) (err error) {
 		return err
 	}
 
+	announced := h.public()
+	if c.stay && len(c.all) > 0 {
+		announced = c.all[0].public()
+	}
 	h.env = []string{fmt.Sprintf("%s=%d %d", worldVariable, c.crowd.World.Maps, c.crowd.World.Cells)}
 	h.args = slices.Concat(command, []string{
 		"-c", newSettings, "--cluster", "--node-name", h.name, "--data", filepath.Join(c.dir, h.name),
 		"--db", "postgres://postgres@" + c.port.Addr() + "/postgres", "--migrate", "auto",
 		"--bus", busNet.address(number) + ":7199", "--bus-token", c.token,
-		"--listen", h.public(), "--public", h.public(),
+		"--listen", h.public(), "--public", announced,
 	})
 	c.all = append(c.all, h)
 	if err := h.start(); err != nil {
 		return err
 	}
 
-	return h.process.Await(ctx, patience, func() (bool, error) {
+	err = h.process.Await(ctx, patience, func() (bool, error) {
 		s, err := h.status(ctx)
 		return err == nil && len(s.Daemons) == number, nil
 	})
+	if err != nil {
+		return fmt.Errorf("%s has not joined: %w", h.name, err)
+	}
+	return nil
 }
 
 func (c *cluster) addPlayers(ctx context.Context, l layout) error {
@@ -153,10 +161,8 @@ func (c *cluster) addPlayers(ctx context.Context, l layout) error {
 	c.crowd.TLS = client.Pinned([32]byte(pin))
 
 	for round := range c.players {
-		for home, h := range l.maps {
-			if c.dial == "any" {
-				h = l.maps[(home+round)%len(l.maps)]
-			}
+		for home := range l.maps {
+			h := l.maps[(home+round)%len(l.maps)] // the players of each map dial all hosts alike
 			if err := c.crowd.Add(ctx, h.public(), home); err != nil {
 				return err
 			}
@@ -199,7 +205,7 @@ func await(ctx context.Context, check func() error) error {
 		if err == nil || time.Now().After(end) {
 			return err
 		}
-		if !sleep.For(ctx, 100*time.Millisecond) {
+		if !sleep.For(ctx, 250*time.Millisecond) {
 			return errors.Join(ctx.Err(), err)
 		}
 	}

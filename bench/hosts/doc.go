@@ -1,8 +1,8 @@
 // Command hosts runs a cluster on several hosts, and measures what each of them pays when the world grows.
 //
 //	go run ./bench/hosts                  # 2, 4 and 8 hosts that all start the same program
-//	go run ./bench/hosts -apart           # the shard's owner and standby have two more hosts to themselves
-//	go run ./bench/hosts -dial any        # players dial any host, instead of that of their map
+//	go run ./bench/hosts -apart           # three more hosts: the shard's owner, its standby, and an idle bystander
+//	go run ./bench/hosts -stay            # players stay at the host that they dialed, as behind a load balancer
 //	go run ./bench/hosts -faults -hosts 4 # kills and cuts off hosts, and checks that nothing is lost or doubled
 //
 // It needs Linux, root, iproute2 and PostgreSQL's programs, and runs in the root of a checkout. The game is
@@ -12,5 +12,6 @@
 // database's port. None has a route to the outside or a name, so the kernel removes them when the command ends.
 //
 // All hosts share this machine's cores, so trust counts and bytes more than CPU times. Bytes include all headers. A
-// busy machine gathers more messages into a packet, which lowers them.
+// busy machine gathers more messages into a packet, which lowers them, and keeps steps from taking the bypass, which
+// raises them.
 package main

@@ -38,7 +38,7 @@ var faults = []fault{
 
 // runFaults lets hosts fail during a busy game, and then compares the database with what the server has answered.
 func (c *cluster) runFaults(ctx context.Context) error {
-	c.crowd.SetHabits(realms.Habits{Walk: true, Trade: time.Second, Post: 4 * time.Second, Travel: 8 * time.Second})
+	c.crowd.SetHabits(realms.Habits{Walk: true, Trade: time.Second, Post: 8 * time.Second, Travel: 8 * time.Second})
 	shop := startShop(ctx, c)
 	sleep.For(ctx, warmUp)
 
@@ -56,7 +56,8 @@ func (c *cluster) runFaults(ctx context.Context) error {
 	err = await(ctx, func() error { return c.audit(ctx) })
 	fmt.Printf("%d trades, %d parcels, %d with an unknown outcome, %d changes of map, %d payments\n",
 		crowd.Trades.Load(), crowd.Parcels.Load(), crowd.Books.Unknown(), crowd.Travels.Load(), payments)
-	fmt.Printf("%d logins of %d players\n", crowd.Logins.Load(), c.players*crowd.World.Maps)
+	fmt.Printf("%d logins of %d players, and at least %d moves of their sessions\n",
+		crowd.Logins.Load(), c.players*crowd.World.Maps, c.followed(ctx))
 
 	switch {
 	case err != nil:

@@ -69,6 +69,15 @@ func (c *cluster) layout(ctx context.Context) (l layout, err error) {
 	return l, nil
 }
 
+// followed returns how many sessions have followed their maps to the daemons that answer, since these started.
+func (c *cluster) followed(ctx context.Context) (n int) {
+	for _, h := range c.all {
+		metrics, _ := h.metrics(ctx)
+		n += int(metrics["otpd_sessions_followed_total"])
+	}
+	return n
+}
+
 // awaitSpread waits until no host has more than its share of the maps.
 func (c *cluster) awaitSpread(ctx context.Context) (l layout, err error) {
 	err = await(ctx, func() (err error) {

@@ -28,11 +28,11 @@ const (
 )
 
 type options struct {
-	hosts         []int
-	players       int
-	time          time.Duration
-	dial, work    string
-	apart, faults bool
+	hosts               []int
+	players             int
+	time                time.Duration
+	work                string
+	apart, stay, faults bool
 }
 
 func main() {
@@ -75,7 +75,7 @@ func parseFlags() (o options, err error) {
 	hosts := flag.String("hosts", "2,4,8", "hosts with a map, for each run")
 	flag.IntVar(&o.players, "players", 16, "players for each map")
 	flag.DurationVar(&o.time, "for", 20*time.Second, "measured time; positions are saved every 10 s")
-	flag.StringVar(&o.dial, "dial", "map", "which host a player dials: that of its map, or any")
+	flag.BoolVar(&o.stay, "stay", false, "all daemons announce one address, so that no session follows its map")
 	flag.StringVar(&o.work, "work", "", "folder for otpd and the logs (default: in the user's cache)")
 	flag.BoolVar(&o.apart, "apart", false, "add hosts for the shard's owner, its standby, and an idle bystander")
 	flag.BoolVar(&o.faults, "faults", false, "kill and cut off hosts instead of measuring")
@@ -86,8 +86,8 @@ func parseFlags() (o options, err error) {
 		if err != nil || n < 2 || n > 12 {
 			return o, fmt.Errorf("-hosts: %q is not a number from 2 to 12", word)
 		}
-		if o.faults && (n < 4 || o.apart) {
-			return o, errors.New("-faults needs -hosts 4 or more, and does not go with -apart")
+		if o.faults && (n < 4 || o.apart || o.stay) {
+			return o, errors.New("-faults needs -hosts 4 or more, and does not go with -apart or -stay")
 		}
 		o.hosts = append(o.hosts, n)
 	}
@@ -97,8 +97,6 @@ func parseFlags() (o options, err error) {
 		return o, errors.New("-players must be from 2 to 100, which is the limit for one address")
 	case o.time < time.Second:
 		return o, errors.New("-for must be at least 1s")
-	case o.dial != "map" && o.dial != "any":
-		return o, errors.New("-dial must be map or any")
 	case os.Geteuid() != 0:
 		return o, errors.New("only root can make network namespaces")
 	case o.work == "":

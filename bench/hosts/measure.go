@@ -14,7 +14,11 @@ import (
 	"github.com/otpd/otpd/internal/sleep"
 )
 
-const warmUp = 3 * time.Second
+const (
+	warmUp = 3 * time.Second
+	// followTime lets the last sessions follow their maps.
+	followTime = 5 * time.Second
+)
 
 // cost is what a host has used: since its start, or in one second.
 type cost struct {
@@ -90,6 +94,10 @@ func (c *cluster) rates(ctx context.Context, habits realms.Habits) (sample, erro
 
 // measure prints what each host pays while the players stand, and while they walk and trade.
 func (c *cluster) measure(ctx context.Context) error {
+	if !c.stay {
+		sleep.For(ctx, followTime)
+	}
+
 	before, err := c.layout(ctx)
 	if err != nil {
 		return err
@@ -113,11 +121,12 @@ func (c *cluster) measure(ctx context.Context) error {
 	if sent := float64(c.size * c.players * realms.InputRate); busy.inputs < 0.9*sent {
 		return fmt.Errorf("only %.0f of %.0f inputs a second were applied: try fewer -players", busy.inputs, sent)
 	}
+	fmt.Printf("\n%d sessions have followed their maps.\n", c.followed(ctx))
 	return c.report(after, idle, busy)
 }
 
 func (c *cluster) report(l layout, idle, busy sample) error {
-	fmt.Printf("\n%d maps with %d players each. In one second: %.0f inputs, %.1f changes of cell, %.1f trades\n",
+	fmt.Printf("%d maps with %d players each. In one second: %.0f inputs, %.1f changes of cell, %.1f trades\n",
 		c.size, c.players, busy.inputs, busy.cellChanges, busy.trades)
 
 	jobs := map[*host]string{l.owner: "owner", l.standby: "standby", c.bystander: "bystander"}

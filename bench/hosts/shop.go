@@ -26,7 +26,7 @@ type shop struct {
 
 func startShop(ctx context.Context, c *cluster) *shop {
 	s := &shop{cluster: c, done: make(chan error, 1)}
-	s.web = http.Client{Transport: &http.Transport{TLSClientConfig: c.crowd.TLS.Clone()}, Timeout: 2 * time.Second}
+	s.web = http.Client{Transport: &http.Transport{TLSClientConfig: c.crowd.TLS.Clone()}, Timeout: outage}
 	go func() { s.done <- s.run(ctx) }()
 	return s
 }
