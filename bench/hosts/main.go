@@ -73,7 +73,7 @@ func run() error {
 
 func parseFlags() (o options, err error) {
 	hosts := flag.String("hosts", "2,4,8", "hosts with a map, for each run")
-	flag.IntVar(&o.players, "players", 16, "players for each map")
+	flag.IntVar(&o.players, "players", 10, "players for each map")
 	flag.DurationVar(&o.time, "for", 20*time.Second, "measured time; positions are saved every 10 s")
 	flag.BoolVar(&o.stay, "stay", false, "all daemons announce one address, so that no session follows its map")
 	flag.StringVar(&o.work, "work", "", "folder for otpd and the logs (default: in the user's cache)")
