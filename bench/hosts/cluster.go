@@ -10,13 +10,12 @@ import (
 	"fmt"
 	"math"
 	"net/netip"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/jackc/pgx/v5"
 
 	"github.com/otpd/otpd/bench/realms"
 	"github.com/otpd/otpd/client"
@@ -87,7 +86,7 @@ func (c *cluster) startDatabase(ctx context.Context) (err error) {
 	if c.database, err = testpg.Start(ctx); err != nil {
 		return err
 	}
-	config, err := pgx.ParseConfig(c.database.URL())
+	direct, err := url.Parse(c.database.URL())
 	if err != nil {
 		return err
 	}
@@ -96,7 +95,7 @@ func (c *cluster) startDatabase(ctx context.Context) (err error) {
 		return err
 	}
 
-	c.port = relay.New(port, relay.Path{To: filepath.Join(config.Host, ".s.PGSQL.5432")})
+	c.port = relay.New(port, relay.Path{To: filepath.Join(direct.Query().Get("host"), ".s.PGSQL.5432")})
 	return nil
 }
 

@@ -10,8 +10,6 @@ import (
 	"regexp"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/otpd/otpd/bench/realms"
 	"github.com/otpd/otpd/internal/sleep"
 )
@@ -186,35 +184,4 @@ func (c *cluster) loggedMoves() (map[move]int, error) {
 		}
 	}
 	return moves, nil
-}
-
-// audit fails while anything is under way or unwritten, and for good if something was lost or doubled.
-func (c *cluster) audit(ctx context.Context) error {
-	db, err := pgx.Connect(ctx, c.database.URL())
-	if err != nil {
-		return err
-	}
-	defer db.Close(ctx)
-
-	var parcels int
-	calls := c.crowd.Busy.Load()
-	if err := db.QueryRow(ctx, `SELECT count(*) FROM "DurableMessage"`).Scan(&parcels); err != nil {
-		return err
-	}
-	if calls > 0 || parcels > 0 {
-		return fmt.Errorf("%d calls are not answered, and %d parcels not delivered", calls, parcels)
-	}
-
-	found, err := db.Query(ctx, `SELECT otpd_id, "Gold", "Spent", "Gems" FROM "Hero"`)
-	if err != nil {
-		return err
-	}
-	rows, err := pgx.CollectRows(found, func(from pgx.CollectableRow) (row realms.Row, err error) {
-		err = from.Scan((*[16]byte)(&row.ID), &row.Gold, &row.Spent, &row.Gems)
-		return row, err
-	})
-	if err != nil {
-		return err
-	}
-	return c.crowd.Books.Audit(rows)
 }
