@@ -68,6 +68,23 @@ func (i *Input[T]) Object() *Object {
 	return i.in.object
 }
 
+// Origin names the input that has made an object, such as an arrow. A client that already draws its own arrow knows the
+// server's by a field of this type.
+//
+//	Origin do.Origin `do:"required,broadcast"`
+type Origin struct {
+	By    ID     // the object with the Input
+	Input uint32 // the number of the input
+}
+
+// Origin names the input that was used last: in its handler, or in the loop over [Input.Take], the present one.
+func (i *Input[T]) Origin() Origin {
+	if i.in == nil {
+		return Origin{}
+	}
+	return Origin{By: i.in.id, Input: i.in.used}
+}
+
 // inputLink is a Link that paces inputs.
 type inputLink interface {
 	// TakeInput marks the next input of an object as used and returns it, if it is due.

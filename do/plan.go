@@ -28,6 +28,7 @@ type plan struct {
 
 	input, predicted int           // the indexes in members of the fields with these keywords, if class has them
 	position         [2]coordinate // X and Y
+	stamp            stampOffsets
 
 	bases      []layer // the ancestors as which an object can be used
 	renumbered bool    // see numberedAs
@@ -53,6 +54,7 @@ type member struct {
 	input  *fields.Codec // of an Input: for one input
 	window inputWindow   // of an Input; may be nil
 	idle   bool          // of an Input: its tag has that word, which only AIs need to know, so it is in no schema
+	timed  bool          // of a position: the same
 	used   uintptr       // of a predicted field: the offset of its usedMember in the plan's type
 	exact  bool          // of a predicted field: decoding gives the Go value that was encoded
 
@@ -221,6 +223,9 @@ func (w *walker) compile() error {
 		}
 		if err == nil {
 			err = m.compileInputs()
+		}
+		if err == nil && m.timed {
+			p.stamp, err = m.compileStamp(p.class)
 		}
 		if err != nil {
 			return fmt.Errorf("do: class %s: field %s: %w: %w", f.Class, f.Name, ErrSchema, err)

@@ -152,7 +152,7 @@ func (w *walker) member(rt reflect.Type, f reflect.StructField, base uintptr) (F
 	if err != nil {
 		return d, fmt.Errorf("%w: %w", ErrSchema, err)
 	}
-	m := member{offset: base + f.Offset, rt: f.Type, arg: f.Type, idle: tag.Idle}
+	m := member{offset: base + f.Offset, rt: f.Type, arg: f.Type, idle: tag.Idle, timed: tag.Timed}
 	s, isSent := sentOf(f.Type)
 	d.Rate, d.Timeout, d.Save, d.Secret = tag.Rate, tag.Timeout, tag.Save, tag.Secret
 	d.Words = tag.Words

@@ -32,6 +32,7 @@ import (
 //	redefines            the field takes the place of the one of that name that an ancestor has
 //	secret               no operator sees the field's values, arguments or results
 //	idle                 of a do.Input: the AI also makes the steps for which no input comes
+//	timed                of a position: AIs set its members At and Teleports, and keep its last half second
 //	was=                 the earlier name of a field or of a struct's member, whose stored values a migration carries over
 //
 // On an array, slice or map, words that can only mean its elements (pattern, oneof, as, scale, mod, and on an array all of them)
@@ -61,6 +62,7 @@ type Tag struct {
 	Redefines  bool          // the field replaces one of an ancestor
 	Secret     bool
 	Idle       bool
+	Timed      bool
 	Was        string
 }
 
@@ -162,6 +164,10 @@ func (t *Tag) set(word, value string, hasValue bool, depth int) error {
 	}
 	if word == "idle" && !hasValue {
 		t.Idle = true
+		return nil
+	}
+	if word == "timed" && !hasValue {
+		t.Timed = true
 		return nil
 	}
 	if word == "secret" && !hasValue {
@@ -312,6 +318,8 @@ func (t *Tag) fieldWord() string {
 		return "redefines"
 	case t.Idle:
 		return "idle"
+	case t.Timed:
+		return "timed"
 	case t.Secret:
 		return "secret"
 	}

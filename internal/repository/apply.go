@@ -46,6 +46,9 @@ func (o *Object) ApplyRemote(f *do.Field, value []byte, n news) {
 	if fields.IsNil(value) {
 		value = nil
 	}
+	if o.trail.isOf(f) {
+		o.expectStamp(value)
+	}
 	if p := o.pending(f.Number); p != nil {
 		p.Confirmed, p.foreignSince, p.at = bytes.Clone(value), true, o.Version
 		return
@@ -263,6 +266,7 @@ func (o *Object) Attach(in *do.Instance, b *do.Behaviour) {
 	clear(o.s.found)
 	if o.s.port.Bundles() && !o.UberDOG {
 		o.Track()
+		o.startTrail()
 		for _, sp := range o.s.spreads {
 			sp.enter(o)
 		}

@@ -109,6 +109,9 @@ func (o *Object) takeInput() (_ step, ok bool) {
 		x.next, x.usedAt = max(x.next, o.s.now-x.burst())+o.inputPeriod(), o.s.now
 		x.paid, x.owed = number, min(x.owed+1, maxOwed)
 	}
+	if o.trail != nil {
+		o.timeInput(number, at == 0)
+	}
 	o.Instance.UseInput(number)
 	return step{arg: arg, number: number}, true
 }
@@ -373,6 +376,9 @@ func (o *Object) takeIdle() (arg []byte, ok bool) {
 		return nil, false
 	}
 	o.recoverPosition()
+	if o.trail != nil {
+		o.timeStep(min(x.next+idleLag, o.s.now))
+	}
 	x.next, x.idle.on = max(x.next, o.s.now-x.burst())+o.inputPeriod(), true
 	o.rest()
 	return x.idle.input, true

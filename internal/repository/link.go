@@ -150,7 +150,7 @@ func (s *State) move(o *Object, to do.Location) error {
 	if f := o.Class.Marked(fields.Position); f != nil && o.At != to && s.port.MaySet(o, f) {
 		o.Instance.Touch(f.Number) // the agent checks the move by the position, even if that has not changed
 	}
-	ops, err := o.TakeChanges()
+	ops, err := o.takeMove(to)
 	if err != nil {
 		return err
 	}

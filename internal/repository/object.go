@@ -58,6 +58,7 @@ type Object struct {
 	zone         zoneEntry
 	residence    residence
 	inputs       *inputs       // nil: this side has never been its AI, or the class has none
+	trail        *trail        // nil unless this side is an AI process, and the position is timed
 	attached     uint64        // State.attached when it got its Go object
 	usedBy       uint64        // number of the last handler that used it
 	Serials      latestSerials // of latest values
@@ -293,6 +294,7 @@ func (o *Object) Store(f *do.Field, value []byte) {
 	if _, _, err := o.Instance.Apply(f.Number, o.Values[f.Slot]); err != nil {
 		o.s.Report(fmt.Errorf("repository: apply %s of %s: %w", f.Name, o.ID, err))
 	}
+	o.noteSample(f)
 }
 
 // ObjectView is a copy of what a repository has of an object, for tests and tools.

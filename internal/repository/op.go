@@ -128,7 +128,13 @@ func (o *Object) takeChanges(spare []Op) ([]Op, error) {
 	if o.Instance == nil || o.Gone {
 		return nil, nil
 	}
+
+	stamped := o.trail == nil || o.stampIfMoved()
 	m, removed, bad, err := o.checkedChanges()
+	if !stamped && err == nil && o.trail.isIn(m) { // another member has changed, such as an angle
+		o.stamp()
+		m, removed, bad, err = o.checkedChanges()
+	}
 	if a := o.s.running(); err != nil && a.inTick() {
 		err = a.tick.refuseChanges(o, bad, err)
 	}
@@ -229,6 +235,7 @@ func (o *Object) saveField(old []OldValue, f *do.Field, value []byte) []OldValue
 	old = slices.Grow(old, 1)[:len(old)+1]
 	x := &old[len(old)-1]
 	x.Field, x.Value, o.Values[f.Slot] = f, o.Values[f.Slot], append(x.Value[:0], value...)
+	o.noteSample(f)
 	return old
 }
 

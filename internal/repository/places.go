@@ -39,6 +39,9 @@ func (o *Object) reindexPlace() {
 	if !o.place.at.IsZero() && !now.at.IsZero() && now.at != o.place.at {
 		o.hasCrossed = true
 	}
+	if o.trail != nil && !o.Gone {
+		o.noteCrossing()
+	}
 	o.s.places.remove(o)
 	o.place = now
 	o.s.places.add(o)

@@ -122,6 +122,7 @@ func (sp *spread) run(ctx context.Context, a *Handler) {
 func (sp *spread) runPart(ctx context.Context, a *Handler, l *loop) {
 	s, list, n := sp.s, l.parts[sp.next], 0
 	a.tick = l.ticker
+	l.due = sp.last + sp.period*int64(sp.next)/int64(sp.parts())
 	paused := l.timer.game.object.inTransit() != nil
 	for i, o := range list {
 		if i%prefetched == 0 {

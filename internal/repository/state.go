@@ -69,15 +69,16 @@ type State struct {
 	ordinary      []FieldValue // of Builder: see splitOrdinary
 
 	// Indexes of objects.
-	byType   index[reflect.Type]        // those with a Go object
-	found    map[reflect.Type][]*Object // results of ofType since byType has changed, by its type
-	listings map[listing]bool           // results of listed
-	byZone   index[do.Location]         // those that an AI sees, by their confirmed location
-	places   places
-	zones    map[do.ID]*parentZones // of those parents that have any which are not awake
-	transits index[do.ID]           // those in transit by themselves, by their parent
-	near     near
-	lastGrid parsedGrid
+	byType    index[reflect.Type]        // those with a Go object
+	found     map[reflect.Type][]*Object // results of ofType since byType has changed, by its type
+	listings  map[listing]bool           // results of listed
+	byZone    index[do.Location]         // those that an AI sees, by their confirmed location
+	places    places
+	zones     map[do.ID]*parentZones // of those parents that have any which are not awake
+	transits  index[do.ID]           // those in transit by themselves, by their parent
+	near      near
+	crossings crossings
+	lastGrid  parsedGrid
 
 	SharedGrids map[do.ID]do.Grid // of the maps of which this AI has taken cells
 

@@ -46,6 +46,7 @@ type ticker struct {
 	name   string
 	period int64
 	last   int64 // when the last tick was due, or the periods that it has made up for
+	due    int64 // when the running tick was due, or the running part of one that is spread
 	skims  bool  // it does not look at the fields that it may not change
 	takes  bool  // it has asked for inputs
 
@@ -106,6 +107,7 @@ func (t *ticker) begin() time.Duration {
 	now := t.s.now
 	periods := (now - t.last) / t.period
 	t.last += periods * t.period
+	t.due = t.last
 	dt := time.Duration(periods * t.period)
 	switch {
 	case periods == 0:

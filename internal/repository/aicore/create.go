@@ -54,6 +54,7 @@ func (cs *creations) Create(target any, p Place) error {
 		return fmt.Errorf("repository: create %s: %w", id, &wire.Error{Code: wire.CodeExists})
 	}
 	a.mistakes.checkDefaults(in, false)
+	a.StampNew(in)
 	a.Builder.Reset()
 	if err := in.Entry(&a.Builder); err != nil {
 		return fmt.Errorf("repository: create: %w", err)

@@ -266,6 +266,9 @@ func (ts *transactions) collect(h *repository.Handler, t *transaction, fn func()
 		return err
 	}
 	t.rows = rows
+	for i := range t.parts {
+		ts.a.StampPart(t.parts[i].in)
+	}
 	if err := t.gather(); err != nil {
 		return err
 	}
