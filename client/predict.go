@@ -26,8 +26,10 @@ var ErrAhead = predict.ErrAhead
 // Like objects, it is used only on the repository's loop. See docs/games/prediction.md.
 type Predictor[V, T any] struct {
 	// Between is the value at f, 0 to 1, on the way from a to b, as for a [Smoother]. Without it Shown is Value.
+	// For a position, the client's [Timeline] sets a default.
 	Between func(a, b V, f float64) V
 	// Ease is how long Shown takes to follow a correction. Default 100 ms; below 0: no time.
+	// A change of the member Teleports is never eased.
 	Ease time.Duration
 	// Corrected, if set, is called when a value of the server has changed the prediction. The member Input and members of the type
 	// time.Time are not compared, because only the server sets them.
@@ -40,6 +42,7 @@ type Predictor[V, T any] struct {
 	r      *Repository
 	object *do.Object
 	state  *predict.State[V, T]
+	actor  *actor // of the object in the timeline; may be nil
 
 	credit float64 // steps that are due as of at; the fraction is how far Shown is into the last one
 	at     int64
@@ -124,8 +127,14 @@ func (p *Predictor[V, T]) stepsUntil(now int64) float64 {
 
 // Input saves the object with one more input, and applies that. After an error nothing has changed. It wraps [ErrAhead], or is that of
 // Save: the input is outside of its limits, or the object has left or is not owned.
+//
+// If the client has a [Timeline], a zero member Seen of the input is set to the time that is drawn.
 func (p *Predictor[V, T]) Input(in T) error {
 	now := p.reconcile()
+	if t := p.r.timeline; t != nil {
+		setSeen(&in, t.Now())
+	}
+
 	if err := p.state.AddToPacket(in, p.packetSize()); err != nil {
 		return fmt.Errorf("client: input: %w", err)
 	}
@@ -152,7 +161,7 @@ func (p *Predictor[V, T]) Shown() V {
 		return p.state.Value()
 	}
 	ends := p.blend(now, p.state.Value())
-	if f := p.credit + p.stepsUntil(now); f < 1 {
+	if f := p.credit + p.stepsUntil(now); f < 1 && !teleported(ends[0], ends[1]) {
 		return p.Between(ends[0], ends[1], f)
 	}
 	return ends[1]
@@ -175,9 +184,30 @@ func (p *Predictor[V, T]) blend(now int64, value V) [2]V {
 	return [2]V{p.before, value}
 }
 
+// joinTimeline has the client's timeline draw the object as it is predicted.
+func (p *Predictor[V, T]) joinTimeline() {
+	if p.r.timeline == nil {
+		return
+	}
+	a := p.r.timeline.actors[p.object.ID()]
+	if a == nil || a == p.actor || a.record.Instance != do.InstanceOf(p.object) {
+		return
+	}
+	if _, predicted := a.record.Class.Inputs(); predicted != a.shape.field {
+		return
+	}
+
+	p.actor = a
+	a.predicted = func() any { return p.Shown() }
+	if p.Between == nil {
+		p.Between = func(from, to V, f float64) V { return a.shape.between(from, to, f).(V) }
+	}
+}
+
 // reconcile takes in the server's newest value, and returns the time.
 func (p *Predictor[V, T]) reconcile() (now int64) {
 	now = p.r.loop.Now()
+	p.joinTimeline()
 	if !p.r.Owned(p.object) {
 		p.state.Abandon()
 	}
@@ -187,6 +217,9 @@ func (p *Predictor[V, T]) reconcile() (now int64) {
 	}
 	p.wrong, p.corrected = p.blend(now, from), now
 	p.before = p.state.Before()
+	if teleported(from, p.state.Value()) {
+		p.corrected = 0
+	}
 	if p.Corrected != nil {
 		p.Corrected(from, p.state.Value())
 	}

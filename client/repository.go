@@ -139,6 +139,8 @@ type Repository struct {
 
 	visiting context.CancelFunc // ends the last visit; may be nil. Owned by the loop
 
+	timeline *Timeline // nil until the game asks for it. Owned by the loop
+
 	addresses atomic.Pointer[[]string] // where to search, set by the loop
 
 	clock  atomic.Pointer[clientcore.Clock] // a copy for other goroutines

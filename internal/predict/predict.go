@@ -87,6 +87,12 @@ func (s *State[V, T]) Rate() float64 { return s.input.Rate }
 // Unused returns how many inputs the server has not confirmed.
 func (s *State[V, T]) Unused() int { return len(s.unused) }
 
+// Last returns the number of the last input.
+func (s *State[V, T]) Last() uint32 { return s.last }
+
+// Used reports whether the server's newest value includes the input with that number.
+func (s *State[V, T]) Used(input uint32) bool { return int32(s.usedIn(s.served())-input) >= 0 }
+
 // Room returns how many more inputs there may be now.
 func (s *State[V, T]) Room() int { return int(math.Ceil(s.input.Rate)) - len(s.unused) }
 

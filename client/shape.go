@@ -1,0 +1,106 @@
+package client
+
+import (
+	"math"
+	"reflect"
+	"time"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/playback"
+)
+
+// shape says where a Go type has its position, and where that has the members that a Timeline reads.
+type shape struct {
+	field         *do.Field
+	index         []int
+	at, teleports []int // nil: there is none
+	floats        []floatMember
+}
+
+type floatMember struct {
+	index []int
+	mod   float64 // at which an angle wraps, or 0
+}
+
+type shapeKey struct {
+	object reflect.Type
+	field  *do.Field
+}
+
+// shapeOf returns nil if the Go type lacks the field.
+func (t *Timeline) shapeOf(object reflect.Type, f *do.Field) *shape {
+	key := shapeKey{object, f}
+	if s := t.shapes[key]; s != nil {
+		return s
+	}
+	position, ok := object.FieldByName(f.Name)
+	if !ok || position.Type.Kind() != reflect.Struct {
+		return nil
+	}
+
+	s := &shape{field: f, index: position.Index}
+	for _, m := range f.Type.Members() {
+		switch member, ok := position.Type.FieldByName(m.Name); {
+		case !ok: // the server's type is longer
+		case m.Name == "At" && member.Type == reflect.TypeFor[time.Time]():
+			s.at = member.Index
+		case m.Name == "Teleports" && member.Type.Kind() == reflect.Uint8:
+			s.teleports = member.Index
+		case reflect.Zero(member.Type).CanFloat():
+			_, _, _, mod := m.Type.Packing()
+			s.floats = append(s.floats, floatMember{member.Index, mod})
+		}
+	}
+	t.shapes[key] = s
+	return s
+}
+
+// sample copies the position of a Go object.
+func (s *shape) sample(target any) playback.Sample {
+	position := reflect.ValueOf(target).Elem().FieldByIndex(s.index)
+	result := playback.Sample{Value: position.Interface(), Teleports: playback.Unmarked}
+
+	if s.at != nil {
+		at, _ := reflect.TypeAssert[time.Time](position.FieldByIndex(s.at))
+		result.At = float64(at.UnixMicro()) / 1000
+	}
+	if s.teleports != nil {
+		result.Teleports = int(position.FieldByIndex(s.teleports).Uint())
+	}
+	return result
+}
+
+// between interpolates the floats of two positions. Angles turn the short way.
+func (s *shape) between(a, b any, f float64) any {
+	result := reflect.New(reflect.TypeOf(a)).Elem()
+	result.Set(reflect.ValueOf(a))
+
+	for _, m := range s.floats {
+		member := result.FieldByIndex(m.index)
+		way := reflect.ValueOf(b).FieldByIndex(m.index).Float() - member.Float()
+		if m.mod == 0 {
+			member.SetFloat(member.Float() + way*f)
+		} else {
+			member.SetFloat(math.Mod(member.Float()+math.Remainder(way, m.mod)*f+m.mod, m.mod))
+		}
+	}
+	return result.Interface()
+}
+
+// teleported reports whether two structs differ in a member Teleports.
+func teleported(a, b any) bool {
+	count := reflect.ValueOf(a).FieldByName("Teleports")
+	return count.Kind() == reflect.Uint8 && !count.Equal(reflect.ValueOf(b).FieldByName("Teleports"))
+}
+
+// setSeen sets the member Seen of an input, if it has one that the game has left zero.
+func setSeen[T any](input *T, now time.Time) {
+	v := reflect.ValueOf(input).Elem()
+	if v.Kind() != reflect.Struct {
+		return
+	}
+
+	if seen := v.FieldByName("Seen"); seen.IsValid() && seen.Type() == reflect.TypeFor[time.Time]() && seen.IsZero() {
+		seen.Set(reflect.ValueOf(now))
+	}
+}

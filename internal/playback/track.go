@@ -1,0 +1,188 @@
+package playback
+
+import "slices"
+
+const (
+	// After a gap of more than pause, an object has stood still until firstStep before its next sample.
+	pause     = 250
+	firstStep = 50
+	// Samples are rare after three gaps in a row between rareFrom and rareTo. The object then lags by rareLag intervals.
+	rareFrom = 240
+	rareTo   = 1250
+	rareLag  = 1.5
+	// boarding is what a change of parent adds to Teleports.
+	boarding = 16
+	// parentSlack and three round trips are how long a new parent and its first position wait for each other.
+	parentSlack = 200
+	maxSamples  = 256
+)
+
+// Unmarked is the Teleports of a position without such a member.
+const Unmarked = -1
+
+// Sample is a position as the server has sent it.
+type Sample struct {
+	At        float64 // 0: unknown
+	Teleports int
+	Value     any
+}
+
+// Between returns the value at f, from 0 to 1, on the way from a to b.
+type Between func(a, b any, f float64) any
+
+// point is a sample on a track.
+type point struct {
+	Sample
+	parent any
+	orphan bool // its parent has not arrived yet, so it is not drawn. Only orphans follow an orphan
+	rare   bool
+}
+
+// Track is the path of one object during one stay in the view.
+type Track struct {
+	Key  int
+	Data any // the caller's
+
+	samples []point // ascending by At; the first is no orphan. Empty while there is only a flight
+	gaps    [3]float64
+	lag     float64 // how much later than the others it is drawn; negative for the player's own projectile
+	parent  any     // the last that the server has named
+	changed float64 // the local time at which parent changed, or orphans began
+	flight  *flight // nil once the server's path alone counts
+	left    bool    // the object has left
+	ended   bool    // and that was drawn
+}
+
+func (t *Track) newest() *point { return &t.samples[len(t.samples)-1] }
+
+// interval returns the time between samples without losses and stops, or 0 if that is unknown.
+func (t *Track) interval() float64 { return slices.Min(t.gaps[:]) }
+
+func (t *Track) add(c Clock, now float64, s Sample) {
+	t.endWait(c)
+	last := *t.newest()
+	next := point{Sample: s, parent: last.parent, orphan: last.orphan, rare: last.rare}
+	next.At = max(s.At, last.At)
+
+	jumps := (s.Teleports - last.Teleports) & 0xff
+	if jumps > 0 {
+		next.parent = t.parent
+	}
+	if jumps >= boarding && t.parent == last.parent {
+		next.orphan = true
+		t.changed = c.Local
+	}
+
+	if next.At > last.At && jumps == 0 {
+		t.noteGap(next.At - last.At)
+		next.rare = t.interval() > rareFrom
+	}
+	if now-t.lag > last.At && t.lag >= 0 { // it stands at its last sample, so a change of its lag does not show
+		t.lag = min(t.lag, t.wantedLag())
+		if next.rare && jumps == 0 && next.At > last.At {
+			t.lag = now - last.At
+		}
+	}
+
+	if next.At == last.At && next.orphan == last.orphan {
+		*t.newest() = next
+	} else {
+		t.samples = append(t.samples, next)
+	}
+	for len(t.samples) > 2 && !t.samples[1].orphan && (len(t.samples) > maxSamples || t.samples[1].At < now-t.lag) {
+		t.samples = t.samples[1:]
+	}
+}
+
+func (t *Track) noteGap(gap float64) {
+	if gap > max(rareTo, 2.5*min(t.interval(), rareTo)) { // a stop, and not one lost sample
+		gap = 0
+	}
+	t.gaps = [3]float64{t.gaps[1], t.gaps[2], gap}
+}
+
+func (t *Track) wantedLag() float64 {
+	if t.interval() > rareFrom {
+		return rareLag * t.interval()
+	}
+	return 0
+}
+
+// Move takes in the object's parent, which travels apart from its positions.
+func (t *Track) Move(c Clock, parent any) {
+	if parent == t.parent {
+		return
+	}
+
+	t.parent = parent
+	t.changed = c.Local
+	if t.newest().orphan || t.newest().Teleports == Unmarked {
+		t.adopt()
+	}
+}
+
+// adopt gives the present parent to the newest sample and all orphans.
+func (t *Track) adopt() {
+	t.newest().parent = t.parent
+	for i := len(t.samples) - 1; t.samples[i].orphan; i-- {
+		t.samples[i].parent = t.parent
+		t.samples[i].orphan = false
+	}
+}
+
+func (t *Track) endWait(c Clock) {
+	if c.Local-t.changed > 3*c.RoundTrip+parentSlack {
+		t.adopt()
+	}
+}
+
+// Parent returns the parent of the newest position. ok is false while that is unknown.
+func (t *Track) Parent() (parent any, ok bool) { return t.newest().parent, !t.newest().orphan }
+
+func (t *Track) advance(c Clock, now, elapsed float64) {
+	if t.Unmatched() {
+		t.flyAlone(c)
+		return
+	}
+
+	t.endWait(c)
+	t.lag += min(max(t.wantedLag()-t.lag, -elapsed), elapsed/2)
+	if t.flight != nil {
+		t.merge(now, elapsed)
+	}
+}
+
+// At returns what to draw in the frame whose time is now.
+func (t *Track) At(now float64, between Between) (parent, value any) {
+	if t.Unmatched() {
+		return t.parent, t.flight.path(t.flight.age)
+	}
+
+	parent, value = t.onPath(now-t.lag, between)
+	if f := t.flight; f != nil && f.parent == parent {
+		value = between(f.path(f.age), value, f.merged)
+	}
+	return parent, value
+}
+
+// onPath follows the rule by which the server rewinds, except between rare samples.
+func (t *Track) onPath(at float64, between Between) (parent, value any) {
+	i := len(t.samples) - 1
+	for i > 0 && (t.samples[i].At > at || t.samples[i].orphan) {
+		i--
+	}
+	a := t.samples[i]
+	if i == len(t.samples)-1 {
+		return a.parent, a.Value
+	}
+
+	b := t.samples[i+1]
+	start := a.At
+	if b.At-a.At > pause && !b.rare {
+		start = b.At - firstStep
+	}
+	if at <= start || b.orphan || a.Teleports != b.Teleports || a.parent != b.parent {
+		return a.parent, a.Value
+	}
+	return a.parent, between(a.Value, b.Value, (at-start)/(b.At-start))
+}
