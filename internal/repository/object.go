@@ -294,7 +294,9 @@ func (o *Object) Store(f *do.Field, value []byte) {
 	if _, _, err := o.Instance.Apply(f.Number, o.Values[f.Slot]); err != nil {
 		o.s.Report(fmt.Errorf("repository: apply %s of %s: %w", f.Name, o.ID, err))
 	}
-	o.noteSample(f)
+	if o.trail.isOf(f) {
+		o.addSample()
+	}
 }
 
 // ObjectView is a copy of what a repository has of an object, for tests and tools.

@@ -235,7 +235,9 @@ func (o *Object) saveField(old []OldValue, f *do.Field, value []byte) []OldValue
 	old = slices.Grow(old, 1)[:len(old)+1]
 	x := &old[len(old)-1]
 	x.Field, x.Value, o.Values[f.Slot] = f, o.Values[f.Slot], append(x.Value[:0], value...)
-	o.noteSample(f)
+	if o.trail.isOf(f) {
+		o.addOwnSample()
+	}
 	return old
 }
 

@@ -12,6 +12,9 @@ import (
 // MaxRewind is for how long the values of a timed position are kept.
 const MaxRewind = 500 * time.Millisecond
 
+// burstTime is within how long two steps count as made at once.
+const burstTime = int64(time.Millisecond)
+
 // trail has the recent values of a timed position. It follows the saved value, whoever sets that, so a change that is
 // undone leaves no trace. stamp.go gives the values their times, and rewind.go searches them.
 type trail struct {
@@ -19,6 +22,10 @@ type trail struct {
 	saved sample
 	older []sample // ascending by time, and all before saved
 	known bool     // saved has been set
+
+	// Clients get only the last of several steps that are made at once, so the others are no part of the path. saved
+	// is such a step if another sample follows before this time.
+	burstEnds int64
 
 	stamping
 }
@@ -58,14 +65,15 @@ func (t *trail) isIn(m fields.Map) bool {
 	return has
 }
 
-// noteSample is told of each field whose Go value has just become the saved one.
-func (o *Object) noteSample(f *do.Field) {
-	if o.trail.isOf(f) {
-		o.addSample()
+// addOwnSample is addSample for a change that this process saves.
+func (o *Object) addOwnSample() {
+	o.addSample()
+	if a := o.s.running(); a != nil && a.steps && a.Object == o {
+		o.trail.burstEnds = o.s.now + burstTime
 	}
 }
 
-// addSample makes the Go value the newest sample. It replaces those of its time and later.
+// addSample is called when the Go value has become the saved one. It replaces the samples of its time and later.
 func (o *Object) addSample() {
 	t := o.trail
 	var at int64
@@ -73,7 +81,7 @@ func (o *Object) addSample() {
 		at = t.at.UnixNano()
 	}
 
-	if t.known && at > t.saved.at {
+	if t.known && at > t.saved.at && o.s.now >= t.burstEnds {
 		t.makeRoom(o.s.now)
 		t.older = append(t.older, t.saved)
 	} else {
@@ -81,6 +89,7 @@ func (o *Object) addSample() {
 	}
 
 	t.known = true
+	t.burstEnds = 0
 	t.saved.at = at
 	t.saved.in = o.At
 	t.saved.x, t.saved.y, _ = o.Instance.Position(t.field)
