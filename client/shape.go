@@ -6,13 +6,17 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/playback"
 )
 
 // shape says where a Go type has its position, and where that has the members that a Timeline reads.
 type shape struct {
-	field         *do.Field
-	index         []int
+	field    *do.Field // as the server declares it
+	declared *do.Field // as the Go type does, which may have fewer members
+	member   reflect.StructField
+	codec    *fields.Codec
+
 	at, teleports []int // nil: there is none
 	floats        []floatMember
 }
@@ -38,7 +42,20 @@ func (t *Timeline) shapeOf(object reflect.Type, f *do.Field) *shape {
 		return nil
 	}
 
-	s := &shape{field: f, index: position.Index}
+	own, err := do.Bind(reflect.New(object).Interface())
+	if err != nil {
+		return nil
+	}
+	declared := own.Object().Class().FieldByName(f.Name)
+	if declared == nil {
+		return nil
+	}
+	codec, err := fields.CodecOf(position.Type, declared.Type.Bare())
+	if err != nil {
+		return nil
+	}
+
+	s := &shape{field: f, declared: declared, member: position, codec: codec}
 	for _, m := range f.Type.Members() {
 		switch member, ok := position.Type.FieldByName(m.Name); {
 		case !ok: // the server's type is longer
@@ -55,9 +72,17 @@ func (t *Timeline) shapeOf(object reflect.Type, f *do.Field) *shape {
 	return s
 }
 
-// sample copies the position of a Go object.
-func (s *shape) sample(target any) playback.Sample {
-	position := reflect.ValueOf(target).Elem().FieldByIndex(s.index)
+// present returns the position that a Go object has.
+func (s *shape) present(target any) any {
+	return reflect.ValueOf(target).Elem().FieldByIndex(s.member.Index).Interface()
+}
+
+// sample decodes a position. The repository reports one that is malformed.
+func (s *shape) sample(encoded []byte) playback.Sample {
+	position := reflect.New(s.member.Type).Elem()
+	if encoded, err := s.declared.Reshape(s.field, encoded, nil); err == nil {
+		_, _ = s.codec.Decode(position.Addr().UnsafePointer(), encoded)
+	}
 	result := playback.Sample{Value: position.Interface(), Teleports: playback.Unmarked}
 
 	if s.at != nil {

@@ -147,7 +147,7 @@ func (t *Timeline) place(a *actor) (parent, value any) {
 		}
 		return parent, a.shown
 	case owned && a.shape.field.Keywords&(fields.OwnSend|fields.ClSend) != 0:
-		return a.record.At.Parent, a.shape.sample(a.target).Value
+		return a.record.At.Parent, a.shape.present(a.target)
 	}
 	return a.track.At(t.play.Now, a.shape.between)
 }
@@ -217,7 +217,7 @@ func (t *Timeline) start(o *repository.Object, f *do.Field, encoded []byte) {
 	}
 
 	a := &actor{record: o, target: target, shape: s, encoded: bytes.Clone(encoded)}
-	a.track = t.play.Enter(t.clock(), o.At.Parent, s.sample(target), t.launched(target))
+	a.track = t.play.Enter(t.clock(), o.At.Parent, s.sample(encoded), t.launched(target))
 	a.track.Data = a
 	t.actors[o.ID] = a
 	t.catchUp()
@@ -226,7 +226,7 @@ func (t *Timeline) start(o *repository.Object, f *do.Field, encoded []byte) {
 func (t *Timeline) update(c playback.Clock, a *actor, encoded []byte) {
 	if encoded != nil && !bytes.Equal(encoded, a.encoded) {
 		a.encoded = append(a.encoded[:0], encoded...)
-		t.play.Add(c, a.track, a.shape.sample(a.target))
+		t.play.Add(c, a.track, a.shape.sample(encoded))
 	}
 	a.track.Move(c, a.record.At.Parent)
 }
