@@ -1,6 +1,6 @@
 // test/conform/driver.ts
 import { ServerError, Smoother, connect } from "@otpd/client";
-import { predict } from "@otpd/client/predict";
+import { predict, timelineOf } from "@otpd/client/predict";
 
 // test/conform/json.ts
 function each(t, v, convert, trims = false) {
@@ -49,13 +49,330 @@ function toJSON(t, v) {
   }
 }
 
+// src/gauge.ts
+var period = 250;
+var periods = 16;
+var maxAges = 512;
+var ageSlack = 150;
+var firstReserve = 100;
+var maxReserve = 250;
+var maxDelay = 1e3;
+var Gauge = class {
+  /** The current period: the ages of its samples, and their longest interval. */
+  began = 0;
+  arrivals = [];
+  interval = 0;
+  /** One number for each past period, oldest first, and what counts of them. */
+  ages = [];
+  reserves = [];
+  usualAge;
+  usualReserve = firstReserve;
+  add(c, age, interval) {
+    if (this.arrivals.length && c.local - this.began >= period) this.endPeriod();
+    if (!this.arrivals.length) this.began = c.local;
+    if (this.arrivals.length < maxAges) this.arrivals.push(clamp(age, 0, c.roundTrip + ageSlack));
+    this.interval = Math.max(this.interval, interval);
+  }
+  /** How old a slow sample is when it arrives. */
+  age(c) {
+    return this.usualAge ?? c.roundTrip / 2;
+  }
+  delay(c) {
+    return Math.min(this.age(c) + this.usualReserve, maxDelay);
+  }
+  endPeriod() {
+    this.ages = [...this.ages, high(this.arrivals)].slice(-periods);
+    this.reserves = [...this.reserves, Math.min(2 * this.interval, maxReserve)].slice(-periods);
+    this.usualAge = high(this.ages);
+    this.usualReserve = high(this.reserves);
+    this.arrivals = [];
+    this.interval = 0;
+  }
+};
+function high(numbers) {
+  return [...numbers].sort((a, b) => b - a)[numbers.length >> 3];
+}
+function clamp(n, min, max) {
+  return Math.min(Math.max(n, min), max);
+}
+
+// src/track.ts
+var pause = 250;
+var firstStep = 50;
+var rareFrom = 240;
+var rareTo = 1250;
+var rareLag = 1.5;
+var boarding = 16;
+var parentSlack = 200;
+var maxSamples = 256;
+var entrySlack = 100;
+var longestFlight = 2e3;
+var mergeTime = 100;
+var unmarked = -1;
+var Track = class {
+  /** @param parent the last that the server has named. */
+  constructor(key, parent) {
+    this.key = key;
+    this.parent = parent;
+  }
+  key;
+  parent;
+  /** The object has left, and that was drawn. */
+  left = false;
+  ended = false;
+  /** Ascending by time; the first is no orphan. Empty while there is only a flight. */
+  samples = [];
+  gaps = [0, 0, 0];
+  /** How much later than the others it is drawn; negative for the player's own projectile. */
+  lag = 0;
+  /** The local time at which the parent changed, or orphans began. */
+  changed = 0;
+  flight;
+  get newest() {
+    return this.samples.at(-1);
+  }
+  /** It is a projectile whose object has not entered. */
+  get unmatched() {
+    return !this.samples.length;
+  }
+  /** The time between samples without losses and stops, or 0 if that is unknown. */
+  get interval() {
+    return Math.min(...this.gaps);
+  }
+  launch(c, path, used) {
+    const expires = c.local + longestFlight;
+    this.flight = { path, used, parent: this.parent, launched: c.local, expires, start: 0, age: 0, merged: 0 };
+  }
+  begin(now, parent, s) {
+    this.parent = parent;
+    this.samples = [{ ...s, parent, orphan: false, rare: false }];
+    if (!this.flight) return;
+    this.lag = Math.min(0, now - s.at - this.flight.age);
+    this.flight.start = now - this.lag - this.flight.age;
+  }
+  add(c, now, s) {
+    this.endWait(c);
+    const { samples, newest: last } = this;
+    const next = { ...last, ...s, at: Math.max(s.at, last.at) };
+    const jumps = s.teleports - last.teleports & 255;
+    if (jumps) next.parent = this.parent;
+    if (jumps >= boarding && this.parent === last.parent) {
+      next.orphan = true;
+      this.changed = c.local;
+    }
+    const stepped = next.at > last.at && !jumps;
+    if (stepped) {
+      this.noteGap(next.at - last.at);
+      next.rare = this.interval > rareFrom;
+    }
+    if (now - this.lag > last.at && this.lag >= 0) {
+      this.lag = stepped && next.rare ? now - last.at : Math.min(this.lag, this.wantedLag);
+    }
+    if (next.at === last.at && next.orphan === last.orphan) samples.pop();
+    samples.push(next);
+    while (samples.length > 2 && !samples[1].orphan) {
+      if (samples.length <= maxSamples && samples[1].at >= now - this.lag) break;
+      samples.shift();
+    }
+  }
+  /** Takes in the object's parent, which travels apart from its positions. */
+  move(c, parent) {
+    if (parent === this.parent) return;
+    this.parent = parent;
+    this.changed = c.local;
+    if (this.newest.orphan || this.newest.teleports === unmarked) this.adopt();
+  }
+  /** Keeps only the newest position, because the server's clock was set back. */
+  forgetTimes() {
+    if (this.unmatched) return;
+    this.samples = [{ ...this.newest, at: 0, orphan: false }];
+    this.flight = void 0;
+  }
+  advance(c, now, elapsed) {
+    if (this.unmatched) return this.flyAlone(c, this.flight);
+    this.endWait(c);
+    this.lag += clamp(this.wantedLag - this.lag, -elapsed, elapsed / 2);
+    if (this.flight) this.merge(this.flight, now, elapsed);
+  }
+  /** What to draw in the frame whose time is now. */
+  at(now, between) {
+    const f = this.flight;
+    if (f && this.unmatched) return [this.parent, f.path(f.age)];
+    const [parent, value] = this.onPath(now - this.lag, between);
+    return [parent, f?.parent === parent ? between(f.path(f.age), value, f.merged) : value];
+  }
+  /** Follows the rule by which the server rewinds, except between rare samples. */
+  onPath(at, between) {
+    const { samples } = this;
+    let i = samples.length - 1;
+    while (i > 0 && (samples[i].at > at || samples[i].orphan)) i--;
+    const a = samples[i];
+    const b = samples[i + 1];
+    if (!b || b.orphan || a.teleports !== b.teleports || a.parent !== b.parent) return [a.parent, a.value];
+    const start = b.at - a.at > pause && !b.rare ? b.at - firstStep : a.at;
+    return [a.parent, at <= start ? a.value : between(a.value, b.value, (at - start) / (b.at - start))];
+  }
+  noteGap(gap) {
+    const stopped = gap > Math.max(rareTo, 2.5 * Math.min(this.interval, rareTo));
+    this.gaps.shift();
+    this.gaps.push(stopped ? 0 : gap);
+  }
+  get wantedLag() {
+    return this.interval > rareFrom ? rareLag * this.interval : 0;
+  }
+  /** Gives the present parent to the newest sample and all orphans. */
+  adopt() {
+    this.newest.parent = this.parent;
+    for (let i = this.samples.length - 1; this.samples[i].orphan; i--) {
+      Object.assign(this.samples[i], { parent: this.parent, orphan: false });
+    }
+  }
+  endWait(c) {
+    if (c.local - this.changed > 3 * c.roundTrip + parentSlack) this.adopt();
+  }
+  flyAlone(c, f) {
+    if (f.used()) f.expires = Math.min(f.expires, c.local + 2 * c.roundTrip + entrySlack);
+    f.age = c.local - f.launched;
+    this.ended = c.local > f.expires;
+  }
+  /** Fades to the server's path, once that is known as far as the projectile has flown, or has ended. */
+  merge(f, now, elapsed) {
+    f.age = Math.max(f.age, now - this.lag - f.start);
+    const known = this.newest.at;
+    if (f.merged > 0 || this.left || known >= now - this.lag || known < now) f.merged += elapsed / mergeTime;
+    if (f.merged >= 1) this.flight = void 0;
+  }
+};
+
+// src/playback.ts
+var slewTime = 400;
+var minSlew = 0.02;
+var maxSlew = 0.5;
+var clockJump = 1e3;
+var longestFrame = 100;
+var neglect = 2e3;
+var Playback = class {
+  now = 0;
+  delay = 0;
+  /** What is drawn, in the order of appearance. */
+  tracks = [];
+  started = false;
+  local = 0;
+  keys = 0;
+  gauge = new Gauge();
+  queue = [];
+  /** They have entered, and wait in the queue. */
+  coming = [];
+  advance(c) {
+    const elapsed = c.local - this.local;
+    const before = this.now;
+    this.advanceTime(c, elapsed);
+    const previous = Math.max(before, this.now - longestFrame);
+    for (let n = this.queue.length; n > 0 && this.queue.length; n--) {
+      const next = this.queue[0];
+      if ((next.at > this.now || next.after > previous) && !this.overdue(c)) break;
+      this.queue.shift();
+      next.run();
+    }
+    for (const t of this.tracks) t.advance(c, this.now, elapsed);
+    this.tracks = this.tracks.filter((t) => !t.ended);
+  }
+  /** Whether the game has stopped drawing. The caller then calls `advance`, which bounds the queue. */
+  overdue(c) {
+    return this.queue.length > 0 && c.local - this.queue[0].queued > neglect;
+  }
+  later(c, run, after = 0) {
+    this.queue.push({ at: this.moment(c), after, queued: c.local, run });
+  }
+  /** Starts the track of an object, or continues the one that `launch` has returned for it. */
+  enter(c, parent, s, launched) {
+    const t = launched ?? new Track(++this.keys, parent);
+    t.begin(this.now, parent, this.dated(c, s));
+    if (launched) return t;
+    this.coming.push(t);
+    this.later(c, () => this.tracks.push(this.coming.shift()));
+    return t;
+  }
+  add(c, t, sample) {
+    const s = this.dated(c, sample);
+    const gap = s.at - t.newest.at;
+    t.add(c, this.now, s);
+    if (gap > 0 && gap <= rareFrom && t.interval > 0) this.gauge.add(c, c.server - s.at, t.interval);
+  }
+  /** Ends a track, once its last position has been drawn. */
+  leave(c, t) {
+    t.left = true;
+    this.later(c, () => t.ended = true, t.newest.at);
+  }
+  /** Draws a projectile before the server has made it. `used` says whether the server has used its input. */
+  launch(c, parent, path, used) {
+    if (!this.started) this.advanceTime(c, 0);
+    const t = new Track(++this.keys, parent);
+    t.launch(c, path, used);
+    this.tracks.push(t);
+    return t;
+  }
+  advanceTime(c, elapsed) {
+    const wanted = c.server - this.gauge.delay(c);
+    const off = wanted - (this.now + elapsed);
+    if (this.started && Math.abs(off) <= clockJump) {
+      const limit = elapsed * clamp(Math.abs(off) / slewTime, minSlew, maxSlew);
+      this.now += elapsed + clamp(off, -limit, limit);
+    } else {
+      if (this.started && off < 0) this.forgetTimes();
+      this.now = wanted;
+    }
+    this.started = true;
+    this.local = c.local;
+    this.delay = c.server - this.now;
+  }
+  /** Makes everything due, because the server's clock was set back. */
+  forgetTimes() {
+    for (const cue of this.queue) Object.assign(cue, { at: 0, after: 0 });
+    for (const t of [...this.tracks, ...this.coming]) t.forgetTimes();
+  }
+  /** Estimates when the server has sent what arrives now. It errs on the early side. */
+  moment(c) {
+    return c.server - this.gauge.age(c);
+  }
+  /** Gives a sample without a credible time that of its arrival. */
+  dated(c, s) {
+    return s.at > 0 && s.at <= c.server + clockJump ? s : { ...s, at: this.moment(c) };
+  }
+};
+
+// test/conform/playback.ts
+function replay(cues) {
+  const p = new Playback();
+  const frames = [];
+  let track;
+  let launched;
+  let ran = 0;
+  for (const c of cues) {
+    const sample = { at: c.at, teleports: c.teleports, value: c.x };
+    const parent = String(c.parent);
+    if (c.do === "launch") launched = p.launch(c, parent, (age) => age, () => true);
+    else if (c.do === "enter") [track, launched] = [p.enter(c, parent, sample, launched), void 0];
+    else if (c.do === "add") p.add(c, track, sample);
+    else if (c.do === "move") track.move(c, parent);
+    else if (c.do === "leave") p.leave(c, track);
+    else if (c.do === "later") p.later(c, () => ran++);
+    else {
+      p.advance(c);
+      const drawn = p.tracks.flatMap((t) => [t.key, ...t.at(p.now, (a, b, f) => a + (b - a) * f)]);
+      frames.push([p.now, ran, ...drawn.map(Number)]);
+    }
+  }
+  return frames;
+}
+
 // test/conform/driver.ts
 async function play(url, setup) {
   const schema = await (await fetch(new URL("schema.json", url.replace(/^ws/, "http")))).json();
   const socket = new WebSocket(url);
   const driver = new Driver(schema, setup, (m) => socket.readyState === WebSocket.OPEN && socket.send(JSON.stringify(m)));
   return new Promise((resolve, reject) => {
-    const can = ["cancel", "patient", "send-rate", "draw", "visit"];
+    const can = ["cancel", "patient", "send-rate", "draw", "visit", "timeline"];
     if (setup.carrier === "webtransport") can.push("udp");
     socket.onopen = () => socket.send(JSON.stringify({ can }));
     socket.onmessage = (m) => {
@@ -82,6 +399,7 @@ var Driver = class {
   connected;
   interests = /* @__PURE__ */ new Map();
   predicted;
+  bow;
   failLogin = false;
   calls = new AbortController();
   client = new AbortController();
@@ -154,6 +472,18 @@ var Driver = class {
         return this.run({ ...c, do: "predicted" });
       case "predicted":
         return { X: this.predicted.predictor.value.X, used: this.predicted.kart.Ride.Input, corrections: this.predicted.corrections };
+      case "playback":
+        return replay(c.cues);
+      case "drawn": {
+        const timeline = timelineOf(this.world);
+        if (c.advance) timeline.advance();
+        const all = ["Archer", "Arrow"].flatMap((type) => timeline.draw(type, "Stance"));
+        return all.map((d) => ({ id: d.object?.id, parent: d.parent, X: d.position.X }));
+      }
+      case "shoot":
+        this.bow ??= predict(this.world, this.find(c.id), "Stance", (stance) => stance, { ease: 36e5 });
+        this.bow.input({});
+        return this.bow.launch("Arrow", () => ({ X: -1, Y: 0 }));
       case "smooth": {
         const smoother = new Smoother((a, b, f) => a + (b - a) * f);
         c.samples.forEach(([at, v], i) => i ? smoother.add(at, v) : smoother.set(at, v));
@@ -212,6 +542,11 @@ var Driver = class {
         [`${f.name}Entry`]: (o, key, now, old) => say({ saw: "entry", id: o.id, field: f.name, key, value: json(now), old: json(old) })
       });
     }
+    world.on("Archer", {
+      Shout(o, value) {
+        timelineOf(world).later(() => say({ saw: "event", id: o.id, field: "Shout", value }));
+      }
+    });
     world.on("Avatar", {
       Ask(o, value) {
         say({ saw: "event", id: o.id, field: "Ask", value });

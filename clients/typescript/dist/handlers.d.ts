@@ -1,5 +1,10 @@
 import type { Entry } from './entry.js';
 export declare class Listeners {
+    /**
+     * The timeline. It learns of an entry after the game's handlers, and of a leave before them. So what those give to
+     * `later` surrounds all frames that show the object.
+     */
+    observer?: (e: Entry, what: string) => void;
     /** By class. The lists are replaced, not changed, because handlers may add and remove handlers. */
     private lists;
     /** Returns a function that removes them again. */

@@ -1,5 +1,10 @@
 import type { Game, Thing } from './schema.js';
 import type { Session } from './world.js';
+export { timelineOf, type Drawn, type Timeline } from './timeline.js';
+/** An input without the member that a timeline fills in. */
+type Unseen<T> = T extends {
+    Seen: Date;
+} ? Omit<T, 'Seen'> : never;
 /** The type of one input of an object. */
 export type InputOf<O> = {
     [K in keyof O]-?: NonNullable<O[K]> extends {
@@ -14,9 +19,12 @@ type Predictable<O> = {
     } ? K : never;
 }[keyof O & string];
 export interface PredictOptions<V> {
-    /** The value at f, from 0 to 1, on the way from a to b, as for a Smoother. Without it `shown` is `value`. */
+    /**
+     * The value at f, from 0 to 1, on the way from a to b, as for a Smoother. Without it `shown` is `value`,
+     * unless the field is a position and the world has a timeline.
+     */
     between?(a: V, b: V, f: number): V;
-    /** How many milliseconds `shown` takes to follow a correction. The default is 100. */
+    /** How many milliseconds `shown` takes to follow a correction. The default is 100. A teleport takes none. */
     ease?: number;
     /** A value of the server has changed the prediction. The member Input and Dates are not compared, because only the server sets them. */
     corrected?(from: V, to: V): void;
@@ -64,6 +72,8 @@ export declare class Predictor<V, T> {
     private wrong;
     private correctedAt;
     private warned;
+    /** The timeline's `between`. */
+    private usual?;
     /**
      * How many inputs the rate allows now. Call it in each frame. A game need not use them: while nothing is pressed and nothing moves, it can
      * send no input, and then the next one is due at once. It is 0 while the inputs of a second are unconfirmed, and when the object has left
@@ -73,12 +83,26 @@ export declare class Predictor<V, T> {
     /**
      * Sends an input and applies it. It throws, and changes nothing, if the input is outside of its limits, if the object has left or is not
      * owned, or if the inputs of a whole second are unconfirmed.
+     *
+     * If the input's type has a member Seen and you leave it out, it is the time that the timeline draws.
      */
-    input(input: T): void;
+    input(given: T | Unseen<T>): void;
+    /**
+     * Shows the projectile of the last input at once: the timeline draws it among the objects of that class. `flight`
+     * returns its position at an age in milliseconds, below the parent of the predicted object. It becomes the server's
+     * object whose field Origin names that input, or disappears if the server makes none.
+     */
+    launch(type: string, flight: (age: number) => {
+        X: number;
+        Y: number;
+    }): void;
     /** The predicted value: the server's, after all inputs that the server has not used yet. */
     get value(): V;
     /** The value to draw. It moves evenly between steps, and follows corrections within `ease`. */
     get shown(): V;
+    private get between();
+    private get timeline();
+    private withSeen;
     private get room();
     /** How many new inputs a packet has. */
     private get packetSize();
@@ -96,4 +120,3 @@ export declare class Predictor<V, T> {
     /** Takes in the server's newest value, and returns the time. */
     private reconcile;
 }
-export {};

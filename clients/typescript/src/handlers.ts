@@ -4,6 +4,11 @@ import type { Entry } from './entry.js'
 import { run } from './errors.js'
 
 export class Listeners {
+  /**
+   * The timeline. It learns of an entry after the game's handlers, and of a leave before them. So what those give to
+   * `later` surrounds all frames that show the object.
+   */
+  observer?: (e: Entry, what: string) => void
   /** By class. The lists are replaced, not changed, because handlers may add and remove handlers. */
   private lists = new Map<string, { handlers: any }[]>()
 
@@ -23,9 +28,11 @@ export class Listeners {
   }
 
   tell(e: Entry, what: string, ...args: any[]): void {
+    if (what !== 'enter') this.observer?.(e, what)
     // The list is made first, because handlers that are added meanwhile get their `enter` from `on`. And a handler may close the world,
     // after which the others must hear nothing but `leave`.
     for (const x of this.all(e)) if (e.o.here || what === 'leave') run(() => x.handlers[what]?.(e.o, ...args))
+    if (what === 'enter') this.observer?.(e, what)
   }
 
   private all(e: Entry): { handlers: any }[] {

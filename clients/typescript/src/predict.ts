@@ -1,9 +1,16 @@
 // Client-side prediction with server reconciliation. See docs/games/prediction.md.
 //
-// This is a module of its own, which only games with inputs load. It imports nothing but types, so a page can have it at any address.
+// This is a module of its own, which only games with inputs or a timeline load. It imports nothing but types from the
+// main module, so a page can have it at any address.
 
 import type { Field, Game, Thing } from './schema.js'
+import { timelineOf, type Timeline } from './timeline.js'
 import type { Session } from './world.js'
+
+export { timelineOf, type Drawn, type Timeline } from './timeline.js'
+
+/** An input without the member that a timeline fills in. */
+type Unseen<T> = T extends { Seen: Date } ? Omit<T, 'Seen'> : never
 
 /** The type of one input of an object. */
 export type InputOf<O> = { [K in keyof O]-?: NonNullable<O[K]> extends { First: number; Inputs: ReadonlyArray<infer T> } ? T : never }[keyof O]
@@ -12,9 +19,12 @@ export type InputOf<O> = { [K in keyof O]-?: NonNullable<O[K]> extends { First: 
 type Predictable<O> = { [K in keyof O & string]-?: NonNullable<O[K]> extends { Input: number } ? K : never }[keyof O & string]
 
 export interface PredictOptions<V> {
-  /** The value at f, from 0 to 1, on the way from a to b, as for a Smoother. Without it `shown` is `value`. */
+  /**
+   * The value at f, from 0 to 1, on the way from a to b, as for a Smoother. Without it `shown` is `value`,
+   * unless the field is a position and the world has a timeline.
+   */
   between?(a: V, b: V, f: number): V
-  /** How many milliseconds `shown` takes to follow a correction. The default is 100. */
+  /** How many milliseconds `shown` takes to follow a correction. The default is 100. A teleport takes none. */
   ease?: number
   /** A value of the server has changed the prediction. The member Input and Dates are not compared, because only the server sets them. */
   corrected?(from: V, to: V): void
@@ -78,6 +88,8 @@ export class Predictor<V, T> {
   private wrong: [V, V]
   private correctedAt = -Infinity
   private warned = false
+  /** The timeline's `between`. */
+  private usual?: (a: V, b: V, f: number) => V
 
   /** @internal */
   constructor(private world: Session<any>, private o: any, field: string, private step: (value: V, input: T) => Partial<V>, private options: PredictOptions<V>) {
@@ -109,9 +121,12 @@ export class Predictor<V, T> {
   /**
    * Sends an input and applies it. It throws, and changes nothing, if the input is outside of its limits, if the object has left or is not
    * owned, or if the inputs of a whole second are unconfirmed.
+   *
+   * If the input's type has a member Seen and you leave it out, it is the time that the timeline draws.
    */
-  input(input: T): void {
+  input(given: T | Unseen<T>): void {
     const now = this.reconcile()
+    const input = this.withSeen(given)
     if (this.room <= 0) throw new RangeError('Too many inputs are unconfirmed. Send no more than due() allows.')
     const rounded: T = this.world.round(this.o, this.stick, { First: 0, Inputs: [input] }).Inputs[0]
     const value = this.apply(this.ends[1], rounded)
@@ -120,6 +135,16 @@ export class Predictor<V, T> {
     this.ends = [this.ends[1], value]
     if (this.eased(now) < 1) this.wrong = [this.wrong[1], this.apply(this.wrong[1], rounded)]
     this.credit = Math.max(0, this.credit - 1)
+  }
+
+  /**
+   * Shows the projectile of the last input at once: the timeline draws it among the objects of that class. `flight`
+   * returns its position at an age in milliseconds, below the parent of the predicted object. It becomes the server's
+   * object whose field Origin names that input, or disappears if the server makes none.
+   */
+  launch(type: string, flight: (age: number) => { X: number; Y: number }): void {
+    const { o, last, body } = this
+    timelineOf(this.world).launch(type, o, last, flight, () => ((o[body.name]?.Input - last) | 0) >= 0)
   }
 
   /** The predicted value: the server's, after all inputs that the server has not used yet. */
@@ -133,7 +158,22 @@ export class Predictor<V, T> {
     const now = this.reconcile()
     const [a, b] = this.blend(now)
     const f = this.credit + this.stepsUntil(now)
-    return f < 1 && this.options.between ? this.options.between(a, b, f) : b
+    return f < 1 && this.between && !teleported(a, b) ? this.between(a, b, f) : b
+  }
+
+  private get between(): PredictOptions<V>['between'] {
+    return this.options.between?.bind(this.options) ?? this.usual
+  }
+
+  private get timeline(): Timeline | undefined {
+    return this.world.timeline as Timeline | undefined
+  }
+
+  private withSeen(input: any): T {
+    if (!this.timeline || input?.Seen) return input
+
+    const { Inputs } = this.stick.type!.of as any
+    return Inputs.of.of?.Seen?.is === 'time' ? { ...input, Seen: new Date(this.timeline.now) } : input
   }
 
   private get room(): number {
@@ -185,19 +225,20 @@ export class Predictor<V, T> {
 
   /** How much of the last correction is shown, from 0 to 1. */
   private eased(now: number): number {
-    const { ease = 100, between } = this.options
-    return between && ease > 0 ? Math.min(1, (now - this.correctedAt) / ease) : 1
+    const { ease = 100 } = this.options
+    return this.between && ease > 0 ? Math.min(1, (now - this.correctedAt) / ease) : 1
   }
 
   /** The two ends of the last step as they are shown. */
   private blend(now: number): [V, V] {
     const f = this.eased(now)
-    return f < 1 ? (this.ends.map((v, i) => this.options.between!(this.wrong[i]!, v, f)) as [V, V]) : this.ends
+    return f < 1 ? (this.ends.map((v, i) => this.between!(this.wrong[i]!, v, f)) as [V, V]) : this.ends
   }
 
   /** Takes in the server's newest value, and returns the time. */
   private reconcile(): number {
     const now = performance.now()
+    this.usual ??= this.timeline?.join(this.o, this)
     const truth = this.o[this.body.name]
     if (!truth || !this.o.here) return now
     if (!this.o.owned && this.unused.length) [this.unused, this.last] = [[], truth.Input] // the server refuses a former owner's inputs
@@ -214,11 +255,15 @@ export class Predictor<V, T> {
       return now
     }
     this.wrong = this.blend(now)
-    this.correctedAt = now
+    this.correctedAt = teleported(from, to) ? -Infinity : now
     this.ends = ends
     this.options.corrected?.(from, to)
     return now
   }
+}
+
+function teleported(a: any, b: any): boolean {
+  return typeof a.Teleports === 'number' && a.Teleports !== b.Teleports
 }
 
 /** Whether two members are the same. NaN equals itself. */

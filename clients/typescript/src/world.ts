@@ -3,6 +3,7 @@
 import { Calls, callTimeout } from './calls.js'
 import { Classes } from './classes.js'
 import { Writer, unhex, type Reader } from './codec.js'
+import type { Entry, Kind } from './entry.js'
 import { ServerError, run } from './errors.js'
 import { encode } from './fields.js'
 import { F } from './frames.js'
@@ -34,6 +35,8 @@ export interface Options<G extends Game = Game> extends OptionsFor<World<G>> {}
 export class Session<G extends Game = Game> {
   /** Resolves with the reason when the world is closed for good: no other session follows. */
   readonly closed: Promise<ServerError>
+  /** @internal The Timeline, once the game has asked for it. */
+  timeline?: unknown
 
   private line: Line
   private life: Life
@@ -196,6 +199,22 @@ export class Session<G extends Game = Game> {
   /** @internal The same: a value as the server will read it. */
   round(o: Thing, f: Field, v: unknown): any {
     return checked(f.type!, f.longer ? filled(f.type!, v, undefined) : v, `${o.type}.${f.name}`)
+  }
+
+  /** @internal For the timeline: see Listeners.observer. The objects that are here enter now. */
+  observe(observer: (e: Entry, what: string) => void): void {
+    this.listeners.observer = observer
+    for (const e of this.view.objects.values()) observer(e, 'enter')
+  }
+
+  /** @internal */
+  kindOf(type: string): Kind | undefined {
+    return this.classes.named(type)
+  }
+
+  /** @internal Reports what a function of the game throws. */
+  runHandler(fn: () => void): void {
+    run(fn)
   }
 
   /** Ends the session, and starts no other. All objects leave, and what waits for an answer fails. */

@@ -1,8 +1,9 @@
 // The conformance driver (docs/games/writing-a-client.md). It uses the library as a game does, by its public API alone.
 
 import { ServerError, Smoother, connect, type Carrier, type Field, type Interest, type Schema, type Thing, type Type, type World } from '@otpd/client'
-import { predict, type Predictor } from '@otpd/client/predict'
+import { predict, timelineOf, type Predictor } from '@otpd/client/predict'
 import { fromJSON, toJSON, type Json } from './json.js'
+import { replay, type Cue } from './playback.js'
 
 type Command = { n: number } & (
   | { do: 'connect'; addresses: string[]; version: string; login: boolean; any: boolean }
@@ -16,6 +17,9 @@ type Command = { n: number } & (
   | { do: 'predict'; id: string; rate?: number }
   | { do: 'predicted' | 'frame'; id: string }
   | { do: 'input'; id: string; inputs: Pedal[] }
+  | { do: 'playback'; cues: Cue[] }
+  | { do: 'drawn'; advance: boolean }
+  | { do: 'shoot'; id: string }
   | { do: 'allow'; id: string; field: string }
   | { do: 'smooth'; samples: [number, number][]; at: number[] }
   | { do: 'draw'; events: [number, number?][]; fixed: boolean }
@@ -27,6 +31,8 @@ type Some = Thing & Record<string, any>
 type Pedal = { X: number }
 type Ride = { X: number; Y: number; At: Date; Input: number }
 type Kart = Thing & { Pedal: { First: number; Inputs: Pedal[] }; Ride: Ride }
+type Shot = { Seen: Date }
+type Archer = Thing & { Shot: { First: number; Inputs: Shot[] }; Stance: Ride }
 
 export interface Setup {
   carrier: Carrier
@@ -40,7 +46,7 @@ export async function play(url: string, setup: Setup): Promise<boolean> {
   const socket = new WebSocket(url)
   const driver = new Driver(schema, setup, m => socket.readyState === WebSocket.OPEN && socket.send(JSON.stringify(m)))
   return new Promise<boolean>((resolve, reject) => {
-    const can = ['cancel', 'patient', 'send-rate', 'draw', 'visit']
+    const can = ['cancel', 'patient', 'send-rate', 'draw', 'visit', 'timeline']
     if (setup.carrier === 'webtransport') can.push('udp')
     socket.onopen = () => socket.send(JSON.stringify({ can }))
     socket.onmessage = m => {
@@ -62,6 +68,7 @@ class Driver {
   private connected?: World
   private interests = new Map<string, Interest>()
   private predicted?: { kart: Kart; predictor: Predictor<Ride, Pedal>; corrections: number }
+  private bow?: Predictor<Ride, Shot>
   private failLogin = false
   private calls = new AbortController()
   private client = new AbortController()
@@ -129,6 +136,17 @@ class Driver {
         this.predicted!.predictor.due()
         return this.run({ ...c, do: 'predicted' })
       case 'predicted': return { X: this.predicted!.predictor.value.X, used: this.predicted!.kart.Ride.Input, corrections: this.predicted!.corrections }
+      case 'playback': return replay(c.cues)
+      case 'drawn': {
+        const timeline = timelineOf(this.world)
+        if (c.advance) timeline.advance()
+        const all = ['Archer', 'Arrow'].flatMap(type => timeline.draw(type, 'Stance'))
+        return all.map(d => ({ id: d.object?.id, parent: d.parent, X: d.position.X }))
+      }
+      case 'shoot':
+        this.bow ??= predict(this.world, this.find(c.id) as Archer, 'Stance', stance => stance, { ease: 3600e3 })
+        this.bow.input({})
+        return this.bow.launch('Arrow', () => ({ X: -1, Y: 0 }))
       case 'smooth': {
         const smoother = new Smoother<number>((a, b, f) => a + (b - a) * f)
         c.samples.forEach(([at, v], i) => (i ? smoother.add(at, v) : smoother.set(at, v)))
@@ -189,6 +207,11 @@ class Driver {
         [`${f.name}Entry`]: (o: Thing, key: unknown, now: unknown, old: unknown) => say({ saw: 'entry', id: o.id, field: f.name, key, value: json(now), old: json(old) }),
       })
     }
+    world.on('Archer', {
+      Shout(o: Thing, value: unknown) {
+        timelineOf(world).later(() => say({ saw: 'event', id: o.id, field: 'Shout', value }))
+      },
+    })
     world.on('Avatar', {
       Ask(o: Thing, value: unknown) {
         say({ saw: 'event', id: o.id, field: 'Ask', value })

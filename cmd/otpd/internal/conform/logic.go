@@ -224,6 +224,7 @@ func serverRegistry(schema string, l *logic) (*do.Registry, error) {
 		r.Behave(func() *boardUD { return &boardUD{logic: l} }),
 		r.Behave(func() *avatarAI { return &avatarAI{logic: l} }),
 		r.Behave(func() *bellAI { return &bellAI{logic: l} }),
+		r.Behave(func() *archerAI { return new(archerAI) }),
 		r.Behave(func() *kartAI { return &kartAI{logic: l} }),
 		r.Behave(func() *gongAI { return &gongAI{logic: l} }),
 	)

@@ -313,6 +313,7 @@ func (o object) entry(field string, v json.RawMessage) string {
 }
 
 // reported are the classes whose handlers a driver must report. Reports about others are ignored.
+// The exception is Archer.Shout, which a driver with a timeline reports.
 var reported = []string{"Avatar", "Bell", "Gong", "Board"}
 
 // clientSaw takes a report from the driver.
@@ -339,7 +340,7 @@ func (p *play) clientSaw(r report) {
 	switch {
 	case r.Saw == "entry" && f != nil && f.Type.HasEntries():
 		p.client.add(o.name, entryChange(f, r))
-	case o.class != nil && !slices.Contains(reported, o.class.Name()):
+	case o.class != nil && !slices.Contains(reported, o.class.Name()) && r.Field != "Shout":
 	case r.Field == "":
 		p.client.add(o.name, r.Saw)
 	case f != nil && f.Keywords.Has(fields.Latest):

@@ -37,6 +37,7 @@ var verbs = map[string]verb{
 	"client allow":      {args: 2, ask: withField("allow")},
 	"client predict":    {args: 1, ask: (*play).predict},
 	"client input":      {args: 2, ask: (*play).input},
+	"client shoot":      {args: 1, ask: (*play).shoot},
 
 	"game create":    {args: 3, do: (*play).gameCreate},
 	"game set":       {args: 2, do: withObject(gameSet)},
@@ -93,6 +94,9 @@ var verbs = map[string]verb{
 	"smooth":  {args: 2, do: (*play).smooth},
 	"small":   {args: 2, do: (*play).small},
 	"walk":    {args: 2, do: (*play).walk},
+
+	"playback": {args: 1, do: (*play).playback},
+	"draws":    {do: (*play).draws},
 }
 
 // location parses PARENT/ZONE.

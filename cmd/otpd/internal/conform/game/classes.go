@@ -195,7 +195,7 @@ func Register(r *do.Registry) error {
 	return errors.Join(
 		r.Class(Land{}), r.Class(Street{}), r.Class(House{}), r.Class(Avatar{}), r.Class(Bell{}), r.Class(Gong{}), r.Class(Sample{}),
 		r.Class(Chest{}), r.Class(Kart{}), r.Class(Dungeon{}), r.Class(Hero{}),
-		r.Class(Walker{}), r.Class(Plaza{}), r.Class(Thief{}), r.Class(Guard{}),
+		r.Class(Walker{}), r.Class(Plaza{}), r.Class(Thief{}), r.Class(Guard{}), r.Class(Archer{}), r.Class(Arrow{}),
 		r.UberDOG(GateID(), Gate{}, true), r.UberDOG(BoardID(), Board{}, false),
 	)
 }

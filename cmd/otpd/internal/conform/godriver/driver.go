@@ -63,6 +63,9 @@ type command struct {
 	At      []float64
 	Events  [][]float64
 	Fixed   bool
+
+	Cues    []game.Cue
+	Advance bool
 }
 
 type message = map[string]any
@@ -82,6 +85,7 @@ type driver struct {
 	interests map[string]client.Interest
 	calls     []context.CancelFunc
 	predictor *predictor
+	bow       *client.Predictor[game.Stance, game.Shot]
 	unsent    error // why the library has not sent the last set
 }
 
@@ -101,7 +105,7 @@ func play(ctx context.Context, url string, carrier client.Carrier) (more bool, e
 	if carrier == client.QUIC {
 		can = append(can, "udp")
 	}
-	d.say(message{"can": append(can, "send-rate", "draw", "visit")})
+	d.say(message{"can": append(can, "send-rate", "draw", "visit", "timeline")})
 	for {
 		var c command
 		switch err := wsjson.Read(ctx, ws, &c); {
@@ -151,6 +155,8 @@ func (d *driver) start(c command) {
 		d.answer(c, smooth(c), nil)
 	case c.Do == "draw":
 		d.answer(c, draw(c), nil)
+	case c.Do == "playback":
+		d.answer(c, game.Replay(c.Cues), nil)
 	case r == nil && c.Do == "view":
 		d.answer(c, nil, nil)
 	case r == nil:
@@ -254,6 +260,10 @@ func (d *driver) act(r *client.Repository, c command) (any, error) {
 		return view(r), nil
 	case "predict", "input", "predicted", "frame":
 		return d.predict(r, c)
+	case "drawn":
+		return drawn(r.Timeline(), c.Advance), nil
+	case "shoot":
+		return nil, d.shoot(r, c)
 	case "disconnect":
 		r.Goodbye()
 		return nil, nil

@@ -113,6 +113,7 @@ func behave[T any, P interface {
 
 func (d *driver) registry() (*do.Registry, error) {
 	r, err := game.Registry()
+	err = errors.Join(err, behave[archer](d, r))
 	return r, errors.Join(err, behave[avatar](d, r), behave[bell](d, r), behave[gong](d, r), behave[board](d, r), behave[chest](d, r))
 }
 
@@ -123,6 +124,7 @@ func objects(r *client.Repository) map[do.ID]any {
 		collect[game.Land], collect[game.Street], collect[game.House], collect[game.Avatar], collect[game.Lamp], collect[game.Sample],
 		collect[game.Chest], collect[game.Crate], collect[game.Kart], collect[game.Dungeon], collect[game.Hero],
 		collect[game.Walker], collect[game.Plaza], collect[game.Thief], collect[game.Guard],
+		collect[game.Archer], collect[game.Arrow],
 		collect[game.Bell], collect[game.Gong], // a gong is found as a bell first
 	} {
 		add(r, all)

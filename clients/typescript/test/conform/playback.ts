@@ -1,0 +1,33 @@
+// The command playback, which drives the core of the timeline with the suite's clock.
+
+import type { Reading } from '../../src/gauge.js'
+import { Playback } from '../../src/playback.js'
+import type { Track } from '../../src/track.js'
+
+export type Cue = Reading & { do: string; at: number; x: number; teleports: number; parent: number }
+
+export function replay(cues: Cue[]): number[][] {
+  const p = new Playback()
+  const frames = []
+  let track: Track | undefined
+  let launched: Track | undefined
+  let ran = 0
+
+  for (const c of cues) {
+    const sample = { at: c.at, teleports: c.teleports, value: c.x }
+    const parent = String(c.parent)
+
+    if (c.do === 'launch') launched = p.launch(c, parent, age => age, () => true)
+    else if (c.do === 'enter') [track, launched] = [p.enter(c, parent, sample, launched), undefined]
+    else if (c.do === 'add') p.add(c, track!, sample)
+    else if (c.do === 'move') track!.move(c, parent)
+    else if (c.do === 'leave') p.leave(c, track!)
+    else if (c.do === 'later') p.later(c, () => ran++)
+    else {
+      p.advance(c)
+      const drawn = p.tracks.flatMap(t => [t.key, ...t.at(p.now, (a, b, f) => a + (b - a) * f)])
+      frames.push([p.now, ran, ...drawn.map(Number)])
+    }
+  }
+  return frames
+}
