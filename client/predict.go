@@ -197,9 +197,8 @@ func (p *Predictor[V, T]) reconcile() (now int64) {
 // their position by the synchronised clock (Repository.Now). The object is shown a little late, so that there is nearly
 // always a sample on either side. Late, repeated and reordered samples do no harm. V is the game's own type for a position.
 //
-// Without a sample for five times Delay, the object stands still at its last position. A game that sends positions only when
-// they change should send the last one once more, with the time of then. Otherwise the object is shown to move on for a
-// moment, and to come back.
+// When no more samples come, the object stops at the newest one. Only if its samples were rare, or came too late for
+// Delay, does it move on for a moment. It then returns to the newest sample after five times Delay.
 //
 // The zero value needs Between; the other members have defaults. A Smoother has one owner.
 type Smoother[V any] struct {
@@ -207,7 +206,8 @@ type Smoother[V any] struct {
 	Between func(a, b V, f float64) V
 	// Delay is how late the object is shown. Default 200 ms.
 	Delay time.Duration
-	// Ahead is for how long the object goes on as before when no sample comes. Default 200 ms; below 0: it stands.
+	// Ahead is for how long the object goes on as before when no sample comes; below 0: it stands. By default it
+	// stands, too, but goes on for 200 ms if the last two samples were rare or late.
 	Ahead time.Duration
 	// Future is how far in the future a sample's time may lie. Beyond it one of the clocks is wrong: the sample is
 	// dropped, and Resync asks for a new look at the clock. Default 200 ms.
@@ -279,8 +279,11 @@ func (s *Smoother[V]) Add(at, now time.Time, v V) bool {
 	if known || i == 0 && len(s.samples) > 1 {
 		return false // it is too old to be needed
 	}
-	if i > 0 && i == len(s.samples) && s.Adaptive {
-		s.follow(at)
+	if i > 0 && i == len(s.samples) {
+		if s.Adaptive {
+			s.follow(at)
+		}
+		s.countSparse(at)
 	}
 	s.samples = slices.Insert(s.samples, i, sample[V]{at, v, s.rate.rareInterval()})
 	if len(s.samples) > maxSamples {

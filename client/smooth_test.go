@@ -30,13 +30,14 @@ func TestRule168Smoothing(t *testing.T) {
 	require.True(t, s.Add(ms(300), ms(310), 40))
 	require.True(t, s.Add(ms(200), ms(320), 30), "one that was overtaken still counts")
 	require.False(t, s.Add(ms(200), ms(330), 99), "one that is known does not")
-	for at, want := range map[int]float64{200: 10, 250: 15, 300: 20, 350: 25, 420: 32, 500: 40, 550: 45, 690: 59} {
+	for at, want := range map[int]float64{200: 10, 250: 15, 300: 20, 350: 25, 420: 32, 500: 40, 550: 40, 690: 40} {
 		fresh := s
 		fresh.samples = append([]sample[float64](nil), s.samples...)
 		v, _, _ = fresh.At(ms(at))
 		require.InDelta(t, want, v, 1e-9, "at %d", at)
 	}
-	// Without news it goes on for 0.2 s, then it stands.
+	// With Ahead it goes on for that long without news, then it stands.
+	s.Ahead = 200 * time.Millisecond
 	v, moving, _ = s.At(ms(900))
 	require.InDelta(t, 60, v, 1e-9)
 	require.False(t, moving)

@@ -12,6 +12,8 @@ const (
 	pauseIntervals = 4
 	// averagedGaps is how slowly the interval follows the gaps between samples, so that one loss changes little.
 	averagedGaps = 4
+	// sparseFrom is how many samples in a row must be rare or late before silence no longer means a stop.
+	sparseFrom = 2
 	// While the lag changes, the object is slower or faster by a fraction between minSlew and maxSlew.
 	minSlew = 0.05
 	maxSlew = 0.4
@@ -24,6 +26,7 @@ type sampleRate struct {
 	lag      time.Duration
 	drawn    time.Time // the argument of the last At
 	stalled  bool      // the object had come to a halt when the newest sample came
+	sparse   int       // how many of the newest samples were rare or late, up to sparseFrom
 }
 
 // glide hides a correction. Between start and end, it fades from the line that the object was on to the true path.
@@ -37,6 +40,11 @@ func (r *sampleRate) rareInterval() time.Duration {
 		return 0
 	}
 	return r.interval
+}
+
+// isPause reports whether a gap between two samples is so long that the object has stood still.
+func (r *sampleRate) isPause(gap time.Duration) bool {
+	return gap > max(maxInterval, pauseIntervals*r.rareInterval())
 }
 
 // advance moves the lag towards its target, the faster the further it is off.
@@ -62,7 +70,7 @@ func (s *Smoother[V]) shownTime() time.Time {
 // its samples are, the earlier it slows down, so that it is still moving when the one after a lost one comes.
 func (s *Smoother[V]) coast() time.Duration {
 	switch {
-	case len(s.samples) == 1:
+	case len(s.samples) == 1, s.Ahead == 0 && s.rate.sparse < sparseFrom:
 		return 0
 	case s.rate.target > 0:
 		return 2 * orDefault(s.Ahead)
@@ -86,6 +94,21 @@ func (s *Smoother[V]) ahead(late time.Duration) time.Duration {
 	return late
 }
 
+// countSparse notes whether a sample of the time at, which is about to become the newest, is rare or late.
+func (s *Smoother[V]) countSparse(at time.Time) {
+	r := &s.rate
+	newest := s.samples[len(s.samples)-1].at
+	gap := at.Sub(newest)
+	rare := gap > s.step()*3/4 || (s.Adaptive && gap > brakesFrom)
+	late := r.drawn.Sub(newest) > orDefault(s.Delay)
+
+	if (rare || late) && !r.isPause(gap) {
+		r.sparse = min(r.sparse+1, sparseFrom)
+	} else {
+		r.sparse = 0
+	}
+}
+
 // follow adapts to a sample of the time at, which is about to become the newest.
 func (s *Smoother[V]) follow(at time.Time) {
 	r := &s.rate
@@ -97,7 +120,7 @@ func (s *Smoother[V]) follow(at time.Time) {
 	// A gap that has halted the object is either a new rate or a short stop. It counts as the rate until the next gap
 	// tells which.
 	interval := r.interval
-	if gap <= max(maxInterval, pauseIntervals*r.rareInterval()) {
+	if !r.isPause(gap) {
 		gap = min(gap, maxInterval)
 		if stalled || r.stalled {
 			interval = gap

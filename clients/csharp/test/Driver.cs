@@ -16,7 +16,7 @@ namespace Otpd.Tests
     /// <summary>Plays one scenario of docs/games/writing-a-client.md with the library's public API.</summary>
     internal sealed class Driver : IDisposable
     {
-        private static readonly string[] Abilities = { "cancel", "patient", "send-rate", "draw", "visit" };
+        private static readonly string[] Abilities = { "cancel", "patient", "send-rate", "draw", "ahead", "visit" };
 
         private readonly GameClient client = new();
         private readonly ClientWebSocket suite = new();
@@ -146,7 +146,7 @@ namespace Otpd.Tests
                     if (c["do"]!.Text == "frame") predictor!.Due();
                     return new { predictor!.Value.X, used = ((Kart)Target()).Ride.Value.Input, corrections };
                 case "smooth": return Smooth(Get<IReadOnlyList<IReadOnlyList<double>>>("samples"), Get<IReadOnlyList<double>>("at"));
-                case "draw": return Draw(Get<IReadOnlyList<IReadOnlyList<double>>>("events"), Get<bool>("fixed"));
+                case "draw": return Draw(Get<IReadOnlyList<IReadOnlyList<double>>>("events"), Get<bool>("fixed"), c["ahead"] is null ? 0 : Get<double>("ahead"));
                 default: throw new NotSupportedException($"The driver has no command {c["do"]!.Text}.");
             }
             return null;
@@ -166,9 +166,9 @@ namespace Otpd.Tests
             return times.Select(t => smoother.At(DateTime.UnixEpoch.AddMilliseconds(t))).ToArray();
         }
 
-        private static List<double> Draw(IReadOnlyList<IReadOnlyList<double>> events, bool isFixed)
+        private static List<double> Draw(IReadOnlyList<IReadOnlyList<double>> events, bool isFixed, double ahead)
         {
-            var smoother = new Smoother<double>((a, b, f) => a + (b - a) * f) { Adaptive = !isFixed };
+            var smoother = new Smoother<double>((a, b, f) => a + (b - a) * f) { Adaptive = !isFixed, Ahead = TimeSpan.FromMilliseconds(ahead) };
             smoother.Set(DateTime.UnixEpoch.AddMilliseconds(events[0][0]), events[0][1]);
 
             var places = new List<double>();

@@ -43,7 +43,7 @@ func _process(_delta: float) -> void:
 		queue_free()
 	elif _socket.get_ready_state() == WebSocketPeer.STATE_OPEN and not _greeted:
 		_greeted = true
-		_say({"can": ["cancel", "patient", "send-rate", "draw", "visit"]})
+		_say({"can": ["cancel", "patient", "send-rate", "draw", "ahead", "visit"]})
 	while _socket.get_available_packet_count() > 0:
 		_answer(Form.parse(_socket.get_packet().get_string_from_utf8()))
 
@@ -121,7 +121,7 @@ func _run(c: Dictionary) -> Variant:
 		"smooth":
 			return _smooth(c.samples, c.at)
 		"draw":
-			return _draw_walk(c.events, c.fixed)
+			return _draw_walk(c.events, c.fixed, float(c.get("ahead", 0)))
 		_:
 			return OtpdError.new("The driver has no command %s." % c.do)
 	return null
@@ -228,8 +228,9 @@ func _smooth(samples: Array, times: Array) -> Array:
 	return times.map(func(time: String) -> Variant: return smoother.at(float(time) / 1000))
 
 
-func _draw_walk(events: Array, fixed: bool) -> Array:
+func _draw_walk(events: Array, fixed: bool, ahead: float) -> Array:
 	var smoother := OtpdSmoother.new()
+	smoother.ahead = ahead / 1000
 	if not fixed:
 		smoother.adaptive = true
 	smoother.reset(float(events[0][0]) / 1000, float(events[0][1]))

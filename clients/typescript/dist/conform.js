@@ -55,7 +55,7 @@ async function play(url, setup) {
   const socket = new WebSocket(url);
   const driver = new Driver(schema, setup, (m) => socket.readyState === WebSocket.OPEN && socket.send(JSON.stringify(m)));
   return new Promise((resolve, reject) => {
-    const can = ["cancel", "patient", "send-rate", "draw", "visit"];
+    const can = ["cancel", "patient", "send-rate", "draw", "ahead", "visit"];
     if (setup.carrier === "webtransport") can.push("udp");
     socket.onopen = () => socket.send(JSON.stringify({ can }));
     socket.onmessage = (m) => {
@@ -161,6 +161,7 @@ var Driver = class {
       }
       case "draw": {
         const smoother = new Smoother((a, b, f) => a + (b - a) * f, void 0, c.fixed ? {} : { adaptive: true });
+        if (c.ahead) smoother.ahead = c.ahead;
         const places = [];
         for (const [i, [at, v]] of c.events.entries()) {
           if (v === void 0) places.push(smoother.at(at));

@@ -10,6 +10,11 @@ export declare class Smoother<V> {
     private delay;
     /** Follows the rate of the samples, and glides to a corrected place. */
     readonly adaptive: boolean;
+    /**
+     * For how long the object goes on as before when no sample comes; below 0: it stands. With 0, the default, it stands,
+     * too, but goes on for the delay if the last two samples were rare or late.
+     */
+    ahead: number;
     private samples;
     /** The only sample is from `set`. */
     private snapshot;
@@ -22,14 +27,17 @@ export declare class Smoother<V> {
     private drawn;
     /** The object had come to a halt when the newest sample came. */
     private stalled;
+    /** How many of the newest samples were rare or late. */
+    private sparse;
     /** Hides a correction: fades from the line that the object was on to the true path. */
     private glide;
     /**
      * @param between the place at f, from 0 to 1, on the way from a to b; a little above 1 when the next sample is late.
      * @param delay how late the object is shown.
      */
-    constructor(between: (a: V, b: V, f: number) => V, delay?: number, { adaptive }?: {
+    constructor(between: (a: V, b: V, f: number) => V, delay?: number, { adaptive, ahead }?: {
         adaptive?: boolean | undefined;
+        ahead?: number | undefined;
     });
     /** How much later than the delay the object is shown, because its samples are rare. */
     get lag(): number;
@@ -44,10 +52,16 @@ export declare class Smoother<V> {
     /** The place at t on the line through the first two samples. */
     private onLine;
     private get rareInterval();
+    /** How many milliseconds of its way the object may go past its newest sample. */
+    private get reach();
     /** For how long the object moves on after its newest sample. The rarer its samples are, the earlier it slows down, for the same distance. */
     private get coast();
     /** How far beyond its newest sample the object is shown, when that sample is `late` old. */
-    private ahead;
+    private beyond;
+    /** Whether a gap between two samples is so long that the object has stood still. */
+    private isPause;
+    /** Notes whether a sample that is about to become the newest is rare or late. */
+    private countSparse;
     /** Adapts to a sample that is about to become the newest. */
     private follow;
     /** Starts a glide from where the object was shown last. */

@@ -12,6 +12,8 @@ const brakesFrom = 80
 const pauseIntervals = 4
 /** How slowly the interval follows the gaps between samples, so that one loss changes little. */
 const averagedGaps = 4
+/** How many samples in a row must be rare or late before silence no longer means a stop. */
+const sparseFrom = 2
 /** While the lag changes, the object is slower or faster by a fraction between these two. */
 const minSlew = 0.05
 const maxSlew = 0.4
@@ -35,6 +37,11 @@ interface Sample<V> {
 export class Smoother<V> {
   /** Follows the rate of the samples, and glides to a corrected place. */
   readonly adaptive: boolean
+  /**
+   * For how long the object goes on as before when no sample comes; below 0: it stands. With 0, the default, it stands,
+   * too, but goes on for the delay if the last two samples were rare or late.
+   */
+  ahead: number
 
   private samples: Sample<V>[] = []
   /** The only sample is from `set`. */
@@ -48,6 +55,8 @@ export class Smoother<V> {
   private drawn = -Infinity
   /** The object had come to a halt when the newest sample came. */
   private stalled = false
+  /** How many of the newest samples were rare or late. */
+  private sparse = 0
   /** Hides a correction: fades from the line that the object was on to the true path. */
   private glide: { start: number; end: number; from: V; to: V } | undefined
 
@@ -55,8 +64,9 @@ export class Smoother<V> {
    * @param between the place at f, from 0 to 1, on the way from a to b; a little above 1 when the next sample is late.
    * @param delay how late the object is shown.
    */
-  constructor(private between: (a: V, b: V, f: number) => V, private delay = defaultDelay, { adaptive = false } = {}) {
+  constructor(private between: (a: V, b: V, f: number) => V, private delay = defaultDelay, { adaptive = false, ahead = 0 } = {}) {
     this.adaptive = adaptive
+    this.ahead = ahead
   }
 
   /** How much later than the delay the object is shown, because its samples are rare. */
@@ -71,6 +81,7 @@ export class Smoother<V> {
     this.interval = this.targetLag = this.currentLag = 0
     this.drawn = -Infinity
     this.stalled = false
+    this.sparse = 0
     this.glide = undefined
   }
 
@@ -82,7 +93,10 @@ export class Smoother<V> {
     this.snapshot = false
 
     const i = samples.findIndex(s => s.at >= at)
-    if (i < 0 && samples.length && this.adaptive) this.follow(at)
+    if (i < 0 && samples.length) {
+      if (this.adaptive) this.follow(at)
+      this.countSparse(at)
+    }
 
     const sample = { at, v, interval: this.rareInterval }
     if (i < 0) samples.push(sample)
@@ -116,7 +130,7 @@ export class Smoother<V> {
     if (!b || t <= a!.at) return a!.v
     if (t <= b.at) return this.onLine(t)
 
-    const ahead = this.ahead(t - b.at)
+    const ahead = this.beyond(t - b.at)
     return ahead > 0 ? this.onLine(b.at + ahead) : b.v
   }
 
@@ -134,20 +148,39 @@ export class Smoother<V> {
     return this.targetLag > 0 ? this.interval : 0
   }
 
+  /** How many milliseconds of its way the object may go past its newest sample. */
+  private get reach(): number {
+    if (this.ahead) return Math.max(0, this.ahead)
+    return this.sparse < sparseFrom ? 0 : this.delay
+  }
+
   /** For how long the object moves on after its newest sample. The rarer its samples are, the earlier it slows down, for the same distance. */
   private get coast(): number {
     if (this.samples.length === 1) return 0
-    if (this.targetLag > 0) return 2 * this.delay
-    return this.interval > brakesFrom ? 1.5 * this.delay : this.delay
+    if (this.targetLag > 0) return 2 * this.reach
+    return this.interval > brakesFrom ? 1.5 * this.reach : this.reach
   }
 
   /** How far beyond its newest sample the object is shown, when that sample is `late` old. */
-  private ahead(late: number): number {
-    const { coast } = this
-    if (late >= coast) return clamp(6 * this.delay - late, 0, Math.min(coast, this.delay)) // it waits, and comes back
+  private beyond(late: number): number {
+    const { coast, reach } = this
+    if (late >= coast) return clamp(5 * this.delay + reach - late, 0, Math.min(coast, reach)) // it waits, and comes back
 
-    const braked = late - (2 * this.delay - coast)
-    return braked > 0 ? late - braked ** 2 / (4 * (coast - this.delay)) : late
+    const braked = late - (2 * reach - coast)
+    return braked > 0 ? late - braked ** 2 / (4 * (coast - reach)) : late
+  }
+
+  /** Whether a gap between two samples is so long that the object has stood still. */
+  private isPause(gap: number): boolean {
+    return gap > Math.max(maxInterval, pauseIntervals * this.rareInterval)
+  }
+
+  /** Notes whether a sample that is about to become the newest is rare or late. */
+  private countSparse(at: number): void {
+    const newest = this.samples.at(-1)!.at
+    const rare = at - newest > (this.adaptive ? brakesFrom : 0.75 * Math.max(this.delay, defaultDelay))
+    const late = this.drawn - newest > this.delay
+    this.sparse = (rare || late) && !this.isPause(at - newest) ? this.sparse + 1 : 0
   }
 
   /** Adapts to a sample that is about to become the newest. */
@@ -159,7 +192,7 @@ export class Smoother<V> {
     // A gap that has halted the object is either a new rate or a short stop. It counts as the rate until the next gap
     // tells which.
     let { interval } = this
-    if (at - newest <= Math.max(maxInterval, pauseIntervals * this.rareInterval)) {
+    if (!this.isPause(at - newest)) {
       const gap = Math.min(at - newest, maxInterval)
       interval = stalled || this.stalled ? gap : interval + (gap - interval) / averagedGaps
     }
@@ -173,7 +206,7 @@ export class Smoother<V> {
     } else if (late > 0) {
       this.startGlide(late, 2 * late)
       // It goes on from where it has waited.
-      if (stalled) this.currentLag += clamp(target - this.currentLag, 0, late - this.ahead(late))
+      if (stalled) this.currentLag += clamp(target - this.currentLag, 0, late - this.beyond(late))
     }
     this.interval = interval
     this.targetLag = target
@@ -185,7 +218,7 @@ export class Smoother<V> {
     const start = this.drawn
     const length = clamp(wanted, (this.glide?.end ?? start) - start, maxGlide)
     const from = this.at(start)!
-    const to = late > 0 && late < this.coast ? this.onLine(this.samples[1]!.at + this.ahead(late) + length) : from
+    const to = late > 0 && late < this.coast ? this.onLine(this.samples[1]!.at + this.beyond(late) + length) : from
     this.glide = { start, end: start + length, from, to }
   }
 }

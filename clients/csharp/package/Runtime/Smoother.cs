@@ -24,6 +24,8 @@ namespace Otpd
         private const int PauseIntervals = 4;
         // How slowly the interval follows the gaps between samples, so that one loss changes little.
         private const int AveragedGaps = 4;
+        // How many samples in a row must be rare or late before silence no longer means a stop.
+        private const int SparseFrom = 2;
         // While the lag changes, the object is slower or faster by a fraction between these two.
         private const double MinSlew = 0.05, MaxSlew = 0.4;
         private const long Never = long.MinValue / 2;
@@ -38,6 +40,7 @@ namespace Otpd
         private long lag;
         private long drawn = Never; // the argument of the last At
         private bool wasStalled; // the object had come to a halt when the newest sample came
+        private int sparse; // how many of the newest samples were rare or late, up to SparseFrom
         // Hides a correction: fades from the line that the object was on to the true path.
         private (long Start, long End, T From, T To) glide;
 
@@ -49,16 +52,27 @@ namespace Otpd
         /// <summary>Follows the rate of the samples, and glides to a corrected place.</summary>
         public bool Adaptive { get; set; }
 
+        /// <summary>
+        /// For how long the object goes on as before when no sample comes; below zero: it stands. By default it stands,
+        /// too, but goes on for the delay if the last two samples were rare or late.
+        /// </summary>
+        public TimeSpan Ahead { get; set; }
+
         /// <summary>How much later than the delay the object is shown, because its samples are rare.</summary>
         public TimeSpan Lag => new(lag);
 
         private long RareInterval => targetLag > 0 ? interval : 0;
 
+        // How many ticks of its way the object may go past its newest sample.
+        private long Reach =>
+            Ahead.Ticks != 0 ? Math.Max(0, Ahead.Ticks)
+            : sparse < SparseFrom ? 0 : delay;
+
         // For how long the object moves on after its newest sample. The rarer its samples are, the earlier it slows down, for the same distance.
         private long Coast =>
             samples.Count == 1 ? 0
-            : targetLag > 0 ? 2 * delay
-            : interval > BrakesFrom ? delay * 3 / 2 : delay;
+            : targetLag > 0 ? 2 * Reach
+            : interval > BrakesFrom ? Reach * 3 / 2 : Reach;
 
         /// <summary>Puts the object to a place where it stands, as when it enters.</summary>
         public void Set(DateTime at, T place)
@@ -69,6 +83,7 @@ namespace Otpd
             interval = targetLag = lag = 0;
             drawn = Never;
             wasStalled = false;
+            sparse = 0;
             glide = default;
         }
 
@@ -79,7 +94,11 @@ namespace Otpd
             // A snapshot has the time of its arrival, so what follows it is newer, whatever its time.
             if (snapshot && t <= samples[0].At) samples[0] = (t - Math.Max(delay, DefaultDelay), samples[0].Place, 0);
             snapshot = false;
-            if (samples.Count > 0 && t > samples[samples.Count - 1].At && Adaptive) Follow(t);
+            if (samples.Count > 0 && t > samples[samples.Count - 1].At)
+            {
+                if (Adaptive) Follow(t);
+                CountSparse(t);
+            }
 
             int i = 0;
             while (i < samples.Count && samples[i].At < t) i++;
@@ -120,7 +139,7 @@ namespace Otpd
             if (samples.Count == 1 || t <= samples[0].At) return samples[0].Place;
             if (t <= samples[1].At) return OnLine(t);
 
-            long ahead = Ahead(t - samples[1].At);
+            long ahead = Beyond(t - samples[1].At);
             return ahead > 0 ? OnLine(samples[1].At + ahead) : samples[1].Place;
         }
 
@@ -135,13 +154,25 @@ namespace Otpd
         }
 
         // How far beyond its newest sample the object is shown, when that sample is so old.
-        private long Ahead(long late)
+        private long Beyond(long late)
         {
             // It waits, and comes back.
-            if (late >= Coast) return Math.Max(0, Math.Min(6 * delay - late, Math.Min(Coast, delay)));
+            if (late >= Coast) return Math.Max(0, Math.Min(5 * delay + Reach - late, Math.Min(Coast, Reach)));
 
-            double braked = late - (2 * delay - Coast);
-            return braked > 0 ? late - (long)(braked * braked / (4 * (Coast - delay))) : late;
+            double braked = late - (2 * Reach - Coast);
+            return braked > 0 ? late - (long)(braked * braked / (4 * (Coast - Reach))) : late;
+        }
+
+        // Whether a gap between two samples is so long that the object has stood still.
+        private bool IsPause(long gap) => gap > Math.Max(MaxInterval, PauseIntervals * RareInterval);
+
+        // Notes whether a sample that is about to become the newest is rare or late.
+        private void CountSparse(long at)
+        {
+            long newest = samples[samples.Count - 1].At;
+            bool rare = at - newest > (Adaptive ? BrakesFrom : Math.Max(delay, DefaultDelay) * 3 / 4);
+            bool late = drawn - newest > delay;
+            sparse = (rare || late) && !IsPause(at - newest) ? Math.Min(sparse + 1, SparseFrom) : 0;
         }
 
         // Adapts to a sample that is about to become the newest.
@@ -154,7 +185,7 @@ namespace Otpd
             // A gap that has halted the object is either a new rate or a short stop. It counts as the rate until the
             // next gap tells which.
             long next = interval;
-            if (at - newest <= Math.Max(MaxInterval, PauseIntervals * RareInterval))
+            if (!IsPause(at - newest))
             {
                 long gap = Math.Min(at - newest, MaxInterval);
                 next = stalled || wasStalled ? gap : interval + (gap - interval) / AveragedGaps;
@@ -172,7 +203,7 @@ namespace Otpd
             {
                 StartGlide(late, 2 * late);
                 // It goes on from where it has waited.
-                if (stalled && target > lag) lag += Math.Min(late - Ahead(late), target - lag);
+                if (stalled && target > lag) lag += Math.Min(late - Beyond(late), target - lag);
             }
             interval = next;
             targetLag = target;
@@ -184,7 +215,7 @@ namespace Otpd
         {
             long length = Math.Min(Math.Max(wanted, glide.End - drawn), MaxGlide);
             T from = Shown();
-            T to = late > 0 && late < Coast ? OnLine(samples[1].At + Ahead(late) + length) : from;
+            T to = late > 0 && late < Coast ? OnLine(samples[1].At + Beyond(late) + length) : from;
             glide = (drawn, drawn + length, from, to);
         }
     }

@@ -22,6 +22,8 @@ const _BRAKES_FROM = 0.08
 const _PAUSE_INTERVALS = 4.0
 ## How slowly the interval follows the gaps between samples, so that one loss changes little.
 const _AVERAGED_GAPS = 4.0
+## How many samples in a row must be rare or late before silence no longer means a stop.
+const _SPARSE_FROM = 2
 ## While the lag changes, the object is slower or faster by a fraction between these two.
 const _MIN_SLEW = 0.05
 const _MAX_SLEW = 0.4
@@ -30,6 +32,9 @@ const _MAX_SLEW = 0.4
 var delay := _DEFAULT_DELAY
 ## Follows the rate of the samples, and glides to a corrected place.
 var adaptive := false
+## For how many seconds the object goes on as before when no sample comes; below 0: it stands. With 0 it stands, too,
+## but goes on for [member delay] if the last two samples were rare or late.
+var ahead := 0.0
 
 ## The stretch that [method at] has used last, with the lag added. Most frames fall into the same one.
 var _from := INF
@@ -55,6 +60,8 @@ var _target_lag := 0.0
 var _lag := 0.0
 ## The object had come to a halt when the newest sample came.
 var _stalled := false
+## How many of the newest samples were rare or late.
+var _sparse := 0
 ## Samples are frequent, and nothing is left of a lag, a halt or a glide.
 var _steady := false
 ## A glide hides a correction: it fades from the line that the object was on to the true path.
@@ -77,6 +84,7 @@ func reset(time: float, place: Variant) -> void:
 	_lag = 0.0
 	_drawn = -INF
 	_stalled = false
+	_sparse = 0
 	_steady = false
 	_glide_end = -INF
 
@@ -87,6 +95,7 @@ func add(time: float, place: Variant) -> void:
 	if gap > 0.0 and gap <= _FREQUENT and _steady and _drawn - delay <= _newest:
 		# This is all that _insert would do for most samples, and each call counts in a crowd.
 		_interval += (gap - _interval) / _AVERAGED_GAPS
+		_sparse = _sparse + 1 if adaptive and gap > _BRAKES_FROM else 0
 		_newest = time
 		_times.append(time)
 		_places.append(place)
@@ -115,7 +124,7 @@ func at(now: float) -> Variant:
 		_drawn = now
 		return lerp(_a, _b, (t - _from) / (_until - _from))
 
-	if _lag == _target_lag and t - _lag - _newest >= 6.0 * delay and now >= _glide_end and _places: # it stands
+	if _lag == _target_lag and t - _lag - _newest >= 5.0 * delay + maxf(delay, ahead) and now >= _glide_end and _places: # it stands
 		_drawn = now
 		return _places[-1]
 	return _find_place(now)
@@ -139,9 +148,11 @@ func _insert(time: float, place: Variant) -> void:
 			_places[i] = place
 		if i == 0 or _times[i] == time:
 			return
-	elif i > 0 and adaptive:
+	elif i > 0:
 		var gap := time - _times[-1]
-		_follow(gap, maxf(0.0, _drawn - delay - _lag - _times[-1]))
+		if adaptive:
+			_follow(gap, maxf(0.0, _drawn - delay - _lag - _times[-1]))
+		_count_sparse(gap)
 		if _target_lag > 0.0 and gap > 5.0 * delay:
 			_intervals[time] = _interval
 
@@ -173,10 +184,10 @@ func _find_place(now: float) -> Variant:
 		_from = _until - length if _lag == _target_lag and now >= _glide_end else INF
 		if t <= _until:
 			place = lerp(_a, _b, maxf(0.0, 1.0 - (_until - t) / length))
-		elif t - _until >= 6.0 * delay:
+		elif t - _until >= 5.0 * delay + maxf(delay, ahead):
 			place = _b
 		else:
-			place = lerp(_a, _b, 1.0 + _ahead(t - _until) / length)
+			place = lerp(_a, _b, 1.0 + _beyond(t - _until) / length)
 
 	if now >= _glide_end or now < _glide_start:
 		return place
@@ -191,24 +202,44 @@ func _moving_time() -> float:
 	return maxf(delay, interval) if gap > maxf(5.0 * delay, _PAUSE_INTERVALS * interval) else gap
 
 
+## Returns how many seconds of its way the object may go past its newest sample.
+func _reach() -> float:
+	if ahead != 0.0:
+		return maxf(0.0, ahead)
+	return 0.0 if _sparse < _SPARSE_FROM else delay
+
+
 ## Returns for how long the object moves on after its newest sample.
 ## The rarer its samples are, the earlier it slows down, for the same distance.
 func _coast() -> float:
 	if _times.size() == 1:
 		return 0.0
 	if _target_lag > 0.0:
-		return 2.0 * delay
-	return 1.5 * delay if _interval > _BRAKES_FROM and adaptive else delay
+		return 2.0 * _reach()
+	return 1.5 * _reach() if _interval > _BRAKES_FROM and adaptive else _reach()
 
 
 ## Returns how far beyond its newest sample the object is shown, when that sample is [param late] old.
-func _ahead(late: float) -> float:
+func _beyond(late: float) -> float:
 	var coast := _coast()
+	var reach := _reach()
 	if late >= coast:
-		return clampf(6.0 * delay - late, 0.0, minf(coast, delay)) # it waits, and comes back
+		return clampf(5.0 * delay + reach - late, 0.0, minf(coast, reach)) # it waits, and comes back
 
-	var braked := late - (2.0 * delay - coast)
-	return late - braked * braked / (4.0 * (coast - delay)) if braked > 0.0 else late
+	var braked := late - (2.0 * reach - coast)
+	return late - braked * braked / (4.0 * (coast - reach)) if braked > 0.0 else late
+
+
+## Whether a gap between two samples is so long that the object has stood still.
+func _is_pause(gap: float) -> bool:
+	return gap > _MAX_INTERVAL and (_target_lag <= 0.0 or gap > _PAUSE_INTERVALS * _interval)
+
+
+## Notes whether a sample that is about to become the newest is rare or late.
+func _count_sparse(gap: float) -> void:
+	var rare := gap > (_BRAKES_FROM if adaptive else maxf(0.75 * delay, _FREQUENT))
+	var late := _drawn - _newest > delay
+	_sparse = _sparse + 1 if (rare or late) and not _is_pause(gap) else 0
 
 
 ## Adapts to a sample that is about to become the newest.
@@ -218,7 +249,7 @@ func _follow(gap: float, late: float) -> void:
 	# A gap that has halted the object is either a new rate or a short stop. It counts as the rate until the next gap
 	# tells which.
 	var interval := _interval
-	if gap <= _MAX_INTERVAL or (_target_lag > 0.0 and gap <= _PAUSE_INTERVALS * _interval):
+	if not _is_pause(gap):
 		gap = minf(gap, _MAX_INTERVAL)
 		interval = gap if stalled or _stalled else _interval + (gap - _interval) / _AVERAGED_GAPS
 
@@ -231,7 +262,7 @@ func _follow(gap: float, late: float) -> void:
 	elif late > 0.0:
 		_start_glide(late, 2.0 * late)
 		if stalled: # it goes on from where it has waited
-			_lag += clampf(target - _lag, 0.0, late - _ahead(late))
+			_lag += clampf(target - _lag, 0.0, late - _beyond(late))
 	_interval = interval
 	_target_lag = target
 	_stalled = stalled
@@ -244,7 +275,7 @@ func _start_glide(late: float, wanted: float) -> void:
 	_glide_from = at(_drawn)
 	_glide_to = _glide_from
 	if late > 0.0 and late < _coast():
-		_glide_to = lerp(_places[0], _places[1], 1.0 + (_ahead(late) + length) / _moving_time())
+		_glide_to = lerp(_places[0], _places[1], 1.0 + (_beyond(late) + length) / _moving_time())
 	_glide_start = _drawn
 	_glide_end = _drawn + length
 

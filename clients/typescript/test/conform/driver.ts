@@ -18,7 +18,7 @@ type Command = { n: number } & (
   | { do: 'input'; id: string; inputs: Pedal[] }
   | { do: 'allow'; id: string; field: string }
   | { do: 'smooth'; samples: [number, number][]; at: number[] }
-  | { do: 'draw'; events: [number, number?][]; fixed: boolean }
+  | { do: 'draw'; events: [number, number?][]; fixed: boolean; ahead?: number }
 )
 
 /** An object with its fields, events and calls. */
@@ -40,7 +40,7 @@ export async function play(url: string, setup: Setup): Promise<boolean> {
   const socket = new WebSocket(url)
   const driver = new Driver(schema, setup, m => socket.readyState === WebSocket.OPEN && socket.send(JSON.stringify(m)))
   return new Promise<boolean>((resolve, reject) => {
-    const can = ['cancel', 'patient', 'send-rate', 'draw', 'visit']
+    const can = ['cancel', 'patient', 'send-rate', 'draw', 'ahead', 'visit']
     if (setup.carrier === 'webtransport') can.push('udp')
     socket.onopen = () => socket.send(JSON.stringify({ can }))
     socket.onmessage = m => {
@@ -136,6 +136,7 @@ class Driver {
       }
       case 'draw': {
         const smoother = new Smoother<number>((a, b, f) => a + (b - a) * f, undefined, c.fixed ? {} : { adaptive: true })
+        if (c.ahead) smoother.ahead = c.ahead
         const places = []
         for (const [i, [at, v]] of c.events.entries()) {
           if (v === undefined) places.push(smoother.at(at))

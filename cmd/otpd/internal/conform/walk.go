@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -13,12 +14,18 @@ import (
 // frameTime is the time between two frames of a walk, in milliseconds.
 const frameTime = 20
 
+// restTime is long enough for any smoother to come to rest.
+const restTime = 4000
+
 // walk is an object that moves by 1 in each millisecond, and a smoother that draws it while its samples arrive.
 type walk struct {
 	latency float64
 	fixed   bool
-	speed   bounds // between two frames
-	late    bounds // how far the last frame is behind
+	ahead   float64 // of the smoother
+	rests   bool    // frames go on for restTime after the last sample
+	speed   bounds  // between two frames
+	late    bounds  // how far the last frame is behind
+	beyond  bounds  // how far the object is drawn past its last sample
 
 	samples     [][2]float64
 	now, place  float64
@@ -42,6 +49,12 @@ func (w *walk) add(word string) (err error) {
 		err = w.speed.parse(text)
 	case "late":
 		err = w.late.parse(text)
+	case "beyond":
+		err = w.beyond.parse(text)
+	case "ahead":
+		w.ahead, err = strconv.ParseFloat(text, 64)
+	case "rest":
+		w.rests = true
 	case "fixed":
 		w.fixed = true
 	case "check":
@@ -81,7 +94,8 @@ func (w *walk) addSamples(word string) error {
 // events returns samples and frames in the order in which the smoother gets them, and the times of the frames.
 func (w *walk) events() (events [][]float64, frames []float64) {
 	events = [][]float64{{0, 0}}
-	for now, rest := 1.0, w.samples; len(rest) > 0; now += frameTime { // no frame falls on a sample
+	// No frame falls on a sample.
+	for now, rest := 1.0, w.samples; len(rest) > 0 || (w.rests && now < w.now+restTime); now += frameTime {
 		for len(rest) > 0 && rest[0][0]+w.latency <= now {
 			events = append(events, rest[0][:])
 			rest = rest[1:]
@@ -106,6 +120,10 @@ func (w *walk) check(frames, places []float64) error {
 		}
 	}
 
+	if beyond := math.Round(slices.Max(places) - w.place); w.rests && (beyond < w.beyond.min || beyond > w.beyond.max) {
+		return fmt.Errorf("the object is drawn %v past its last sample", beyond)
+	}
+
 	last := len(frames) - 1
 	late := math.Round((w.place-places[last])*w.direction + frames[last] - w.now)
 	if late < w.late.min || late > w.late.max {
@@ -124,7 +142,11 @@ func (p *play) walk(ctx context.Context, args []string) error {
 	}
 
 	events, frames := w.events()
-	text, err := p.command(ctx, message{"do": "draw", "events": events, "fixed": w.fixed})
+	command := message{"do": "draw", "events": events, "fixed": w.fixed}
+	if w.ahead != 0 {
+		command["ahead"] = w.ahead
+	}
+	text, err := p.command(ctx, command)
 	if err != nil {
 		return err
 	}

@@ -63,6 +63,7 @@ type command struct {
 	At      []float64
 	Events  [][]float64
 	Fixed   bool
+	Ahead   int // in milliseconds
 }
 
 type message = map[string]any
@@ -101,7 +102,7 @@ func play(ctx context.Context, url string, carrier client.Carrier) (more bool, e
 	if carrier == client.QUIC {
 		can = append(can, "udp")
 	}
-	d.say(message{"can": append(can, "send-rate", "draw", "visit")})
+	d.say(message{"can": append(can, "send-rate", "draw", "ahead", "visit")})
 	for {
 		var c command
 		switch err := wsjson.Read(ctx, ws, &c); {
@@ -342,6 +343,7 @@ func smooth(c command) (places []float64) {
 
 func draw(c command) (places []float64) {
 	s := client.Smoother[float64]{Between: func(a, b, f float64) float64 { return a + (b-a)*f }, Adaptive: !c.Fixed}
+	s.Ahead = time.Duration(c.Ahead) * time.Millisecond
 	for i, event := range c.Events {
 		switch at := time.UnixMilli(int64(event[0])); {
 		case i == 0:
