@@ -22,7 +22,7 @@ type Command = { n: number } & (
   | { do: 'shoot'; id: string }
   | { do: 'allow'; id: string; field: string }
   | { do: 'smooth'; samples: [number, number][]; at: number[] }
-  | { do: 'draw'; events: [number, number?][]; fixed: boolean }
+  | { do: 'draw'; events: [number, number?][]; fixed: boolean; ahead?: number }
 )
 
 /** An object with its fields, events and calls. */
@@ -46,7 +46,7 @@ export async function play(url: string, setup: Setup): Promise<boolean> {
   const socket = new WebSocket(url)
   const driver = new Driver(schema, setup, m => socket.readyState === WebSocket.OPEN && socket.send(JSON.stringify(m)))
   return new Promise<boolean>((resolve, reject) => {
-    const can = ['cancel', 'patient', 'send-rate', 'draw', 'visit', 'timeline']
+    const can = ['cancel', 'patient', 'send-rate', 'draw', 'ahead', 'visit', 'timeline']
     if (setup.carrier === 'webtransport') can.push('udp')
     socket.onopen = () => socket.send(JSON.stringify({ can }))
     socket.onmessage = m => {
@@ -154,6 +154,7 @@ class Driver {
       }
       case 'draw': {
         const smoother = new Smoother<number>((a, b, f) => a + (b - a) * f, undefined, c.fixed ? {} : { adaptive: true })
+        if (c.ahead) smoother.ahead = c.ahead
         const places = []
         for (const [i, [at, v]] of c.events.entries()) {
           if (v === undefined) places.push(smoother.at(at))
