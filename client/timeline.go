@@ -158,7 +158,11 @@ func (t *Timeline) clock() playback.Clock {
 	server, _, _ := clock.Time(local)
 	roundTrip, _ := clock.RoundTrip()
 
-	return playback.Clock{Local: float64(local) / 1e6, Server: float64(server) / 1e6, RoundTrip: float64(roundTrip) / 1e6}
+	return playback.Clock{
+		Local:     float64(local) / 1e6,
+		Server:    float64(server) / 1e6,
+		RoundTrip: float64(roundTrip) / 1e6,
+	}
 }
 
 func duration(ms float64) time.Duration { return time.Duration(ms * float64(time.Millisecond)) }

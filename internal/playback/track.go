@@ -6,7 +6,7 @@ const (
 	// After a gap of more than pause, an object has stood still until firstStep before its next sample.
 	pause     = 250
 	firstStep = 50
-	// Samples are rare after three gaps in a row between rareFrom and rareTo. The object then lags by rareLag intervals.
+	// Samples are rare after three gaps in a row between rareFrom and rareTo. Their lag is rareLag intervals.
 	rareFrom = 240
 	rareTo   = 1250
 	rareLag  = 1.5

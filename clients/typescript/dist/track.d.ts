@@ -1,5 +1,5 @@
 import { type Reading } from './gauge.js';
-/** Samples are rare after three gaps in a row between rareFrom and rareTo. The object then lags by rareLag intervals. */
+/** Samples are rare after three gaps in a row between rareFrom and rareTo. Their lag is rareLag intervals. */
 export declare const rareFrom = 240;
 /** The teleports of a position without such a member. */
 export declare const unmarked = -1;

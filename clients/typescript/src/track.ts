@@ -5,7 +5,7 @@ import { clamp, type Reading } from './gauge.js'
 /** After a gap of more than pause, an object has stood still until firstStep before its next sample. */
 const pause = 250
 const firstStep = 50
-/** Samples are rare after three gaps in a row between rareFrom and rareTo. The object then lags by rareLag intervals. */
+/** Samples are rare after three gaps in a row between rareFrom and rareTo. Their lag is rareLag intervals. */
 export const rareFrom = 240
 const rareTo = 1250
 const rareLag = 1.5
