@@ -50,7 +50,7 @@ type Avatar struct {
 	Account   do.ID                     `do:"required,db,unique"`
 	Name      string                    `do:"required,db,broadcast,max=100"`
 	Score     int32                     `do:"required,db,broadcast"`
-	Body      Body                      `do:"required,broadcast,position,predicted"`
+	Body      Body                      `do:"required,broadcast,position,predicted,timed"`
 	Stick     do.Input[Stick]           `do:"rate=30"`
 	Rename    do.Call[struct{}, string] `do:"ownsend,rate=1"`
 	Place     do.Call[struct{}, do.ID]  `do:"ownsend,rate=5"`
@@ -64,7 +64,7 @@ type Stick struct {
 // Body is what inputs change.
 type Body struct {
 	X, Y  float32   `do:"as=int32,scale=100"`
-	At    time.Time // lets other players draw it smoothly
+	At    time.Time // set by otpd, because the field is timed
 	Input uint32    // set by otpd
 }
 
@@ -78,7 +78,6 @@ type AvatarAI struct {
 func (a *AvatarAI) OnStick(in Stick) error {
 	a.Body.X = max(-edge, min(edge, a.Body.X+float32(in.X)*speed/30))
 	a.Body.Y = max(-edge, min(edge, a.Body.Y+float32(in.Y)*speed/30))
-	a.Body.At = a.game.repo.Now()
 	if near := ai.Near[Coin](a.game.repo, &a.Object, 1); len(near) > 0 {
 		a.Score++
 		return near[0].Delete()
