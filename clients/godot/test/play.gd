@@ -5,6 +5,7 @@ extends Node
 signal ended(more: bool)
 
 const Form = preload("form.gd")
+const Playback = preload("res://addons/otpd/internal/playback.gd") # only for the command playback
 
 var _socket := WebSocketPeer.new()
 var _greeted := false
@@ -15,6 +16,8 @@ var _fail_login := false
 var _kart: Game.Kart
 var _predictor: OtpdPredictor
 var _corrections := 0
+var _bow: OtpdPredictor
+var _spawner: OtpdSpawner
 
 
 func _ready() -> void:
@@ -30,6 +33,7 @@ func _ready() -> void:
 	_game.avatar_entered.connect(_on_avatar)
 	_game.bell_entered.connect(_on_entered)
 	_game.chest_entered.connect(_on_chest)
+	_game.archer_entered.connect(_on_archer)
 	_listen(_game.board)
 	_socket.inbound_buffer_size = 1 << 22
 	_socket.outbound_buffer_size = 1 << 24
@@ -43,7 +47,7 @@ func _process(_delta: float) -> void:
 		queue_free()
 	elif _socket.get_ready_state() == WebSocketPeer.STATE_OPEN and not _greeted:
 		_greeted = true
-		_say({"can": ["cancel", "patient", "send-rate", "draw", "ahead", "visit"]})
+		_say({"can": ["cancel", "patient", "send-rate", "draw", "ahead", "visit", "timeline"]})
 	while _socket.get_available_packet_count() > 0:
 		_answer(Form.parse(_socket.get_packet().get_string_from_utf8()))
 
@@ -118,6 +122,12 @@ func _run(c: Dictionary) -> Variant:
 			if c.do == "frame":
 				_predictor.due()
 			return {"X": (_predictor.value as Game.KartRide).x, "used": _kart.ride.input, "corrections": _corrections}
+		"drawn":
+			return _drawn(c.advance)
+		"shoot":
+			return _shoot(o)
+		"playback":
+			return _replay(c.cues)
 		"smooth":
 			return _smooth(c.samples, c.at)
 		"draw":
@@ -242,3 +252,102 @@ func _draw_walk(events: Array, fixed: bool, ahead: float) -> Array:
 		else:
 			places.append(smoother.at(float(event[0]) / 1000))
 	return places
+
+
+## Returns the timeline. The first call starts it, with a spawner.
+func _timeline() -> OtpdTimeline:
+	if not _spawner:
+		var scene := PackedScene.new()
+		var node := Node.new()
+		scene.pack(node)
+		node.free()
+
+		_spawner = OtpdSpawner.new()
+		_spawner.scenes = {"Archer": scene, "Arrow": scene}
+		_spawner.spawn_parent = _spawner
+		_spawner.use_timeline = true
+		_game.add_child(_spawner)
+		OtpdTimeline.of(_game).auto_advance = false
+	return OtpdTimeline.of(_game)
+
+
+func _on_archer(archer: Game.Archer) -> void:
+	var id := archer.id
+	archer.shout_received.connect(func(text: String) -> void:
+		_timeline().later(_say.bind({"saw": "event", "id": id, "field": "Shout", "value": text})))
+
+
+## Also checks that the spawner has a scene for everything that is drawn, and no others.
+func _drawn(advance: bool) -> Variant:
+	if advance:
+		_timeline().advance()
+
+	var figures := []
+	for drawn: OtpdDrawn in _timeline().all(Game.Archer) + _timeline().all(Game.Arrow):
+		figures.append({"parent": drawn.parent, "X": drawn.position.get("x")})
+		if not is_equal_approx(drawn.point.x, figures[-1].X):
+			return OtpdError.new("The point of %s is %s." % [drawn.position, drawn.point])
+		if drawn.object:
+			figures[-1].id = drawn.object.id
+			if not _spawner.node_of(drawn.object):
+				return OtpdError.new("%s has no scene." % drawn.object)
+
+	var scenes := _spawner.get_children().filter(func(node: Node) -> bool: return not node.is_queued_for_deletion())
+	if scenes.size() != figures.size():
+		return OtpdError.new("There are %d scenes for %s." % [scenes.size(), figures])
+	return figures
+
+
+func _shoot(archer: Game.Archer) -> OtpdError:
+	if not _bow:
+		_bow = OtpdPredictor.new(archer, func(stance: OtpdStruct, _shot: OtpdStruct) -> OtpdStruct: return stance)
+		_bow.ease_time = 3600
+
+	var error := _bow.input(Game.ArcherShotInputsItem.new())
+	if not error:
+		_bow.launch(Game.Arrow, func(_age: float) -> Game.ArrowStance: return Game.ArrowStance.new(-1))
+	return error
+
+
+## Drives the core of a timeline with the suite's clock.
+func _replay(cues: Array) -> Array:
+	var play := Playback.new()
+	var track: Playback.Track = null
+	var launched: Playback.Track = null
+	var frames := []
+	var ran := []
+
+	for cue: Dictionary in cues:
+		var c := Playback.Reading.new()
+		c.local = float(cue.local)
+		c.server = float(cue.server)
+		c.round_trip = float(cue.roundTrip)
+
+		var sample := Playback.Sample.new()
+		sample.at = float(cue.at)
+		sample.teleports = int(cue.teleports)
+		sample.value = float(cue.x)
+
+		match cue.do:
+			"launch":
+				var path := func(age: float) -> float: return age
+				launched = play.launch(c, cue.parent, path, func() -> bool: return true)
+			"enter":
+				track = play.enter(c, cue.parent, sample, launched)
+				launched = null
+			"add":
+				play.add(c, track, sample)
+			"move":
+				track.move(c, cue.parent)
+			"leave":
+				play.leave(c, track)
+			"later":
+				play.later(c, func() -> void: ran.append(cue))
+			"frame":
+				play.advance(c)
+				var frame := [play.now, ran.size()]
+				for t: Playback.Track in play.tracks.values():
+					var x: float = t.at(play.now, lerpf)
+					frame.append_array([t.key, int(t.drawn_parent), x])
+				frames.append(frame)
+	return frames

@@ -15,6 +15,7 @@ signal corrected(from: OtpdStruct, to: OtpdStruct)
 const _Clock = preload("internal/clock.gd")
 const _Encoded = preload("internal/encoded.gd")
 const _Schema = preload("internal/schema.gd")
+const _Shape = preload("internal/shape.gd")
 const _Values = preload("internal/values.gd")
 
 ## All times are seconds. This is the most that [method due] makes up for.
@@ -28,9 +29,10 @@ const _RESEND_AFTER = 1.0
 const _LEAST_SEND_RATE = 5.0
 const _NUMBERS = 0xffffffff
 
-## Takes two values and a weight from 0 to 1, and returns a new value between them. Without it [member shown] is [member value].
+## Takes two values and a weight from 0 to 1, and returns a new value between them. Without it [member shown] is
+## [member value], unless the field is a position and the client has an [OtpdTimeline].
 var between: Callable
-## How many seconds [member shown] takes to follow a correction.
+## How many seconds [member shown] takes to follow a correction. A teleport takes none.
 var ease_time := 0.1
 ## How many packets with inputs are sent per second. With half of the field's rate, two inputs share a packet, which saves the server CPU
 ## time. [method due] sends a packet that does not fill up. No input waits for more than 0.2 seconds. With 0 each is sent at once.
@@ -46,12 +48,16 @@ var shown: OtpdStruct:
 		var now := _reconcile()
 		var ends := _blend(now)
 		var weight := _credit + _steps_until(now)
-		return between.call(ends[0], ends[1], weight) if weight < 1 and between.is_valid() else ends[1]
+		var mix := _mixer()
+		if weight >= 1 or not mix.is_valid() or _shape.teleported(_ends[0], _ends[1]):
+			return ends[1]
+		return mix.call(ends[0], ends[1], weight)
 
 var _object: OtpdObject
 var _step: Callable
 var _stick: _Schema.Field
 var _body: _Schema.Field
+var _shape: _Shape
 ## The server's value as of the last _reconcile.
 var _truth: OtpdStruct
 ## The predicted value before the last input, if that is unconfirmed, and after it.
@@ -83,6 +89,9 @@ func _init(object: OtpdObject, step: Callable) -> void:
 	_truth = object._values[_body.name]
 	_last = _number_of(_truth)
 	_ends = [_truth, _truth]
+	_shape = _Shape.new(_body.type)
+	if _body.position:
+		object._entry.predictor = weakref(self)
 
 
 ## Returns how many inputs the rate allows now. Call it in each frame. A game need not use them: while nothing is pressed and nothing moves,
@@ -101,12 +110,17 @@ func due() -> int:
 
 ## Sends an input and applies it. It returns an error, and changes nothing, if the input is outside of its limits, if the object has left or
 ## is not owned, or if the inputs of a whole second are unconfirmed.
+## [br]If the client has an [OtpdTimeline], a member [code]seen[/code] that is 0 gets the time that the player sees.
 func input(next: Variant) -> OtpdError:
 	var now := _reconcile()
 	if _room() <= 0:
 		return OtpdError.new("Too many inputs are unconfirmed. Send no more than due() allows.", OtpdError.OVERLOAD)
 	var x := _Encoded.of_type(_stick, _stick.type.members[1].element, next)
-	var error := x.error if x.error else _add(x.value, now)
+	if x.error:
+		return x.error
+
+	x.value = _with_seen(x.value)
+	var error := _add(x.value, now)
 	if error:
 		return error
 	_ends = [_ends[1], _apply(_ends[1], x.value)]
@@ -114,6 +128,38 @@ func input(next: Variant) -> OtpdError:
 		_wrong = [_wrong[1], _apply(_wrong[1], x.value)]
 	_credit = maxf(0, _credit - 1)
 	return null
+
+
+## Shows the projectile of the last input at once, among the objects of the client's [OtpdTimeline]. [param type] is its
+## class, such as [code]Game.Arrow[/code]. [param flight] takes an age in seconds, and returns the position below the
+## parent of the predicted object. The projectile becomes the server's object whose field Origin names that input, or
+## disappears if the server makes none.
+func launch(type: GDScript, flight: Callable) -> void:
+	var number := _last
+	var used := func() -> bool: return (_number_of(_object._values[_body.name]) - number) & _NUMBERS < 1 << 31
+	var error := OtpdTimeline._of_session(_object._session)._launch(type, _object, number, flight, used)
+	if error:
+		push_error("otpd: " + error.message)
+
+
+func _with_seen(next: Variant) -> Variant:
+	var timeline := _object._session.timeline
+	var type := _stick.type.members[1].element
+	var seen := type.find_member("Seen", "time")
+	if not timeline or seen < 0:
+		return next
+
+	var members := (next as OtpdStruct)._all()
+	if members[seen] == 0:
+		members[seen] = int(timeline._seen * 1e6)
+	return type.make(members)
+
+
+## Returns the game's [member between], or else the timeline's. The result is invalid if there is neither.
+func _mixer() -> Callable:
+	if not between.is_valid() and _body.position and _object._session.timeline:
+		return _shape.between
+	return between
 
 
 func _room() -> int:
@@ -174,7 +220,7 @@ func _apply(before: OtpdStruct, next: Variant) -> OtpdStruct:
 
 ## How much of the last correction is shown, from 0 to 1.
 func _eased(now: float) -> float:
-	return minf(1, (now - _corrected_at) / ease_time) if between.is_valid() and ease_time > 0 else 1.0
+	return minf(1, (now - _corrected_at) / ease_time) if _mixer().is_valid() and ease_time > 0 else 1.0
 
 
 ## The two ends of the last step as they are shown.
@@ -182,7 +228,8 @@ func _blend(now: float) -> Array[OtpdStruct]:
 	var weight := _eased(now)
 	if weight >= 1:
 		return _ends
-	return [between.call(_wrong[0], _ends[0], weight), between.call(_wrong[1], _ends[1], weight)]
+	var mix := _mixer()
+	return [mix.call(_wrong[0], _ends[0], weight), mix.call(_wrong[1], _ends[1], weight)]
 
 
 ## Takes in the server's newest value, and returns the time.
@@ -211,7 +258,7 @@ func _reconcile() -> float:
 		_ends = [_ends[0], ends[1]]
 		return now
 	_wrong = _blend(now)
-	_corrected_at = now
+	_corrected_at = -INF if _shape.teleported(from, ends[1]) else now
 	_ends = ends
 	corrected.emit(from, ends[1])
 	return now

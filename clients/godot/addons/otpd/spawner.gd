@@ -15,8 +15,14 @@ signal despawning(node: Node, object: OtpdObject)
 @export var scenes: Dictionary[String, PackedScene]
 ## The node to which the scenes are added. The default is the spawner's parent.
 @export var spawn_parent: Node
+## Objects with a position have their scenes for as long as the client's [OtpdTimeline] draws them, and so do launched
+## projectiles. The spawner also sets the property [code]drawn[/code] of these scenes, to an [OtpdDrawn]. The object of
+## a projectile is null until the server's arrives, also in the signals. Set this before the spawner is ready.
+@export var use_timeline := false
 
 var _nodes: Dictionary[OtpdObject, Node]
+## The scenes of the projectiles that have no object yet.
+var _launched: Dictionary[OtpdDrawn, Node]
 
 
 func _ready() -> void:
@@ -32,6 +38,9 @@ func _ready() -> void:
 			push_error('otpd: %s has a scene for "%s", but the schema has no such class.' % [get_path(), type])
 	client.object_entered.connect(_spawn)
 	client.object_left.connect(_despawn)
+	if use_timeline:
+		OtpdTimeline.of(client).appeared.connect(_spawn_drawn)
+		OtpdTimeline.of(client).disappeared.connect(_despawn_drawn)
 	_spawn_present.call_deferred() # a parent that is setting up its children cannot get more
 
 
@@ -43,25 +52,82 @@ func node_of(object: OtpdObject) -> Node:
 func _spawn_present() -> void:
 	for object in client.all():
 		_spawn(object)
+	if use_timeline:
+		for drawn in OtpdTimeline.of(client).all():
+			_spawn_drawn(drawn)
 
 
 func _spawn(object: OtpdObject) -> void:
-	if _nodes.has(object) or not object.here or not is_inside_tree():
-		return
-	for type in object._entry.kind.lineage:
-		if scenes.get(type):
-			var node := scenes[type].instantiate()
-			node.name = object.id
-			node.set(&"object", object)
-			_nodes[object] = node
-			(spawn_parent if spawn_parent else get_parent()).add_child(node)
-			spawned.emit(node, object)
-			return
+	if object.here and not _is_drawn(object):
+		_add_scene(object._entry.kind.lineage, object, null)
 
 
 func _despawn(object: OtpdObject, _deleted: bool) -> void:
-	var node := node_of(object)
-	_nodes.erase(object)
+	if not _is_drawn(object):
+		_free_scene(_nodes, object, object)
+
+
+func _spawn_drawn(drawn: OtpdDrawn) -> void:
+	_add_scene(drawn._kind.lineage, drawn.object, drawn)
+
+
+func _despawn_drawn(drawn: OtpdDrawn) -> void:
+	if drawn.object:
+		_free_scene(_nodes, drawn.object, drawn.object)
+	else:
+		_free_scene(_launched, drawn, null)
+
+
+func _is_drawn(object: OtpdObject) -> bool:
+	return use_timeline and object._entry.kind.position != null
+
+
+## One of [param object] and [param drawn] may be null.
+func _add_scene(lineage: PackedStringArray, object: OtpdObject, drawn: OtpdDrawn) -> void:
+	if _nodes.has(object) or _launched.has(drawn) or not is_inside_tree():
+		return
+	var node := _instantiate_nearest(lineage)
+	if not node:
+		return
+
+	if drawn:
+		node.set(&"drawn", drawn)
+	if object:
+		_give_object(node, object)
+	else:
+		_launched[drawn] = node
+		drawn.confirmed.connect(_on_launch_confirmed)
+
+	(spawn_parent if spawn_parent else get_parent()).add_child(node)
+	spawned.emit(node, object)
+
+
+func _instantiate_nearest(lineage: PackedStringArray) -> Node:
+	for type in lineage:
+		if scenes.get(type):
+			return scenes[type].instantiate()
+	return null
+
+
+func _give_object(node: Node, object: OtpdObject) -> void:
+	node.name = object.id
+	node.set(&"object", object)
+	_nodes[object] = node
+
+
+# Binding the projectile to its own signal would keep it from being freed, so this looks for it.
+func _on_launch_confirmed() -> void:
+	for drawn: OtpdDrawn in _launched.keys():
+		if drawn.object:
+			if is_instance_valid(_launched[drawn]):
+				_give_object(_launched[drawn], drawn.object)
+			_launched.erase(drawn)
+
+
+## Frees the scene that [param nodes] has for a key, unless the game has freed it.
+func _free_scene(nodes: Dictionary, key: RefCounted, object: OtpdObject) -> void:
+	var node: Node = nodes[key] if is_instance_valid(nodes.get(key)) else null
+	nodes.erase(key)
 	if node:
 		despawning.emit(node, object)
 		node.queue_free()

@@ -37,6 +37,8 @@ var incarnation := 0
 var values: Dictionary[StringName, Variant]
 ## Fields that this client may set beyond the schema.
 var granted: Array[StringName]
+## The OtpdPredictor of its position, if the game has made one.
+var predictor: WeakRef
 var pending: Dictionary[StringName, Pending]
 ## By field number, the last maps and lists that came on the stream. Patches apply to these.
 var bases: Dictionary[int, Variant]

@@ -54,6 +54,8 @@ class Kind:
 	var by_number: Dictionary[int, Field]
 	var by_name: Dictionary[StringName, Field]
 	var zeros: Dictionary[StringName, Variant]
+	## The field with that keyword, or null.
+	var position: Field
 
 
 ## Both in the form of /schema.json.
@@ -110,6 +112,8 @@ func _update(kind: Kind, c: Dictionary, served: Dictionary) -> void:
 			kind.by_name[f.name] = f
 		if f.kind.is_empty():
 			kind.zeros[f.name] = f.zero
+		if f.position and f.zero is OtpdStruct:
+			kind.position = f
 
 
 func _describe(f: Field, described: Dictionary, binding: Dictionary) -> void:

@@ -61,6 +61,8 @@ var latest: Latest
 var writes: Writes
 var calls: Calls
 var interests: Interests
+## Null until the game asks for it.
+var timeline: OtpdTimeline
 var account := ""
 var online := false
 
@@ -111,6 +113,8 @@ func poll() -> void:
 	line.poll()
 	requests.poll(Clock.local(), line.resumes_within())
 	latest.poll()
+	if timeline:
+		timeline._poll()
 
 
 ## Ends the session, and starts no other.
@@ -132,6 +136,9 @@ func close(why: OtpdError) -> void:
 
 ## Breaks the cycles of references that the UberDOGs are part of.
 func release() -> void:
+	if timeline:
+		timeline._release()
+		timeline = null
 	for e: Entry in view.uberdogs.values():
 		e.object = null
 

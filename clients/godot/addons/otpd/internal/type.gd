@@ -118,6 +118,12 @@ func rank(n: int) -> int:
 	return n ^ INT_MIN if kind == "uint64" else n
 
 
+## Returns the index of a member that the game knows and that has this [member kind], or -1.
+func find_member(name: String, of_kind: String) -> int:
+	var i := names.find(name)
+	return i if i >= 0 and i < _known and members[i].kind == of_kind else -1
+
+
 ## Returns a read-only value.
 func read(r: Reader) -> Variant:
 	if _numbers:

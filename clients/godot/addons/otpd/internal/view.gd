@@ -4,6 +4,8 @@ extends RefCounted
 ## An object needs its link to the session.
 signal created(object: OtpdObject)
 signal entered(object: OtpdObject)
+## Emitted before the game hears of the leave.
+signal leaving(e: Entry)
 signal left(object: OtpdObject, deleted: bool)
 ## The client owns an object that it may not have owned before.
 signal gained(object: OtpdObject)
@@ -229,6 +231,7 @@ func _leave(e: Entry, deleted: bool) -> void:
 	objects.erase(e.id)
 	if e.entered:
 		e.entered = false
+		leaving.emit(e)
 		object.left.emit(deleted)
 		left.emit(object, deleted)
 
