@@ -254,11 +254,7 @@ namespace Otpd
                     Search.Heirs.Clear();
                     for (int n = r.Array(); n > 0; n--) Search.Heirs.Add(Address.Beside(url!, r.String()));
                     break;
-                case Frame.Invite:
-                    string to = r.String();
-                    byte[] answer = Begin(Frame.Visit, 1).Bytes(r.Bytes()).Span.ToArray();
-                    visit.Begin(() => dial(Address.Beside(url!, to)), answer, loop.Now + DialTime);
-                    break;
+                case Frame.Invite: Accept(r.String(), r.Bytes()); break;
                 case Frame.Moving:
                     received--; // nor is this
                     Search.Moved(url!, r.String());
@@ -301,6 +297,13 @@ namespace Otpd
             beatAt = now + beatEvery;
             link!.Send(Begin(Frame.Heartbeat, 1).Int(received).Span);
             if (now - heardAt > 1000) Ping();
+        }
+
+        /// <summary>Answers an invitation. Inside the switch, its closure would be allocated for every frame.</summary>
+        private void Accept(string to, ReadOnlySpan<byte> ticket)
+        {
+            byte[] answer = Begin(Frame.Visit, 1).Bytes(ticket).Span.ToArray();
+            visit.Begin(() => dial(Address.Beside(url!, to)), answer, loop.Now + DialTime);
         }
 
         private void Ping() => Send(Begin(Frame.Ping, 1).Int((long)(loop.Now * 1e3)));
