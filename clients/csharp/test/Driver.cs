@@ -14,9 +14,10 @@ using System.Threading.Tasks;
 namespace Otpd.Tests
 {
     /// <summary>Plays one scenario of docs/games/writing-a-client.md with the library's public API.</summary>
-    internal sealed class Driver : IDisposable
+    internal sealed partial class Driver : IDisposable
     {
-        private static readonly string[] Abilities = { "cancel", "patient", "send-rate", "draw", "ahead", "visit" };
+        private static readonly string[] Abilities =
+            { "cancel", "patient", "send-rate", "draw", "ahead", "visit", "timeline" };
 
         private readonly GameClient client = new();
         private readonly ClientWebSocket suite = new();
@@ -147,6 +148,9 @@ namespace Otpd.Tests
                     return new { predictor!.Value.X, used = ((Kart)Target()).Ride.Value.Input, corrections };
                 case "smooth": return Smooth(Get<IReadOnlyList<IReadOnlyList<double>>>("samples"), Get<IReadOnlyList<double>>("at"));
                 case "draw": return Draw(Get<IReadOnlyList<IReadOnlyList<double>>>("events"), Get<bool>("fixed"), c["ahead"] is null ? 0 : Get<double>("ahead"));
+                case "shoot": Shoot((Archer)Target()); break;
+                case "drawn": return Drawn(Get<bool>("advance"));
+                case "playback": return Replay(c["cues"]!);
                 default: throw new NotSupportedException($"The driver has no command {c["do"]!.Text}.");
             }
             return null;
@@ -221,6 +225,13 @@ namespace Otpd.Tests
 
         private void Listen(DistributedObject o)
         {
+            if (o is Archer archer)
+            {
+                archer.Shout.Received += value =>
+                    Timeline.Of(client).Later(() => Say(new { saw = "event", id = o.Id, field = "Shout", value }));
+                return;
+            }
+
             foreach (var (name, field) in FieldsOf(o))
             {
                 string kind = field.GetType().Name.Split('`')[0];

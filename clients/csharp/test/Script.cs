@@ -88,6 +88,7 @@ namespace Otpd.Tests
             null => w.Nil(),
             bool b => w.Bool(b),
             float f => w.Float32(f),
+            double d => w.Float64(d),
             string s => w.String(s),
             byte[] b => w.Bytes(b),
             DoId id => w.Id(id),

@@ -26,6 +26,10 @@ namespace Otpd.Tests
                 LoginTests.WithItsContextNothingOvertakesIt, HandshakeIsChecked, SearchTests.FormerHeirIsDialed, SearchTests.ClusterIsAskedForUntilItIsKnown,
                 SmallTests.DifferencesAllocateNothing, SmallTests.StaleValueIsStillABase, SmallTests.MalformedRecordsEndTheSession,
                 SmallTests.ProbeIsAnsweredAtOnce,
+                TimelineTests.FramesAllocateNothing, TimelineTests.PackedFloatsAreNotRounded,
+                TimelineTests.ActionsSurroundTheFrames, TimelineTests.PollAdvancesForAGameThatDoesNot,
+                TimelineTests.OwnWriteIsDrawnAtOnce, TimelineTests.OnlyAMissingSeenIsFilledIn,
+                TimelineTests.PredictorSnapsWithoutATimeline,
             };
             int failed = 0;
             foreach (var test in tests)
@@ -54,7 +58,7 @@ namespace Otpd.Tests
         private static void SameFrames(IEnumerable<byte[]> got, byte[] want, [CallerLineNumber] int line = 0) =>
             Equal(BitConverter.ToString(want), string.Join(" ", got.Select(f => BitConverter.ToString(f))), line);
 
-        private static string Thrown(Action action)
+        public static string Thrown(Action action)
         {
             try
             {
@@ -67,7 +71,7 @@ namespace Otpd.Tests
             return "nothing was thrown";
         }
 
-        private static object[] List(params object[] elements) => elements;
+        public static object[] List(params object[] elements) => elements;
 
         private static byte[] Run(params object[] values) => Script.Encode(values).AsSpan(1).ToArray();
 

@@ -31,6 +31,8 @@ namespace Otpd
             RoundTrip = Math.Max(0, t4 - t1 - (t3 - t2));
         }
 
+        public Reading Read(double local) => new(local, local + offset, RoundTrip ?? 0);
+
         public DateTime Time(double local) => DateTime.UnixEpoch.AddTicks((long)((local + offset) * TimeSpan.TicksPerMillisecond));
     }
 }

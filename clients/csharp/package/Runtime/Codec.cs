@@ -50,7 +50,13 @@ namespace Otpd
         public static Codec<double> PackedFloat64(string kind, double scale, double mod, bool inRow)
         {
             var p = new Packing(kind, scale, mod);
-            return new Of<double>((ref Reader r) => p.Read(ref r, inRow) / scale, (w, v) => p.Write(w, p.Pack(v), inRow));
+            return new Of<double>(
+                (ref Reader r) => r.Unpacked ? r.Float() : p.Read(ref r, inRow) / scale,
+                (w, v) =>
+                {
+                    if (w.Unpacked) w.Float64(v);
+                    else p.Write(w, p.Pack(v), inRow);
+                });
         }
 
         /// <summary>The same for a float32.</summary>

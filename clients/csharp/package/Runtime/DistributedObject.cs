@@ -53,6 +53,9 @@ namespace Otpd
 
         internal SmallValues.Base? SmallBases { get; set; }
 
+        /// <summary>Null unless a timeline follows the object.</summary>
+        internal Mover? Mover { get; set; }
+
         internal bool Seen { get; set; }
 
         internal bool Declared { get; set; }
@@ -94,6 +97,8 @@ namespace Otpd
         {
             bool known = Entered;
             Here = Entered = false; // a write that fails later is undone without a handler
+            Mover?.Leave();
+            Mover = null;
             if (known) Session.Loop.Tell(Left, deleted);
         }
 
@@ -102,6 +107,7 @@ namespace Otpd
             if (pendingMoves > 0) trueLocation = at;
             if (pendingMoves > 0 || at == Location) return;
             Location = at;
+            Mover?.Update();
             if (Entered) Session.Loop.Tell(Moved);
         }
 
@@ -109,6 +115,7 @@ namespace Otpd
         {
             if (pendingMoves++ == 0) trueLocation = Location;
             Location = to;
+            Mover?.Update();
         }
 
         /// <summary>Settles a move. The argument is where the server has the object, or nowhere if that is not known.</summary>

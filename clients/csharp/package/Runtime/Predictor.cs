@@ -49,15 +49,19 @@ namespace Otpd
             (this.stick, this.body, this.step, loop) = (stick, body, step, body.Session.Loop);
             (last, version, dueAt) = (Used, body.Version, loop.Now);
             ends = wrong = (body.Value, body.Value);
+            body.Predicted = () => Shown;
         }
 
         /// <summary>The server has disagreed. The arguments are the prediction before and after. <c>Input</c> and times are not compared.</summary>
         public event Action<TValue, TValue>? Corrected;
 
-        /// <summary>The value at a fraction, from 0 to 1, of the way from a to b. Without it <see cref="Shown"/> is <see cref="Value"/>.</summary>
+        /// <summary>
+        /// The value at a fraction, from 0 to 1, of the way from a to b. Without it <see cref="Shown"/> is
+        /// <see cref="Value"/>, unless the field is a position and the client has a <see cref="Timeline"/>.
+        /// </summary>
         public Func<TValue, TValue, float, TValue>? Between { get; set; }
 
-        /// <summary>How long <see cref="Shown"/> takes to follow a correction.</summary>
+        /// <summary>How long <see cref="Shown"/> takes to follow a correction. A teleport takes no time.</summary>
         public TimeSpan Ease { get; set; } = TimeSpan.FromMilliseconds(100);
 
         /// <summary>
@@ -83,9 +87,12 @@ namespace Otpd
             {
                 double now = Reconcile(), f = credit + StepsUntil(now);
                 var (a, b) = Blend(now);
-                return f < 1 && Between != null ? Between(a, b, (float)f) : b;
+                return f < 1 && Mix != null && !body.Motion.Teleported(ends.From, ends.To) ? Mix(a, b, (float)f) : b;
             }
         }
+
+        private Func<TValue, TValue, float, TValue>? Mix =>
+            Between ?? (body.Spec.Position && body.Session.Timeline != null ? body.Motion.Between : null);
 
         private uint Used => (uint)body.Spec.Type!.Number(body.Incoming(body.Shown), "Input");
 
@@ -114,11 +121,13 @@ namespace Otpd
         /// <summary>
         /// Sends an input and applies it. It throws as <see cref="Field{T}.Set"/> does, and an InvalidOperationException if the inputs of a whole
         /// second are unconfirmed. Nothing has changed then.
+        /// With a <see cref="Timeline"/>, a member Seen that you leave at its default is set to the time that is drawn.
         /// </summary>
         public void Input(TInput input)
         {
             double now = Reconcile();
             if (Room <= 0) throw new InvalidOperationException("Too many inputs are unconfirmed. Send no more than Due allows.");
+            if (body.Session.Timeline is { } timeline) input = stick.WithSeen(input, timeline.Now);
             var alone = stick.Encode(stick.Codec, new InputWindow<TInput>(0, new[] { input }));
             stick.Outgoing(alone);
             input = stick.Codec.Decode(alone).Inputs[0];
@@ -139,6 +148,17 @@ namespace Otpd
             ends = (ends.To, next);
             if (Eased(now) < 1) wrong = (wrong.To, Apply(wrong.To, input));
             credit = Math.Max(0, credit - 1);
+        }
+
+        /// <summary>
+        /// Shows the projectile of the last input at once: the <see cref="Timeline"/> draws it among the objects of the
+        /// class T. It becomes the server's object whose field Origin names that input, or disappears if none comes.
+        /// </summary>
+        /// <param name="flight">Returns its position at an age, below the parent of the predicted object.</param>
+        public void Launch<T, TPosition>(Func<TimeSpan, TPosition> flight) where T : DistributedObject
+        {
+            uint input = last;
+            Timeline.Of(body.Session).Launch<T, TPosition>(body.Object, input, flight, () => (int)(Used - input) >= 0);
         }
 
         /// <summary>The number of steps between the last Due and now.</summary>
@@ -182,10 +202,12 @@ namespace Otpd
         }
 
         /// <summary>How much of the last correction is shown, from 0 to 1.</summary>
-        private float Eased(double now) => Between != null && Ease > TimeSpan.Zero ? (float)Math.Min(1, (now - correctedAt) / Ease.TotalMilliseconds) : 1;
+        private float Eased(double now) =>
+            Mix != null && Ease > TimeSpan.Zero ? (float)Math.Min(1, (now - correctedAt) / Ease.TotalMilliseconds) : 1;
 
         /// <summary>The two ends of the last step as they are shown.</summary>
-        private (TValue, TValue) Blend(double now) => Eased(now) is < 1 and var f ? (Between!(wrong.From, ends.From, f), Between(wrong.To, ends.To, f)) : ends;
+        private (TValue, TValue) Blend(double now) =>
+            Eased(now) is < 1 and var f ? (Mix!(wrong.From, ends.From, f), Mix(wrong.To, ends.To, f)) : ends;
 
         /// <summary>Takes in the server's newest value, and returns the time.</summary>
         private double Reconcile()
@@ -211,6 +233,7 @@ namespace Otpd
                 return now;
             }
             (wrong, correctedAt, ends) = (Blend(now), now, again);
+            if (body.Motion.Teleported(before, again.To)) correctedAt = double.NegativeInfinity;
             loop.Tell(Corrected, before, again.To);
             return now;
         }

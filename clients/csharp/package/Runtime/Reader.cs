@@ -12,13 +12,12 @@ namespace Otpd
         private readonly ReadOnlySpan<byte> bytes;
         private int at;
 
-        internal Reader(ReadOnlySpan<byte> bytes)
-        {
-            this.bytes = bytes;
-            at = 0;
-        }
+        internal Reader(ReadOnlySpan<byte> bytes) : this() => this.bytes = bytes;
 
         internal ReadOnlySpan<byte> Rest => bytes.Slice(at);
+
+        /// <summary>The bytes come from a writer that is <see cref="Writer.Unpacked"/>.</summary>
+        internal bool Unpacked { get; set; }
 
         /// <summary>Reads the header of an array, and returns the number of its elements.</summary>
         public int Array()

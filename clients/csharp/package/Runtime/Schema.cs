@@ -123,6 +123,9 @@ namespace Otpd
         /// <summary>What must be the same in two schemas, besides the types and the default.</summary>
         public string Meaning { get; }
 
+        /// <summary>The <see cref="Motion{T}"/> that all objects with this field share, once one needs it.</summary>
+        public object? Motion { get; set; }
+
         private string[] Keywords { get; }
 
         public bool Has(string keyword) => Array.IndexOf(Keywords, keyword) >= 0;

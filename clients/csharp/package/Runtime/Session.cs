@@ -71,6 +71,9 @@ namespace Otpd
         /// <summary>For a value that is being encoded or patched. None of the game's code runs meanwhile.</summary>
         public Writer Scratch { get; } = new();
 
+        /// <summary>Null until the game asks for it.</summary>
+        public Timeline? Timeline { get; set; }
+
         public DoId Account { get; private set; }
 
         public bool Online { get; private set; }

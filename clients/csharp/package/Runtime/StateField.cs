@@ -27,6 +27,8 @@ namespace Otpd
 
         internal ReadOnlySpan<byte> Shown => shown.Span.IsEmpty ? Zero : shown.Span;
 
+        internal bool IsSet => !shown.Span.IsEmpty;
+
         internal ReadOnlySpan<byte> Zero => (Longer ? Served! : Spec).Zero;
 
         /// <summary>It changes whenever <see cref="Shown"/> may have. It is never 0.</summary>
@@ -107,7 +109,11 @@ namespace Otpd
         {
             shown.Set(value);
             Version++;
+            if (Spec.Position) Session.Timeline?.Hear(this);
         }
+
+        /// <summary>Starts the track of this position. Only the subclass knows its type.</summary>
+        internal abstract Mover NewMover(Timeline timeline, Track? launched);
 
         /// <summary>Stores a value, and runs the handlers.</summary>
         private protected abstract void Change(ReadOnlySpan<byte> value);
@@ -146,6 +152,11 @@ namespace Otpd
 
         internal Codec<T> Codec { get; }
 
+        internal Motion<T> Motion => (Motion<T>)(Spec.Motion ??= new Motion<T>(this));
+
+        /// <summary>Returns what the field's predictor shows. Null without one.</summary>
+        internal Func<T>? Predicted { get; set; }
+
         /// <summary>
         /// Sets the value. It shows at once. If the server refuses it, the old one is back and the task fails; that is also reported to
         /// <see cref="Client.OnError"/>, so you need not await it. The task of a <c>latest</c> field is complete at once. An object whose
@@ -158,6 +169,8 @@ namespace Otpd
 
         /// <summary>Returns a value as a part of a set of several fields, or of a move.</summary>
         public Assignment To(T value) => new(this, Encode(Codec, value).ToArray());
+
+        internal override Mover NewMover(Timeline timeline, Track? launched) => new Mover<T>(timeline, this, launched);
 
         private protected override void Change(ReadOnlySpan<byte> value)
         {
@@ -229,12 +242,30 @@ namespace Otpd
     /// <summary>The field with the owner's inputs.</summary>
     public sealed class InputField<T> : Field<InputWindow<T>>
     {
+        private readonly Codec<T> element;
+
         /// <summary>For generated code.</summary>
-        public InputField(Codec<T> input) : base(Otpd.Codec.Inputs(input)) { }
+        public InputField(Codec<T> input) : base(Otpd.Codec.Inputs(input)) => element = input;
 
         /// <summary>Returns a predictor. Make one for an object, and a new one for the new object after a new session.</summary>
         /// <param name="predicted">The object's <c>predicted</c> field.</param>
         /// <param name="step">Returns the value after one input, as the server computes it. It runs several times for each input, so it must have no other effect.</param>
         public Predictor<TValue, T> Predict<TValue>(Field<TValue> predicted, Func<TValue, T, TValue> step) => new(this, predicted, step);
+
+        /// <summary>Sets the member Seen of an input, if it has one that the game has left at its default.</summary>
+        internal T WithSeen(T input, DateTime now)
+        {
+            var type = Spec.Type!.Parts[1].Parts[0];
+            int seen = type.IndexOf("Seen", "time");
+            if (seen < 0) return input;
+
+            var r = new Reader(Encode(element, input).ToArray());
+            var w = Session.Scratch.Clear().Array(r.Array());
+            for (int i = 0; i < seen; i++) w.Raw(r.Value());
+            if (r.Int() != 0) return input;
+
+            Otpd.Codec.Time.Write(w, now);
+            return element.Decode(w.Raw(r.Rest).Span);
+        }
     }
 }

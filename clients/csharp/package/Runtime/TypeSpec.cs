@@ -91,6 +91,10 @@ namespace Otpd
             return Check(ref r, false);
         }
 
+        /// <summary>Returns the index of a struct's member, or -1 if it has none of that name and kind.</summary>
+        public int IndexOf(string name, string kind) =>
+            Array.IndexOf(Names, name) is >= 0 and var i && Parts[i].Kind == kind ? i : -1;
+
         /// <summary>Returns the bytes of a struct's member.</summary>
         public ReadOnlySpan<byte> Member(ReadOnlySpan<byte> value, int index)
         {

@@ -216,6 +216,7 @@ namespace Otpd
             if (o.Entered || !o.Here) return;
             o.Entered = true;
             foreach (var s in subscriptions) s.Tell(o);
+            o.Session.Timeline?.Enter(o);
         }
 
         private void Declare(long alias, DoId id, BoundClass? bound)

@@ -12,6 +12,9 @@ namespace Otpd
 
         internal Writer() { }
 
+        /// <summary>Packed floats are written as float64, without rounding. Such bytes are never sent.</summary>
+        internal bool Unpacked { get; set; }
+
         internal int Length { get; set; }
 
         internal ReadOnlySpan<byte> Span => new(buffer, 0, Length);
