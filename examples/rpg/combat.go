@@ -11,6 +11,7 @@ const (
 	maxHP      = 100
 	reach      = 9.0 // of a shot, in metres
 	heroRadius = 0.6
+	maxRadius  = 1.4 // of the largest slime
 )
 
 // shot is the line along which a hero has fired.
@@ -31,26 +32,21 @@ func (s shot) meets(centre Spot, radius float64) (float64, bool) {
 
 // shoot hits the first target in a direction. Targets count where they were on the shooter's screen, at the time seen.
 func (h *HeroAI) shoot(aim float64, seen time.Time) error {
-	repo := h.game.repo
-	line := shot{from: h.spot(), aim: aim, length: reach}
+	repo, from := h.game.repo, h.spot()
+	line := shot{from: from, aim: aim, length: reach}
 
 	// Each hit shortens the line, so the last target that it meets is the nearest.
 	var hit func() error
-	for _, slime := range ai.Near[SlimeAI](repo, &h.Object, reach+2) { // it may have moved away since
-		then, ok := slime.past.At(seen, repo.Now())
-		if !ok {
-			continue
-		}
-		if length, ok := line.meets(then, slime.radius()); ok {
+	for _, slime := range ai.NearAt[SlimeAI](repo, h.Location(), from.X, from.Y, reach+maxRadius, seen) {
+		if length, ok := line.meets(Spot{X: slime.X, Y: slime.Y}, slime.Object.radius()); ok {
 			line.length = length
-			hit = func() error { return h.wound(slime) }
+			hit = func() error { return h.wound(slime.Object) }
 		}
 	}
-	if foe := ai.Find[HeroAI](repo, h.Opponent); foe != nil {
-		then, known := foe.past.At(seen, repo.Now())
-		if length, ok := line.meets(then, heroRadius); known && ok {
+	for _, hero := range ai.NearAt[HeroAI](repo, h.Location(), from.X, from.Y, reach+heroRadius, seen) {
+		if length, ok := line.meets(Spot{X: hero.X, Y: hero.Y}, heroRadius); ok && hero.Object.ID() == h.Opponent {
 			line.length = length
-			hit = func() error { return foe.hurt(10) }
+			hit = func() error { return hero.Object.hurt(10) }
 		}
 	}
 

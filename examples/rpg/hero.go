@@ -3,7 +3,6 @@ package main
 import (
 	"time"
 
-	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
 )
 
@@ -19,7 +18,7 @@ type Hero struct {
 	Name    string `do:"required,db,broadcast,unique,nocase,max=16"`
 
 	Stick do.Input[Stick] `do:"rate=30"` // movement.go
-	Body  Body            `do:"required,broadcast,position,predicted"`
+	Body  Body            `do:"required,broadcast,position,predicted,timed"`
 
 	HP   int32          `do:"required,broadcast,default=100"` // combat.go
 	XP   int32          `do:"required,db,broadcast,index"`
@@ -70,7 +69,6 @@ type Hero struct {
 type HeroAI struct {
 	Hero
 	game *game
-	past ai.History[Spot]
 }
 
 // OnDelete runs when the player has left.

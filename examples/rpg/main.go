@@ -65,8 +65,8 @@ func (g *game) classes(r *do.Registry) error {
 		r.Class(Letter{}),
 		r.UberDOG(realmID(), Realm{}, false),
 		r.Behave(func() *RealmUD { return &RealmUD{game: g} }),
-		r.Behave(func() *HeroAI { return &HeroAI{game: g, past: ai.History[Spot]{Between: between}} }),
-		r.Behave(func() *SlimeAI { return &SlimeAI{past: ai.History[Spot]{Between: between}} }),
+		r.Behave(func() *HeroAI { return &HeroAI{game: g} }),
+		r.Behave(func() *SlimeAI { return &SlimeAI{} }),
 	)
 }
 

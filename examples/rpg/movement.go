@@ -26,10 +26,10 @@ func onLand(s Spot) do.Location {
 	return do.Location{Parent: landID(), Zone: zone}
 }
 
-// Spot is where something was, and when.
+// Spot is a point on the land or in a room.
 type Spot struct {
-	X, Y float64 `do:"as=int16,scale=100"`
-	At   time.Time
+	X, Y float64   `do:"as=int16,scale=100"`
+	At   time.Time // in a timed position, otpd sets it
 }
 
 // Stick is what the player presses during one step.
@@ -37,16 +37,17 @@ type Stick struct {
 	X, Y int8      `do:"min=-1,max=1"`
 	Fire bool      // in the direction Aim
 	Aim  float64   `do:"as=int16,scale=1000"` // radians
-	Seen time.Time // the time at which the others were drawn
+	Seen time.Time // when the others were drawn: the client library sets it
 }
 
 // Body is everything that Step reads and changes.
 type Body struct {
-	X, Y   float64   `do:"as=int16,scale=100"`
-	At     time.Time // for the smoothers of other players
-	Input  uint32    // the number of the last input: otpd sets it
-	Reload uint8     // steps until the next shot
-	Inside bool      // in a Room, whose walls are closer
+	X, Y      float64   `do:"as=int16,scale=100"`
+	At        time.Time // when the hero got here: otpd sets it
+	Input     uint32    // the number of the last input: otpd sets it
+	Reload    uint8     // steps until the next shot
+	Inside    bool      // in a Room, whose walls are closer
+	Teleports uint8     // changes with each jump: otpd sets it
 }
 
 const (
@@ -79,8 +80,6 @@ func Step(b Body, in Stick) Body {
 // OnStick runs once for each input, in order, and at most 30 times a second.
 func (h *HeroAI) OnStick(in Stick) error {
 	h.Body = Step(h.Body, in)
-	h.Body.At = h.game.repo.Now()
-	h.past.Add(h.Body.At, h.spot())
 
 	if h.Body.Reload == reloadSteps { // this step has fired
 		h.Sneaking = false
@@ -89,26 +88,25 @@ func (h *HeroAI) OnStick(in Stick) error {
 	return h.pickUp()
 }
 
-// teleport puts the hero somewhere else. The client's prediction corrects itself.
+// teleport puts the hero somewhere else. Nobody draws or hits the hero in between.
 func (h *HeroAI) teleport(to do.Location, x, y float64) error {
 	h.Body.X = x
 	h.Body.Y = y
-	h.Body.At = h.game.repo.Now()
 	h.Body.Inside = to.Parent != landID()
-	h.past.Add(h.Body.At, h.spot())
+
+	if to.Parent == h.Location().Parent { // a move to another parent is a jump by itself
+		if err := h.game.repo.Teleport(&h.Object); err != nil {
+			return err
+		}
+	}
 	return h.Move(to)
 }
 
-func (h *HeroAI) spot() Spot { return Spot{X: h.Body.X, Y: h.Body.Y, At: h.Body.At} }
+func (h *HeroAI) spot() Spot { return Spot{X: h.Body.X, Y: h.Body.Y} }
 
 func distance(a, b Spot) float64 { return math.Hypot(a.X-b.X, a.Y-b.Y) }
 
-// between returns the spot at a fraction f of the way from a to b.
-func between(a, b Spot, f float64) Spot {
-	return Spot{X: a.X + (b.X-a.X)*f, Y: a.Y + (b.Y-a.Y)*f, At: b.At}
-}
-
 // toward returns the spot at some distance in a direction.
 func (s Spot) toward(angle, d float64) Spot {
-	return Spot{X: s.X + math.Cos(angle)*d, Y: s.Y + math.Sin(angle)*d, At: s.At}
+	return Spot{X: s.X + math.Cos(angle)*d, Y: s.Y + math.Sin(angle)*d}
 }

@@ -13,14 +13,13 @@ import (
 // Slime is a creature. The further from the village, the larger.
 type Slime struct {
 	do.Object
-	Pos  Spot  `do:"required,broadcast,position,latest"`
+	Pos  Spot  `do:"required,broadcast,position,latest,timed"`
 	Size int32 `do:"required,broadcast"`
 	HP   int32 `do:"required,broadcast"`
 }
 
 type SlimeAI struct {
 	Slime
-	past    ai.History[Spot]
 	heading float64   // in radians
 	bit     time.Time // when it last bit a hero
 }
@@ -34,7 +33,7 @@ func (s *SlimeAI) radius() float64 { return 0.4 + 0.25*float64(s.Size) }
 
 func (g *game) spawn(at do.Location, pos Spot, size int32) error {
 	s := do.New[SlimeAI]()
-	s.Pos = Spot{X: pos.X, Y: pos.Y, At: g.repo.Now()}
+	s.Pos = pos
 	s.Size = size
 	s.HP = 20 * size * size
 	s.heading = g.angle()
@@ -109,8 +108,6 @@ func (g *game) crawl(s *SlimeAI, metres float64) error {
 		s.heading = g.angle()
 	}
 
-	s.Pos.At = g.repo.Now()
-	s.past.Add(s.Pos.At, s.Pos)
 	return g.repo.Walk(&s.Object) // into the cell of its new position
 }
 

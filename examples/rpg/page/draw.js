@@ -162,10 +162,10 @@ export function draw(game, now) {
   const scale = camera.zoom * devicePixelRatio
   c.setTransform(scale, 0, 0, scale, width / 2 - X * scale, height / 2 - Y * scale)
 
-  const things = ground(game.me?.Body.Inside, game.me?.Opponent, now)
-  for (const o of game.here('Loot')) things.push([o.Pos, () => loot(o, now)])
-  for (const o of game.here('Slime')) things.push([game.at(o), () => slime(o, now)])
-  for (const o of game.here('Hero')) things.push([game.at(o), () => hero(o, game, now)])
+  const things = ground(game.me && game.at(game.me).Inside, game.me?.Opponent, now)
+  for (const o of game.drawn.Loot) things.push([o.Pos, () => loot(o, now)])
+  for (const o of game.drawn.Slime) things.push([game.at(o), () => slime(o, now)])
+  for (const o of game.drawn.Hero) things.push([game.at(o), () => hero(o, game, now)])
   for (const [at, paint] of things.sort(([a], [b]) => a.Y - b.Y)) {
     c.save()
     c.translate(at.X, at.Y)

@@ -1,11 +1,9 @@
-// Inputs, prediction of the own hero, and smoothing of everything else.
+// Inputs, prediction of the own hero, and the timeline for everything else.
 
-import { Smoother } from './otpd.js'
-import { predict } from './otpd-predict.js'
+import { predict, timelineOf } from './otpd-predict.js'
 import { colours, toWorld } from './draw.js'
 
 const reloadSteps = 10, reach = 9
-const delay = 200 // milliseconds by which others are drawn late
 
 export const level = xp => 1 + Math.floor(Math.sqrt(xp / 20))
 export const distance = (a, b) => Math.hypot(a.X - b.X, a.Y - b.Y)
@@ -17,37 +15,50 @@ function step(b, stick) {
   return { X: walk(b.X, stick.X), Y: walk(b.Y, stick.Y), Reload: b.Reload ? b.Reload - 1 : stick.Fire ? reloadSteps : 0 }
 }
 
-const between = (a, b, f) => (distance(a, b) > 3 ? b : { ...b, X: a.X + (b.X - a.X) * f, Y: a.Y + (b.Y - a.Y) * f })
-
 export function play(world) {
-  const smoothers = new WeakMap(), keys = new Set(), mouse = { x: 0, y: 0 }
-  let predictor, moved = false
+  const timeline = timelineOf(world)
+  const places = new WeakMap() // where each object was last drawn
+  const keys = new Set(), mouse = { x: 0, y: 0 }
+  let predictor
 
   const game = {
     me: undefined,
+    /** The objects that this frame shows, by class. */
+    drawn: { Hero: [], Slime: [], Loot: [] },
     effects: [],
     corrections: 0,
     /** The objects of a class that are in the same place. Friends and the party are known wherever they are. */
     here: type => world.all(type).filter(o => o.parent === game.me?.parent),
     /** Where an object is drawn. */
-    at: o => (o === game.me ? predictor.shown : (smoothers.get(o)?.at(world.now()) ?? o.Pos ?? o.Body)),
+    at: o => places.get(o) ?? o.Pos ?? o.Body,
     update() {
       for (let n = predictor?.due() ?? 0; n > 0; n--) input()
+
+      timeline.advance()
+      game.drawn = { Hero: place('Hero', 'Body'), Slime: place('Slime', 'Pos'), Loot: place('Loot', 'Pos') }
     },
   }
   const effect = (kind, at, more) => game.effects.push({ kind, at, since: performance.now(), ...more })
   const float = (o, text, colour) => o.parent === game.me?.parent && effect('text', game.at(o), { text, colour })
-  const targets = () => [...game.here('Slime'), ...game.here('Hero').filter(h => h.id === game.me.Opponent)]
+  const targets = () => [...game.drawn.Slime, ...game.drawn.Hero.filter(h => h.id === game.me.Opponent)]
+
+  /** Notes where the timeline has the objects of a class, and returns those that are in the same place as the hero. */
+  function place(type, field) {
+    const here = timeline.draw('Hero', 'Body').find(h => h.object === game.me)?.parent
+    const drawn = timeline.draw(type, field).filter(o => o.parent === here)
+    for (const { object, position } of drawn) places.set(object, position)
+    return drawn.map(o => o.object)
+  }
 
   function input() {
     const held = (...codes) => +codes.some(c => keys.has(c)), body = predictor.value
     const stick = {
       X: held('KeyD', 'ArrowRight') - held('KeyA', 'ArrowLeft'), Y: held('KeyS', 'ArrowDown') - held('KeyW', 'ArrowUp'),
-      Fire: !!held('Mouse', 'Space'), Aim: 0, Seen: new Date(world.now() - delay),
+      Fire: !!held('Mouse', 'Space'), Aim: 0,
     }
     const busy = stick.X || stick.Y || stick.Fire || body.Reload
-    if (!busy && !moved) return // one more input after stopping tells the others' smoothers that it stands
-    moved = busy
+    if (!busy) return
+
     if (stick.Fire) {
       const nearest = targets().map(game.at).sort((a, b) => distance(a, body) - distance(b, body))[0]
       const to = held('Space') && nearest ? nearest : toWorld(mouse)
@@ -64,31 +75,27 @@ export function play(world) {
     return toward(Math.min(reach, ...hits.map(([d]) => d)))
   }
 
-  function smooth(o, spot) {
-    smoothers.set(o, new Smoother(between, delay))
-    smoothers.get(o).set(world.now(), spot)
-  }
-  const hurt = (o, now, old) => now < old && float(o, `${now - old}`, o.Size ? '#fff' : '#ff8080')
+  /** Makes a handler wait until its moment is drawn. The own hero is drawn in the present. */
+  const whenDrawn = handler => (o, ...args) =>
+    (o.owned ? handler(o, ...args) : timeline.later(() => handler(o, ...args)))
+  const hurt = whenDrawn((o, now, old) => now < old && float(o, `${now - old}`, o.Size ? '#fff' : '#ff8080'))
 
   world.on('Hero', {
     enter(h) {
-      if (!h.owned) return smooth(h, h.Body)
+      if (!h.owned) return
       game.me = h
       document.activeElement.blur() // keys are for the game now
-      predictor = predict(world, h, 'Body', step, { between, corrected: () => game.corrections++ })
+      predictor = predict(world, h, 'Body', step, { corrected: () => game.corrections++ })
     },
-    Body: (h, body) => smoothers.get(h)?.add(+body.At, body),
-    Shot: (h, to) => !h.owned && h.parent === game.me?.parent && effect('shot', game.at(h), { to }),
+    Shot: whenDrawn((h, to) => !h.owned && h.parent === game.me?.parent && effect('shot', game.at(h), { to })),
     HP: hurt,
     XP: (h, now, old) => (level(now) > level(old) ? float(h, `Level ${level(now)}!`, colours.gold) : h.owned && float(h, `+${now - old} xp`, '#b9c8ff')),
     Gold: (h, now, old) => now > old && float(h, `+${now - old} gold`, colours.gold),
     BagEntry: (h, item, now = 0, old = 0) => now > old && float(h, `+ ${item}`, colours[item]),
   })
   world.on('Slime', {
-    enter: s => smooth(s, s.Pos),
-    Pos: (s, pos) => smoothers.get(s).add(+pos.At, pos),
     HP: hurt,
-    leave: s => s.HP <= 0 && effect('splash', game.at(s), { size: s.Size }),
+    leave: whenDrawn(s => s.HP <= 0 && effect('splash', game.at(s), { size: s.Size })),
   })
 
   addEventListener('keydown', e => {
