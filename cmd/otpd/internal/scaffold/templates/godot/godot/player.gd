@@ -1,38 +1,26 @@
 extends Node2D
-## The own avatar is predicted, so it moves at once. The others are drawn a little late, between the positions that were sent.
+## The own avatar is predicted, so it moves at once. The timeline draws the others a little late, so they move evenly.
 
 const SPEED = 6.0 # as in game.go
 const EDGE = 20.0
 const PIXELS = 14.0 # per metre
 
-var object: Game.Avatar # set by the spawner
+var object: Game.Avatar # the spawner sets these two
+var drawn: OtpdDrawn
 var predictor: OtpdPredictor
-var smoother := OtpdSmoother.new()
-
-@onready var game: Game = get_parent()
 
 
 func _ready() -> void:
 	if object.owned:
 		predictor = OtpdPredictor.new(object, step)
-		predictor.between = between
-	smoother.adaptive = true
-	smoother.reset(game.now(), place(object.body))
-	object.body_changed.connect(_on_body_changed)
 	object.score_changed.connect(queue_redraw.unbind(2))
+	position = drawn.point * PIXELS
 
 
 func _process(_delta: float) -> void:
-	if not predictor:
-		position = smoother.at(game.now())
-		return
-	var stick := Vector2i(Input.get_vector("ui_left", "ui_right", "ui_up", "ui_down").sign())
-	if Input.is_mouse_button_pressed(MOUSE_BUTTON_LEFT): # or a finger
-		stick = Vector2i(get_local_mouse_position() / (PIXELS / 2)).sign()
-	for i in predictor.due():
-		if stick:
-			predictor.input(Game.AvatarStickInputsItem.new(stick.x, stick.y))
-	position = place(predictor.shown)
+	if predictor:
+		_steer()
+	position = drawn.point * PIXELS
 
 
 func _unhandled_input(event: InputEvent) -> void:
@@ -47,12 +35,13 @@ func _draw() -> void:
 	draw_string(ThemeDB.fallback_font, Vector2(-100, -14), "%s: %d" % [object.name, object.score], HORIZONTAL_ALIGNMENT_CENTER, 200, 13)
 
 
-func _on_body_changed(body: Game.AvatarBody, _old: Game.AvatarBody) -> void:
-	smoother.add(body.at / 1e9, place(body))
-
-
-static func place(body: Game.AvatarBody) -> Vector2:
-	return Vector2(body.x, body.y) * PIXELS
+func _steer() -> void:
+	var stick := Vector2i(Input.get_vector("ui_left", "ui_right", "ui_up", "ui_down").sign())
+	if Input.is_mouse_button_pressed(MOUSE_BUTTON_LEFT): # or a finger
+		stick = Vector2i(get_local_mouse_position() / (PIXELS / 2)).sign()
+	for i in predictor.due():
+		if stick:
+			predictor.input(Game.AvatarStickInputsItem.new(stick.x, stick.y))
 
 
 ## The same step as OnStick in game.go.
@@ -60,7 +49,3 @@ static func step(body: Game.AvatarBody, stick: Game.AvatarStickInputsItem) -> Ga
 	body.x = clampf(body.x + stick.x * SPEED / 30, -EDGE, EDGE)
 	body.y = clampf(body.y + stick.y * SPEED / 30, -EDGE, EDGE)
 	return body
-
-
-static func between(a: Game.AvatarBody, b: Game.AvatarBody, weight: float) -> Game.AvatarBody:
-	return Game.AvatarBody.new(lerpf(a.x, b.x, weight), lerpf(a.y, b.y, weight))
