@@ -1,10 +1,14 @@
 // Command arena is a small shooter in which a shot hits what the player sees. It has a rifle, a bow whose arrows knock
 // back, a teleport and a ferry, and keeps no history of its own: docs/games/prediction.md explains why.
+//
+//	go run ./examples/arena   # then open http://127.0.0.1:7198
 package main
 
 import (
 	"context"
+	"embed"
 	"errors"
+	"io/fs"
 	"time"
 
 	"github.com/otpd/otpd/ai"
@@ -13,6 +17,9 @@ import (
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/uberdog/auth/accounts"
 )
+
+//go:embed all:page
+var files embed.FS
 
 func main() { server.Main(new(game).program()) }
 
@@ -23,7 +30,10 @@ type game struct{ repo *ai.Repository }
 const rate = 30
 
 func (g *game) program() server.Game {
-	return server.Game{Name: "arena", Classes: g.classes, Start: g.start, Restore: g.restore, Restartable: true}
+	page, _ := fs.Sub(files, "page") // the name is valid
+	return server.Game{
+		Name: "arena", Page: page, Classes: g.classes, Start: g.start, Restore: g.restore, Restartable: true,
+	}
 }
 
 // classes registers the classes and behaviours, and reports all mistakes in them at once.
