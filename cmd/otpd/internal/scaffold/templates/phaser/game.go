@@ -32,7 +32,7 @@ type Avatar struct {
 	Name      string                    `do:"required,db,broadcast,max=100"`
 	Wood      int32                     `do:"required,db,ownrecv,default=5"`
 	Health    int32                     `do:"required,broadcast"`
-	Body      Body                      `do:"required,broadcast,position,predicted"`
+	Body      Body                      `do:"required,broadcast,position,predicted,timed"`
 	Stick     do.Input[Stick]           `do:"rate=30"`
 	Rename    do.Call[struct{}, string] `do:"ownsend,rate=1"`
 	Build     do.Call[tiled.Tile, bool] `do:"ownsend,rate=10"`
@@ -45,9 +45,12 @@ type Stick struct {
 
 // Body is what inputs change.
 type Body struct {
-	X, Y  float64   `do:"as=int32,scale=100"`
-	At    time.Time // lets other players draw it smoothly
-	Input uint32    // set by otpd
+	X, Y float64 `do:"as=int32,scale=100"`
+
+	// Set by otpd.
+	At        time.Time
+	Input     uint32
+	Teleports uint8
 }
 
 func (b Body) tile() tiled.Tile { return Point{b.X, b.Y}.tile() }
@@ -87,23 +90,24 @@ type AvatarAI struct {
 }
 
 // OnGenerate runs at a login, and after an update of the game, whose new map may have a wall where the avatar stands.
-func (a *AvatarAI) OnGenerate() {
+func (a *AvatarAI) OnGenerate() error {
 	if a.Health == 0 || a.game.tiles.Wall(a.Body.tile()) {
-		a.respawn()
+		return a.respawn()
 	}
+	return nil
 }
 
-func (a *AvatarAI) respawn() {
+// respawn puts the avatar at the start. With Teleport, pages draw a jump instead of a slide across the map.
+func (a *AvatarAI) respawn() error {
 	start := middle(a.game.startTile())
 	a.Body.X, a.Body.Y = start.X, start.Y
-	a.Body.At = a.game.repo.Now()
 	a.Health = fullHealth
+	return a.game.repo.Teleport(&a.Object)
 }
 
 // OnStick runs for each input, 30 times a second.
 func (a *AvatarAI) OnStick(in Stick) error {
 	a.Body = step(a.Body, in, a.game.obstacles(&a.Object, 2))
-	a.Body.At = a.game.repo.Now()
 
 	if near := ai.Near[Log](a.game.repo, &a.Object, 0.8); len(near) > 0 {
 		a.Wood++

@@ -89,7 +89,7 @@ func bite(ctx context.Context, player *AvatarAI) error {
 	return ai.Atomic(ctx, func(context.Context) error {
 		player.Health--
 		if player.Health <= 0 {
-			player.respawn()
+			return player.respawn()
 		}
 		return nil
 	})

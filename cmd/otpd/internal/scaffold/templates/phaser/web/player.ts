@@ -3,7 +3,7 @@
 import type { World } from '@otpd/client'
 import { predict, type Predictor } from '@otpd/client/predict'
 import type { AvatarBody, Game } from '../gen/game'
-import { between, step, tileAhead, type Point } from './rules'
+import { step, tileAhead, type Point } from './rules'
 import type { TiledMap } from './tiled'
 
 export class Player {
@@ -25,7 +25,7 @@ export class Player {
         if (!avatar.owned) return
 
         const walk = (body: Point, stick: Point) => step(body, stick, tile => this.blocked(tile))
-        this.predictor = predict(world, avatar, 'Body', walk, { between, corrected: () => this.corrections++ })
+        this.predictor = predict(world, avatar, 'Body', walk, { corrected: () => this.corrections++ })
       },
     })
   }

@@ -32,9 +32,3 @@ export function step({ X, Y }: Point, stick: Point, blocked: (tile: Point) => bo
 export function tileAhead({ X, Y }: Point, facing: Point): Point {
   return { X: Math.floor(X + facing.X * (1 + halfWidth)), Y: Math.floor(Y + facing.Y * (1 + halfWidth)) }
 }
-
-/** Returns the position at f, from 0 to 1, on the way from a to b. A long way is a teleport, and takes no time. */
-export function between<P extends Point>(a: P, b: P, f: number): P {
-  if (Math.hypot(b.X - a.X, b.Y - a.Y) > 3) return b
-  return { ...b, X: a.X + (b.X - a.X) * f, Y: a.Y + (b.Y - a.Y) * f }
-}

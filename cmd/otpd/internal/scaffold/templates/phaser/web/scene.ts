@@ -1,10 +1,11 @@
 // Draws the map, and a sprite for each object in view.
 
-import { Smoother, type World } from '@otpd/client'
+import type { World } from '@otpd/client'
+import { timelineOf } from '@otpd/client/predict'
 import Phaser from 'phaser'
 import type { Avatar, Game } from '../gen/game'
 import type { Player } from './player'
-import { between, hopTime, type Point } from './rules'
+import { hopTime, type Point } from './rules'
 import type { TiledMap } from './tiled'
 
 /** sprites.png has a row of things, and then a row for each outfit: three frames each of front, side and back. */
@@ -16,9 +17,17 @@ const tilesInView = 30
 /** Sprites are sorted by their row, between these two. */
 const depth = { ground: -1, above: 10_000 }
 
+/** What shows an avatar. */
+interface Figure {
+  sprite: Phaser.GameObjects.Sprite
+  label: Phaser.GameObjects.Text
+  facing: Point
+}
+
 export class WorldScene extends Phaser.Scene {
   private sprites = new Map<string, Phaser.GameObjects.Sprite>()
-  private avatars = new Map<Avatar, { label: Phaser.GameObjects.Text; smoother: Smoother<Point>; facing: Point }>()
+  /** By the timeline's keys. */
+  private figures = new Map<number, Figure>()
   private target!: Phaser.GameObjects.Sprite
   private held = new Set<string>()
   /** The side of a tile in pixels. */
@@ -44,11 +53,11 @@ export class WorldScene extends Phaser.Scene {
     this.target = this.add.sprite(0, 0, 'sprites', sheet.target).setOrigin(0).setScale(this.tile / sheet.size)
 
     // The world outlives a scene that restarts, so the scene takes its handlers along.
-    const stops = [this.showThings('Log'), this.showThings('Fence'), this.showSlimes(), this.showAvatars(), this.listen()]
+    const stops = [this.showThings('Log'), this.showThings('Fence'), this.showSlimes(), this.showBites(), this.listen()]
     this.events.once('shutdown', () => {
       for (const stop of stops) stop()
       this.sprites.clear()
-      this.avatars.clear()
+      this.figures.clear()
     })
   }
 
@@ -60,7 +69,7 @@ export class WorldScene extends Phaser.Scene {
     this.cameras.main.setZoom(zoom > 1 ? Math.ceil(zoom) : zoom).centerOn(shown.X * this.tile, shown.Y * this.tile)
     this.target.setPosition(target.X * this.tile, target.Y * this.tile)
 
-    for (const avatar of this.avatars.keys()) this.drawAvatar(avatar)
+    this.drawAvatars()
   }
 
   /** Tracks keys by their place on the keyboard, so that WASD works with any layout. */
@@ -121,47 +130,55 @@ export class WorldScene extends Phaser.Scene {
     })
   }
 
-  /** Other players are drawn a little late, between the positions that were sent. */
-  private showAvatars() {
-    const style = { fontFamily: 'system-ui', fontSize: 13, fontStyle: 'bold', stroke: '#14232b', strokeThickness: 3 }
-
+  private showBites() {
     return this.world.on('Avatar', {
-      enter: avatar => {
-        const label = this.add.text(0, 0, avatar.Name, style).setOrigin(0.5, 1).setDepth(depth.above)
-        const smoother = new Smoother<Point>(between, 200, { adaptive: true })
-        smoother.set(this.world.now(), avatar.Body)
-        this.avatars.set(avatar, { label, smoother, facing: { X: 0, Y: 1 } })
-        this.addSprite(avatar.id, avatar.Body, sheet.columns).setOrigin(0.5, 0.7)
-      },
-      leave: avatar => {
-        this.avatars.get(avatar)!.label.destroy()
-        this.avatars.delete(avatar)
-        this.removeSprite(avatar.id)
-      },
-      Body: (avatar, now, old) => {
-        const view = this.avatars.get(avatar)!
-        view.smoother.add(+now.At, now)
-        if (now.X !== old.X || now.Y !== old.Y) view.facing = { X: now.X - old.X, Y: now.Y - old.Y }
-      },
-      Name: (avatar, name) => this.avatars.get(avatar)!.label.setText(name),
       Health: (avatar, now, old) => {
         if (avatar.owned && now < old) this.cameras.main.shake(120, 0.001)
       },
     })
   }
 
-  private drawAvatar(avatar: Avatar) {
-    const sprite = this.sprites.get(avatar.id)!, view = this.avatars.get(avatar)!
-    const at = avatar.owned ? this.player.shown : view.smoother.at(this.world.now())!
-    const { facing } = avatar.owned ? this.player : view
-    const x = at.X * this.tile, y = at.Y * this.tile
+  /** The timeline has the own avatar as it is predicted, and the others a little late, at an even speed. */
+  private drawAvatars() {
+    const timeline = timelineOf(this.world)
+    timeline.advance()
 
+    const gone = new Map(this.figures)
+    for (const { key, object, position } of timeline.draw('Avatar', 'Body')) {
+      this.drawAvatar(this.figures.get(key) ?? this.addFigure(key, position), object!, position)
+      gone.delete(key)
+    }
+
+    for (const [key, { sprite, label }] of gone) {
+      sprite.destroy()
+      label.destroy()
+      this.figures.delete(key)
+    }
+  }
+
+  private addFigure(key: number, at: Point): Figure {
+    const style = { fontFamily: 'system-ui', fontSize: 13, fontStyle: 'bold', stroke: '#14232b', strokeThickness: 3 }
+    const label = this.add.text(0, 0, '', style).setOrigin(0.5, 1).setDepth(depth.above)
+    const sprite = this.add.sprite(at.X * this.tile, at.Y * this.tile, 'sprites', sheet.columns)
+    sprite.setScale(this.tile / sheet.size).setOrigin(0.5, 0.7)
+
+    const figure = { sprite, label, facing: { X: 0, Y: 1 } }
+    this.figures.set(key, figure)
+    return figure
+  }
+
+  private drawAvatar(figure: Figure, avatar: Avatar, at: Point) {
+    const { sprite, label } = figure
+    const x = at.X * this.tile, y = at.Y * this.tile
+    const walking = x !== sprite.x || y !== sprite.y
+    if (walking) figure.facing = { X: x - sprite.x, Y: y - sprite.y }
+
+    const { facing } = avatar.owned ? this.player : figure
     const row = 1 + parseInt(avatar.id.slice(-2), 16) % sheet.outfits
     const side = facing.X ? 3 : facing.Y < 0 ? 6 : 0
-    const walking = x !== sprite.x || y !== sprite.y
     const pose = walking ? 1 + Math.floor(this.time.now / 130) % 2 : 0
 
     sprite.setFrame(row * sheet.columns + side + pose).setFlipX(facing.X < 0).setPosition(x, y).setDepth(at.Y)
-    view.label.setPosition(x, y - 0.75 * this.tile).setScale(1 / this.cameras.main.zoom)
+    label.setText(avatar.Name).setPosition(x, y - 0.75 * this.tile).setScale(1 / this.cameras.main.zoom)
   }
 }

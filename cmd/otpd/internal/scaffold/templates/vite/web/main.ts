@@ -1,5 +1,5 @@
-import { connect, Smoother } from '@otpd/client'
-import { predict, type Predictor } from '@otpd/client/predict'
+import { connect } from '@otpd/client'
+import { predict, timelineOf, type Predictor } from '@otpd/client/predict'
 import { schema, type AvatarBody as Body } from '../gen/game'
 import { isRefusal, logIn, server, signIn, startAsGuest } from './login'
 
@@ -8,7 +8,6 @@ type Point = { X: number; Y: number }
 const speed = 6, edge = 20 // as in game.go
 const clamp = (v: number) => Math.max(-edge, Math.min(edge, v))
 const step = (b: Body, stick: Point) => ({ X: clamp(b.X + stick.X * speed / 30), Y: clamp(b.Y + stick.Y * speed / 30) })
-const between = (a: Body, b: Body, f: number) => ({ ...b, X: a.X + (b.X - a.X) * f, Y: a.Y + (b.Y - a.Y) * f })
 const show = (text: string) => (document.querySelector('#status')!.textContent = text)
 onunhandledrejection = e => show(e.reason.message)
 
@@ -54,16 +53,13 @@ world.closed.then(ended)
 world.on('Auth', { Notice(_, text) { show(text) } }) // from otpd say
 show('Collect the coins!')
 
-// The own avatar is predicted, so it moves at once. The others are drawn a little late, between the positions that were sent.
+// The own avatar is predicted, so it moves at once. The timeline shows the others a little late, at an even speed.
+const timeline = timelineOf(world)
 let mine: Predictor<Body, Point> | undefined
-const others = new WeakMap<object, Smoother<Body>>()
 world.on('Avatar', {
   enter(a) {
-    if (a.owned) mine = predict(world, a, 'Body', step, { between })
-    others.set(a, new Smoother(between, 200, { adaptive: true }))
-    others.get(a)!.set(world.now(), a.Body)
+    if (a.owned) mine = predict(world, a, 'Body', step)
   },
-  Body: (a, body) => others.get(a)!.add(+body.At, body),
 })
 
 const keys = new Set<string>(), held = (...codes: string[]) => +codes.some(code => keys.has(code))
@@ -87,9 +83,13 @@ function dot({ X, Y }: Point, radius: number, colour: string, label = '') {
 requestAnimationFrame(function frame() {
   const X = held('ArrowRight', 'KeyD') - held('ArrowLeft', 'KeyA') || toward('X'), Y = held('ArrowDown', 'KeyS') - held('ArrowUp', 'KeyW') || toward('Y')
   for (let n = mine?.due() ?? 0; n > 0 && (X || Y); n--) mine!.input({ X, Y })
+
+  timeline.advance()
   pen.clearRect(0, 0, 600, 600)
   for (const lantern of world.all('Lantern')) dot(lantern.Pos, 14, '#f0a03080')
   for (const coin of world.all('Coin')) dot(coin.Pos, 5, 'gold')
-  for (const a of world.all('Avatar')) dot(a.owned ? mine!.shown : others.get(a)!.at(world.now())!, 9, a.owned ? 'white' : 'skyblue', `${a.Name}: ${a.Score}`)
+  for (const { object: a, position } of timeline.draw('Avatar', 'Body')) {
+    if (a) dot(position, 9, a.owned ? 'white' : 'skyblue', `${a.Name}: ${a.Score}`)
+  }
   requestAnimationFrame(frame)
 })

@@ -1,5 +1,5 @@
-import { connect, Smoother } from '/otpd.js'
-import { predict } from '/otpd-predict.js'
+import { connect } from '/otpd.js'
+import { predict, timelineOf } from '/otpd-predict.js'
 import { $, askToSignIn, offerAccount } from './account.js'
 import * as draw from './draw.js'
 import { isRefusal, logIn } from './login.js'
@@ -7,7 +7,6 @@ import { isRefusal, logIn } from './login.js'
 const speed = 6, edge = 20 // as in game.go
 const clamp = v => Math.max(-edge, Math.min(edge, v))
 const step = (b, stick) => ({ X: clamp(b.X + stick.X * speed / 30), Y: clamp(b.Y + stick.Y * speed / 30) })
-const between = (a, b, f) => ({ ...b, X: a.X + (b.X - a.X) * f, Y: a.Y + (b.Y - a.Y) * f })
 const show = text => ($('#status').textContent = text)
 onunhandledrejection = e => show(e.reason.message)
 
@@ -33,18 +32,14 @@ world.on('Auth', { Notice(_, text) { show(text) } }) // from otpd say
 offerAccount(world)
 show('Collect coins, and light up the island!')
 
-// The own avatar is predicted, so it moves at once. The others are drawn a little late, between the positions that were sent.
+// The own avatar is predicted, so it moves at once. The timeline shows the others a little late, at an even speed.
+const timeline = timelineOf(world)
 let mine
-const others = new WeakMap()
-const placeOf = a => (a.owned ? mine.shown : others.get(a).at(world.now()))
 world.on('Avatar', {
   enter(a) {
-    if (a.owned) mine = predict(world, a, 'Body', step, { between })
-    others.set(a, new Smoother(between, 200, { adaptive: true }))
-    others.get(a).set(world.now(), a.Body)
+    if (a.owned) mine = predict(world, a, 'Body', step)
     showScore(a)
   },
-  Body: (a, body) => others.get(a).add(+body.At, body),
   Score: showScore,
 })
 
@@ -79,12 +74,15 @@ requestAnimationFrame(function frame() {
   const Y = held('ArrowDown', 'KeyS') - held('ArrowUp', 'KeyW') || toward('Y')
   for (let n = mine?.due(); n > 0 && (X || Y); n--) mine.input({ X, Y })
 
+  timeline.advance()
+  const avatars = timeline.draw('Avatar', 'Body')
+
   draw.island(mine?.shown ?? { X: 0, Y: 0 }, edge)
   for (const coin of world.all('Coin')) draw.coin(coin.Pos)
   for (const lantern of world.all('Lantern')) draw.lantern(lantern.Pos)
-  for (const a of world.all('Avatar')) draw.avatar(placeOf(a), a.id, world.now() - a.Body.At < 250)
+  for (const { object: a, position } of avatars) draw.avatar(position, a.id, world.now() - a.Body.At < 250)
   draw.finish()
 
-  for (const a of world.all('Avatar')) draw.label(placeOf(a), `${a.Name}: ${a.Score}`)
+  for (const { object: a, position } of avatars) draw.label(position, `${a.Name}: ${a.Score}`)
   requestAnimationFrame(frame)
 })
