@@ -135,8 +135,8 @@ func TestShotsAtTheDrawnPointHit(t *testing.T) {
 			}
 		},
 		"is pushed": func(d *duel, frame int) {
-			if frame%67 == 0 {
-				d.push(d.target, Spot{X: knockback * float64(side(frame, 67))})
+			if frame%91 == 0 {
+				d.push(d.target, Spot{X: knockback * float64(side(frame, 91))})
 			}
 		},
 		"teleports": func(d *duel, frame int) {
@@ -158,6 +158,7 @@ func TestShotsAtTheDrawnPointHit(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			d, shots := newDuel(t, 0.05), 0
 			for frame := range 9000 {
 				move(d, frame)

@@ -22,9 +22,13 @@ type TimedSheep struct {
 }
 
 // BenchmarkTick measures a step of 400 objects in the AI and the state server. Nobody watches them, which is the worst
-// case for the share of timed.
+// case for the share of timed. byhand sends a time, too, but keeps no history.
 func BenchmarkTick(b *testing.B) {
 	b.Run("plain", func(b *testing.B) { graze(b, func(s *Sheep) *Body { return &s.Body }) })
+	b.Run("byhand", func(b *testing.B) {
+		now := time.Now()
+		graze(b, func(s *Sheep) *Body { s.Body.At = now; return &s.Body })
+	})
 	b.Run("timed", func(b *testing.B) { graze(b, func(s *TimedSheep) *Body { return &s.Body }) })
 }
 
