@@ -58,8 +58,8 @@ func Atomic(ctx context.Context, fn func(ctx context.Context) error) error {
 const MaxRewind = repository.MaxRewind
 
 // History remembers the recent values of a moving object, for lag compensation: a shot is judged by where its target was on the shooter's
-// screen. Add each value with the timestamp that clients give to their smoother. At then interpolates as a smoother does.
-// A position with the word timed needs none: see [NearAt].
+// screen. Add each value with the timestamp that clients give to their smoother. At then interpolates as a smoother
+// does. A position with the word timed needs none: see [NearAt].
 //
 // The zero value is ready to use. A History is in the memory of one process: after a change of AI it begins again.
 type History[V any] struct {

@@ -99,6 +99,9 @@
 //	ownerview.go     owner views
 //	places.go        objects by parent and zone
 //	near.go          objects by position
+//	stamp.go         the times and teleports of timed positions
+//	trail.go         their last half second
+//	rewind.go        objects by where they were
 //	walk.go          steps on a grid
 //
 // Zones that sleep:
