@@ -17,8 +17,8 @@ type shape struct {
 	member   reflect.StructField
 	codec    *fields.Codec
 
-	at, teleports []int // nil: there is none
-	floats        []floatMember
+	at, teleports, input []int // nil: there is none
+	floats               []floatMember
 }
 
 type floatMember struct {
@@ -63,6 +63,8 @@ func (t *Timeline) shapeOf(object reflect.Type, f *do.Field) *shape {
 			s.at = member.Index
 		case m.Name == "Teleports" && member.Type.Kind() == reflect.Uint8:
 			s.teleports = member.Index
+		case m.Name == "Input" && f.Keywords.Has(fields.Predicted):
+			s.input = member.Index
 		case reflect.Zero(member.Type).CanFloat():
 			_, _, _, mod := m.Type.Packing()
 			s.floats = append(s.floats, floatMember{member.Index, mod})
@@ -91,6 +93,10 @@ func (s *shape) sample(encoded []byte) playback.Sample {
 	}
 	if s.teleports != nil {
 		result.Teleports = int(position.FieldByIndex(s.teleports).Uint())
+	}
+	if s.input != nil {
+		result.Steered = true
+		result.Input = uint32(position.FieldByIndex(s.input).Uint())
 	}
 	return result
 }

@@ -135,8 +135,8 @@ func TestShotsAtTheDrawnPointHit(t *testing.T) {
 			}
 		},
 		"is pushed": func(d *duel, frame int) {
-			if frame%91 == 0 {
-				d.push(d.target, Spot{X: knockback * float64(side(frame, 91))})
+			if frame%67 == 0 {
+				d.push(d.target, Spot{X: knockback * float64(side(frame, 67))})
 			}
 		},
 		"teleports": func(d *duel, frame int) {

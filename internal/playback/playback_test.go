@@ -40,7 +40,7 @@ func (s *screen) run(ms int) {
 
 // sample returns one that has just arrived.
 func (s *screen) sample(x float64, teleports int) Sample {
-	return Sample{s.c.Server - 50, teleports, x}
+	return Sample{At: s.c.Server - 50, Teleports: teleports, Value: x}
 }
 
 func (s *screen) enter() *Track { return s.Enter(s.c, "land", s.sample(0, 0), nil) }

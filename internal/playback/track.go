@@ -25,6 +25,8 @@ type Sample struct {
 	At        float64 // 0: unknown
 	Teleports int
 	Value     any
+	Steered   bool   // the position is predicted
+	Input     uint32 // if so, the number of its last input
 }
 
 // Between returns the value at f, from 0 to 1, on the way from a to b.
@@ -74,7 +76,7 @@ func (t *Track) add(c Clock, now float64, s Sample) {
 	}
 
 	if next.At > last.At && jumps == 0 {
-		t.noteGap(next.At - last.At)
+		t.noteGap(next.At-last.At, s.Steered && s.Input-last.Input <= 1)
 		next.rare = t.interval() > rareFrom
 	}
 	if now-t.lag > last.At && t.lag >= 0 { // it stands at its last sample, so a change of its lag does not show
@@ -94,8 +96,10 @@ func (t *Track) add(c Clock, now float64, s Sample) {
 	}
 }
 
-func (t *Track) noteGap(gap float64) {
-	if gap > max(rareTo, 2.5*min(t.interval(), rareTo)) { // a stop, and not one lost sample
+// noteGap takes in the time between two samples. complete says that no step between them is missing, so a long gap
+// was a stop: the player has tapped a key, or was pushed.
+func (t *Track) noteGap(gap float64, complete bool) {
+	if (complete && gap > rareFrom) || gap > max(rareTo, 2.5*min(t.interval(), rareTo)) { // not one lost sample
 		gap = 0
 	}
 	t.gaps = [3]float64{t.gaps[1], t.gaps[2], gap}

@@ -45,6 +45,7 @@ namespace Otpd.Tests
                 var c = new Reading(Get("local"), Get("server"), Get("roundTrip"));
                 var parent = DoId.WellKnown((ulong)Get("parent"));
                 Track<double>.Sample s = new() { At = Get("at"), Teleports = (int)Get("teleports"), Value = Get("x") };
+                if (Get("input") > 0) s.Input = (uint)Get("input");
 
                 switch (cue["do"]!.Text)
                 {

@@ -326,6 +326,7 @@ func _replay(cues: Array) -> Array:
 		var sample := Playback.Sample.new()
 		sample.at = float(cue.at)
 		sample.teleports = int(cue.teleports)
+		sample.input = int(cue.input) if int(cue.input) else -1
 		sample.value = float(cue.x)
 
 		match cue.do:

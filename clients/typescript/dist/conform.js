@@ -162,7 +162,9 @@ var Track = class {
     }
     const stepped = next.at > last.at && !jumps;
     if (stepped) {
-      this.noteGap(next.at - last.at);
+      const complete = s.input !== void 0 && s.input - last.input >>> 0 <= 1;
+      const gap = next.at - last.at;
+      this.noteGap(complete && gap > rareFrom ? 0 : gap);
       next.rare = this.interval > rareFrom;
     }
     if (now - this.lag > last.at && this.lag >= 0) {
@@ -349,7 +351,7 @@ function replay(cues) {
   let launched;
   let ran = 0;
   for (const c of cues) {
-    const sample = { at: c.at, teleports: c.teleports, value: c.x };
+    const sample = { at: c.at, teleports: c.teleports, input: c.input || void 0, value: c.x };
     const parent = String(c.parent);
     if (c.do === "launch") launched = p.launch(c, parent, (age) => age, () => true);
     else if (c.do === "enter") [track, launched] = [p.enter(c, parent, sample, launched), void 0];

@@ -7,6 +7,8 @@ export declare const unmarked = -1;
 export interface Sample {
     at: number;
     teleports: number;
+    /** The number of the last input, if the position is predicted. */
+    input: number | undefined;
     value: any;
 }
 export type Between = (a: any, b: any, f: number) => any;

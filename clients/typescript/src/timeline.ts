@@ -161,7 +161,7 @@ export class Timeline<G extends Game = Game> {
       const { origin, kind: { name } } = this.actors.get(track)!
       return origin && origin.By === o.Origin.By && origin.Input === o.Origin.Input && kind.is.includes(name)
     })
-    const track = this.play.enter(this.clock(), o.parent, sampleOf(o[field.name]), launched || undefined)
+    const track = this.play.enter(this.clock(), o.parent, sampleOf(field, o[field.name]), launched || undefined)
     const a = { track, kind, field, between: betweenOf(field), o }
     this.actors.set(track, a).set(o, a)
     this.catchUp()
@@ -169,14 +169,15 @@ export class Timeline<G extends Game = Game> {
 
   private update(c: Reading, { o, field, track }: Actor): void {
     const value = o[field.name]
-    if (value && value !== track.newest.value) this.play.add(c, track, sampleOf(value))
+    if (value && value !== track.newest.value) this.play.add(c, track, sampleOf(field, value))
     track.move(c, o.parent)
   }
 }
 
-function sampleOf(value: any): Sample {
+function sampleOf(field: Actor['field'], value: any): Sample {
   const teleports = typeof value.Teleports === 'number' ? value.Teleports : unmarked
-  return { at: value.At instanceof Date ? +value.At : 0, teleports, value }
+  const input = field.predicted ? value.Input : undefined
+  return { at: value.At instanceof Date ? +value.At : 0, teleports, input, value }
 }
 
 /** Interpolates the floats of a position. Angles turn the short way. Members that a flight leaves out are b's. */

@@ -28,6 +28,8 @@ export const unmarked = -1
 export interface Sample {
   at: number
   teleports: number
+  /** The number of the last input, if the position is predicted. */
+  input: number | undefined
   value: any
 }
 
@@ -114,7 +116,10 @@ export class Track {
 
     const stepped = next.at > last.at && !jumps
     if (stepped) {
-      this.noteGap(next.at - last.at)
+      // If no step is missing, a long gap was a stop: the player has tapped a key, or was pushed.
+      const complete = s.input !== undefined && (s.input - last.input!) >>> 0 <= 1
+      const gap = next.at - last.at
+      this.noteGap(complete && gap > rareFrom ? 0 : gap)
       next.rare = this.interval > rareFrom
     }
     if (now - this.lag > last.at && this.lag >= 0) { // it stands at its last sample, so a change of lag does not show

@@ -11,7 +11,7 @@ namespace Otpd
     {
         private readonly TypeSpec type;
         private readonly Codec<T> codec;
-        private readonly int at, teleports; // the indexes of these members, or -1
+        private readonly int at, teleports, input; // the indexes of these members, or -1
         private readonly Writer ends = new() { Unpacked = true }, result = new();
 
         public Motion(Field<T> field)
@@ -19,6 +19,7 @@ namespace Otpd
             (type, codec) = (field.Spec.Type!, field.Codec);
             at = type.IndexOf("At", "time");
             teleports = type.IndexOf("Teleports", "uint8");
+            input = field.Spec.Predicted ? type.IndexOf("Input", "uint32") : -1;
             Between = Interpolate;
         }
 
@@ -29,6 +30,7 @@ namespace Otpd
         {
             At = at < 0 ? 0 : new Reader(type.Member(value, at)).Int() / 1e6,
             Teleports = teleports < 0 ? Track.Unmarked : TeleportsIn(value),
+            Input = input < 0 ? null : (uint)new Reader(type.Member(value, input)).Int(),
             Value = codec.Decode(value),
         };
 

@@ -81,7 +81,9 @@ namespace Otpd
             }
 
             bool walked = next.At > last.At && jumps == 0;
-            if (walked) NoteGap(next.At - last.At);
+            // If no step is missing, a long gap was a stop: the player has tapped a key, or was pushed.
+            bool stood = next.Input - last.Input <= 1 && next.At - last.At > RareFrom;
+            if (walked) NoteGap(stood ? 0 : next.At - last.At);
             next.Rare = walked ? Interval > RareFrom : last.Rare;
             if (now - lag > last.At && lag >= 0) // it stands at its last sample, so a change of its lag does not show
             {
@@ -193,6 +195,7 @@ namespace Otpd
             // As the server has sent them.
             public double At; // 0: unknown
             public int Teleports;
+            public uint? Input; // null unless the position is predicted
             public T Value;
 
             // Set by the track.

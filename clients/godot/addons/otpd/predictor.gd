@@ -89,7 +89,7 @@ func _init(object: OtpdObject, step: Callable) -> void:
 	_truth = object._values[_body.name]
 	_last = _number_of(_truth)
 	_ends = [_truth, _truth]
-	_shape = _Shape.new(_body.type)
+	_shape = _Shape.new(_body.type, true)
 	if _body.position:
 		object._entry.predictor = weakref(self)
 

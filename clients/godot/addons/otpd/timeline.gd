@@ -209,7 +209,7 @@ func _launched_for(e: _Entry) -> OtpdDrawn:
 
 func _new_drawn(kind: _Schema.Kind) -> OtpdDrawn:
 	if not _shapes.has(kind):
-		_shapes[kind] = _Shape.new(kind.position.type)
+		_shapes[kind] = _Shape.new(kind.position.type, kind.position.predicted)
 	return OtpdDrawn.new(_play, kind, _shapes[kind])
 
 

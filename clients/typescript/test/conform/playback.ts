@@ -4,7 +4,7 @@ import type { Reading } from '../../src/gauge.js'
 import { Playback } from '../../src/playback.js'
 import type { Track } from '../../src/track.js'
 
-export type Cue = Reading & { do: string; at: number; x: number; teleports: number; parent: number }
+export type Cue = Reading & { do: string; at: number; x: number; teleports: number; input: number; parent: number }
 
 export function replay(cues: Cue[]): number[][] {
   const p = new Playback()
@@ -14,7 +14,7 @@ export function replay(cues: Cue[]): number[][] {
   let ran = 0
 
   for (const c of cues) {
-    const sample = { at: c.at, teleports: c.teleports, value: c.x }
+    const sample = { at: c.at, teleports: c.teleports, input: c.input || undefined, value: c.x }
     const parent = String(c.parent)
 
     if (c.do === 'launch') launched = p.launch(c, parent, age => age, () => true)

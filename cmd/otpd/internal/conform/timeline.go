@@ -130,6 +130,8 @@ func (s *script) add(word string) error {
 	case "mark":
 		s.next.Teleports = int(n)
 		s.next.X += 1000
+	case "input":
+		s.next.Input = uint32(n)
 	case "stop":
 		s.now += n
 	case "hide":

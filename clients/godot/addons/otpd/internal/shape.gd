@@ -5,19 +5,21 @@ const Sample = preload("track.gd").Sample
 const Type = preload("type.gd")
 
 var _type: Type
-## Indexes of members. The first two are -1 if the struct has no such member.
+## Indexes of members. The first three are -1 if the struct has no such member.
 var _at: int
 var _teleports: int
+var _input: int
 var _x: int
 var _y: int
 var _floats: PackedInt32Array
 var _angles: PackedInt32Array
 
 
-func _init(type: Type) -> void:
+func _init(type: Type, predicted: bool) -> void:
 	_type = type
 	_at = type.find_member("At", "time")
 	_teleports = type.find_member("Teleports", "uint8")
+	_input = type.find_member("Input", "uint32") if predicted else -1
 	_x = type.names.find("X")
 	_y = type.names.find("Y")
 
@@ -37,6 +39,8 @@ func sample(value: OtpdStruct) -> Sample:
 		s.at = members[_at] / 1e6
 	if _teleports >= 0:
 		s.teleports = members[_teleports]
+	if _input >= 0:
+		s.input = members[_input]
 	return s
 
 

@@ -9,6 +9,8 @@ class Sample:
 	## 0 if it is unknown.
 	var at := 0.0
 	var teleports := UNMARKED
+	## The number of the last input, or -1 unless the position is predicted.
+	var input := -1
 	var value: Variant
 	var point: Vector2
 
@@ -129,7 +131,9 @@ func add(c: Reading, now: float, s: Sample) -> void:
 	var stepped := s.at > last.at and jumps == 0
 	s.rare = last.rare
 	if stepped:
-		_note_gap(s.at - last.at)
+		# If no step is missing, a long gap was a stop: the player has tapped a key, or was pushed.
+		var stood := s.at - last.at > RARE_FROM and s.input >= 0 and ((s.input - last.input) & 0xffffffff) <= 1
+		_note_gap(0.0 if stood else s.at - last.at)
 		s.rare = interval > RARE_FROM
 	if now - _lag > last.at and _lag >= 0: # it stands at its last sample, so a change of lag does not show
 		_lag = now - last.at if stepped and s.rare else minf(_lag, _wanted_lag)

@@ -51,6 +51,7 @@ type Cue struct {
 	At        float64 `json:"at"`
 	X         float64 `json:"x"`
 	Teleports int     `json:"teleports"`
+	Input     uint32  `json:"input"` // 0: the position is not predicted
 	Parent    int     `json:"parent"`
 }
 
@@ -66,7 +67,9 @@ func Replay(cues []Cue) (frames [][]float64) {
 
 	for _, cue := range cues {
 		c := playback.Clock{Local: cue.Local, Server: cue.Server, RoundTrip: cue.RoundTrip}
-		sample := playback.Sample{At: cue.At, Teleports: cue.Teleports, Value: cue.X}
+		sample := playback.Sample{
+			At: cue.At, Teleports: cue.Teleports, Value: cue.X, Steered: cue.Input > 0, Input: cue.Input,
+		}
 
 		switch cue.Do {
 		case "launch":
