@@ -72,6 +72,7 @@
 //
 // Clients that announce it get the values of a feed as differences (small.go). A feed is sent less often if its place
 // is far away (detail.go), or if the session has used up its budget (ration.go), which a slow link gets from gauge.go.
+// Hidden objects are in no feed, but get the same from fog.go and fogsmall.go.
 //
 // The shell decides when to flush: at the end of a game's tick, and otherwise at an interval that follows the load (pace.go).
 // While there are many inputs, it reads and writes in beats (beat.go).

@@ -83,8 +83,10 @@ func (k *knownObject) placeWatch() *placeWatch {
 	return k.t.watches[k.o.place.loc]
 }
 
-// behind reports whether the feed has values that the session was not sent.
-func (w *placeWatch) behind() bool { return !w.closed && w.told < len(w.place.feed.values) }
+// behind reports whether the place has values that the session was not sent.
+func (w *placeWatch) behind() bool {
+	return !w.closed && (w.told < len(w.place.feed.values) || len(w.marked) > 0)
+}
 
 // skipFeed has the session get none of the values that are in the feed now.
 func (w *placeWatch) skipFeed() {
@@ -318,9 +320,19 @@ func (q *output) tellIfDue(part *part, w *placeWatch) bool {
 	return true
 }
 
-// tell sends a session the rest of a feed, without the session's own values.
+// tell sends a session the marks that wait for a place, and the rest of its feed without the session's own values.
 func (q *output) tell(w *placeWatch) {
+	if len(w.marked) > 0 {
+		w.marked = q.writeMarked(w.session, w.marked, unlimited)
+		w.session.conn.scheduleView()
+	}
+
 	f := &w.place.feed
+	w.toldAt = q.now
+	if w.told == len(f.values) {
+		return
+	}
+
 	if w.session.readsSmall() {
 		q.tellSmall(w)
 	} else {
@@ -329,7 +341,7 @@ func (q *output) tell(w *placeWatch) {
 	}
 
 	w.told, w.upTo = len(f.values), f.last
-	w.toldAt, w.sure = q.now, false
+	w.sure = false
 }
 
 // tellWhole is tell for a client that does not read small values.

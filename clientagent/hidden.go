@@ -130,7 +130,12 @@ func (vs *views) conceal(k *knownObject) {
 
 // setHidden notes whether an object is hidden, and ends the views that this forbids.
 func (vs *views) setHidden(o *object, hidden bool) {
+	shown := o.hidden && !hidden
 	o.hidden = hidden
+	if shown {
+		o.dropHiddenBases()
+		o.markAgain()
+	}
 	if !hidden {
 		return
 	}
@@ -219,16 +224,6 @@ func (vs *views) endSuspended(k *knownObject, reason wire.LeaveReason) {
 	k.suspended = false
 	k.t.conn.leave(k.o.alias, reason)
 	vs.objects.release(k, reason == wire.LeaveDeleted)
-}
-
-// markViewers is broadcastLatest for a hidden object, whose values enter no feed.
-func (o *object) markViewers(i int, writer *session) (lost bool) {
-	for _, k := range o.viewers {
-		if k.t != writer {
-			lost = k.mark(i) || lost
-		}
-	}
-	return lost
 }
 
 // hiddenInEntry reports whether the values of an entry hide their object. class may be nil.

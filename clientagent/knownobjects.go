@@ -22,7 +22,7 @@ type knownObject struct {
 	declared   bool
 	watched    bool        // in view wherever it is, and in o.watchedBy
 	bases      baseSet     // those of o.bases that the client has
-	marks      uint64      // latest fields of o that are in t.latest, by index
+	marks      uint64      // latest fields of o that are in t.latest or a placeWatch, by index
 	streamed   uint64      // those of them that must go to the stream, because they are repeats
 	in         []inField   // fields that the client sets
 	aheadRules *zoneRules  // rules at heading

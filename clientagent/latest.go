@@ -20,7 +20,8 @@ type latestField struct {
 	over   bool     // there is no value, since it was of an earlier life of the object
 	whole  bool     // the value was part of a mixed set, which all audiences got on their streams
 
-	past pastValues
+	past   pastValues
+	hidden *hiddenBases // may be nil, and is unless the object is hidden
 }
 
 // latestRef is a latest field whose newest value has to be sent to one session.
@@ -168,6 +169,9 @@ func (o *object) setLatest(n fields.Number, serial uint16, value []byte) (index 
 	lf.serial, lf.over, lf.whole = serial, false, false
 	lf.frame = wire.AppendClientLatest(lf.frame[:0], o.alias, serial, n, value)
 	lf.head = uint8(len(lf.frame) - len(value))
+	if lf.hidden != nil {
+		lf.hidden.number++
+	}
 	for j := range o.latest {
 		o.latest[j].serial = serials.Follow(o.latest[j].serial, serial)
 	}
@@ -217,7 +221,12 @@ func (o *object) latestIndex(n fields.Number) int {
 func (k *knownObject) mark(i int) bool {
 	if k.marks&(1<<i) == 0 {
 		k.marks |= 1 << i
-		k.t.latest = append(k.t.latest, latestRef{k, uint8(i)})
+		if w := k.rationedCell(); w != nil {
+			w.marked = append(w.marked, latestRef{k, uint8(i)})
+			k.t.conn.output.putOff(w)
+		} else {
+			k.t.latest = append(k.t.latest, latestRef{k, uint8(i)})
+		}
 		k.t.conn.markView()
 	}
 	return k.t.conn.datagrams

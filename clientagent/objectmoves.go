@@ -51,6 +51,9 @@ func (vs *views) rebook(o *object, to do.Location) {
 	if len(o.viewers) > 0 {
 		vs.placeObject(o)
 	}
+	if o.hidden {
+		o.markAgain()
+	}
 }
 
 // changingLocation handles the departure of an object. If no session knows the object, there is nothing to do: sessions

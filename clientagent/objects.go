@@ -115,6 +115,9 @@ func (ob *objects) setOwner(o *object, k *knownObject) {
 		k.owned = true
 		k.t.owned = append(k.t.owned, o)
 		k.t.changeWill()
+		if o.hidden {
+			k.markAgain()
+		}
 	}
 	ob.zones.keepRules(o)
 	if k != nil {

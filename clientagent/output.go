@@ -52,6 +52,7 @@ type output struct {
 	feedLeast int         // a feed with fewer values is not trimmed
 	moved     []int       // buffer of trimFeed
 	encodings encodings
+	hidden    hiddenValues // buffer of writeMarked
 
 	rationed  []*session    // sessions whose latest values may have been put off: see ration.go
 	rationsAt int64         // when they are checked next
@@ -224,8 +225,15 @@ const unlimited = math.MaxInt
 // writeLatest writes the latest values that are scheduled for this session alone. They go into the datagram if there is
 // room, and else to the stream. Once they have taken so many bytes, all but those of owned objects keep waiting.
 func (q *output) writeLatest(t *session, bytes int) {
-	keep := t.latest[:0]
-	for _, r := range t.latest {
+	if len(t.latest) > 0 {
+		t.latest = q.writeMarked(t, t.latest, bytes)
+	}
+}
+
+// writeMarked is writeLatest for any list of marks. It returns those that keep waiting.
+func (q *output) writeMarked(t *session, refs []latestRef, bytes int) []latestRef {
+	keep := refs[:0]
+	for _, r := range refs {
 		marked := r.k.marks&(1<<r.index) != 0
 		if bytes <= 0 && marked && !r.k.owned && r.k.view >= 0 {
 			keep = append(keep, r)
@@ -249,11 +257,17 @@ func (q *output) writeLatest(t *session, bytes int) {
 		}
 
 		q.stats.Deliveries++
-		t.conn.sendLatest(lf.frame, 1, !sure)
 		bytes -= len(lf.frame)
+		if r.k.getsHiddenSmall(lf) {
+			q.hidden.add(hiddenValue{r.k, lf, sure})
+		} else {
+			t.conn.sendLatest(lf.frame, 1, !sure)
+		}
 	}
-	clear(t.latest[len(keep):])
-	t.latest = keep
+
+	q.hidden.send(&t.conn)
+	clear(refs[len(keep):])
+	return keep
 }
 
 // Only single values have a limit, so the values of an object or of an update may not fit into one frame. Those that do not follow at once

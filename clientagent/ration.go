@@ -86,9 +86,9 @@ func (w *placeWatch) rationed() bool {
 }
 
 // bypassesFeed reports whether a viewer must not wait for the object's feed. Owned objects are exempt from detail and
-// budget, and watched ones from detail.
+// budget, and favored ones from detail.
 func (k *knownObject) bypassesFeed() bool {
-	if !k.t.conn.rationed || k.view < 0 || (!k.owned && !k.watched) {
+	if !k.t.conn.rationed || k.view < 0 || k.goesWithCell() {
 		return false
 	}
 	w := k.placeWatch()
@@ -113,6 +113,9 @@ func (q *output) putOff(w *placeWatch) {
 func (t *session) streamWaiting() {
 	for _, w := range t.watches {
 		w.sure = w.sure || w.behind()
+		for _, ref := range w.marked {
+			ref.k.streamed |= ref.k.marks
+		}
 	}
 	for _, ref := range t.latest {
 		ref.k.streamed |= ref.k.marks

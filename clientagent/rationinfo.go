@@ -52,7 +52,7 @@ func (x *explanation) rationing(k *knownObject) {
 		return
 	}
 
-	if w := k.placeWatch(); w != nil && !k.watched && !k.o.hidden {
+	if w := k.placeWatch(); w != nil && k.goesWithCell() {
 		if r := x.t.remotenessOf(w); r.every > 1 {
 			x.note("Its cell is at a distance of %d, so the grid's detail sends its latest values every %v.",
 				r.distance, time.Duration(int64(r.every)*r.tick).Round(time.Millisecond))

@@ -72,7 +72,11 @@ func (t *session) forgetBases() {
 	for _, w := range t.watches {
 		w.forgetBases()
 	}
+	for _, slot := range t.known.slots {
+		slot.known.forgetHiddenBases()
+	}
 	t.conn.small.endFrames()
+	t.conn.small.arrived = arrivedFrames{}
 }
 
 // mayHaveBases reports whether the feed counts on the client's bases of an object.
@@ -163,6 +167,7 @@ func (q *output) sendSmall(w *placeWatch, e *encoding, numbers frameNumbers) {
 type smallFrames struct {
 	number           uint64 // of the last one on the stream; it counts only while there are datagrams
 	stream, datagram openFrame
+	arrived          arrivedFrames
 }
 
 func (s *smallFrames) endFrames() { s.stream, s.datagram = openFrame{}, openFrame{} }
@@ -196,9 +201,27 @@ func (f *openFrame) fill(buf []byte, limit int, e *encoding, first, last int) (_
 	}
 
 	buf = append(buf, e.bytes[start:e.end(next-1)]...)
+	f.extend(buf)
+	return buf, next
+}
+
+// add appends a record, and copies it to last. That is zero, or the record that was appended to buf before.
+func (f *openFrame) add(buf []byte, r, last *wire.SmallRecord) []byte {
+	if last.Alias == 0 || f.end == f.records {
+		buf = r.Append(buf, nil)
+	} else {
+		buf = r.Append(buf, last)
+	}
+
+	*last = *r
+	f.extend(buf)
+	return buf
+}
+
+// extend has the frame end where buf does.
+func (f *openFrame) extend(buf []byte) {
 	f.end = len(buf)
 	binary.BigEndian.PutUint16(buf[f.records-2:], uint16(f.end-f.records))
-	return buf, next
 }
 
 // sendRecords sends the records from first up to last, which is excluded.
@@ -219,18 +242,26 @@ func (c *connection) sendRecords(e *encoding, first, last int, numbers frameNumb
 	c.scheduleView()
 }
 
-func (c *connection) fillStream(e *encoding, first, last int) (next int) {
-	f, from, begun := &c.small.stream, len(c.out.Stream), 0
-	if !f.endsAt(c.out.Stream) || f.end-f.records >= maxSmallFrame {
-		var number uint64
-		if c.datagrams {
-			c.small.number++
-			number = c.small.number
-		}
-		c.out.Stream = f.begin(c.out.Stream, number)
-		c.sent++
-		begun = 1
+// openStream has the stream end in a ClientSmall with room for a record. It returns how many frames it has begun.
+func (c *connection) openStream() (begun int) {
+	f := &c.small.stream
+	if f.endsAt(c.out.Stream) && f.end-f.records < maxSmallFrame {
+		return 0
 	}
+
+	var number uint64
+	if c.datagrams {
+		c.small.number++
+		number = c.small.number
+	}
+	c.out.Stream = f.begin(c.out.Stream, number)
+	c.sent++
+	return 1
+}
+
+func (c *connection) fillStream(e *encoding, first, last int) (next int) {
+	f, from := &c.small.stream, len(c.out.Stream)
+	begun := c.openStream()
 
 	c.out.Stream, next = f.fill(c.out.Stream, f.records+maxSmallFrame, e, first, last)
 	c.grew(len(c.out.Stream) - from)
@@ -238,9 +269,10 @@ func (c *connection) fillStream(e *encoding, first, last int) (next int) {
 	return next
 }
 
-func (c *connection) fillDatagram(e *encoding, first, last int, numbers frameNumbers) (next int) {
+// openDatagram has the last datagram end in a ClientSmall with one of some numbers, and with room for a record.
+func (c *connection) openDatagram(r *wire.SmallRecord, numbers frameNumbers) {
 	const headers = 32 // more than those of a frame and a record
-	o, f, r := &c.out, &c.small.datagram, e.record(first)
+	o, f := &c.out, &c.small.datagram
 
 	if len(o.Ends) == 0 || o.datagramRoom() < headers+max(len(r.Value), binary.MaxVarintLen64*len(r.Diff)) {
 		o.Ends = append(o.Ends, len(o.Datagrams))
@@ -252,6 +284,11 @@ func (c *connection) fillDatagram(e *encoding, first, last int, numbers frameNum
 	if f.number == c.small.number {
 		c.small.stream = openFrame{} // the bases that this number stands for must not change any more
 	}
+}
+
+func (c *connection) fillDatagram(e *encoding, first, last int, numbers frameNumbers) (next int) {
+	o, f, r := &c.out, &c.small.datagram, e.record(first)
+	c.openDatagram(&r, numbers)
 
 	o.Datagrams, next = f.fill(o.Datagrams, len(o.Datagrams)+o.datagramRoom(), e, first, last)
 	o.Ends[len(o.Ends)-1] = len(o.Datagrams)

@@ -97,6 +97,7 @@ func (vs *views) present(k *knownObject, e *wire.Entry, loaded bool) {
 	k.outdated = false
 	k.open = k.t.watchList.opens(k.o.id)
 	k.sentEntry(e, fields.Views)
+	k.forgetHiddenBases() // the client may have ignored the object so far
 	if k.t.recorder != nil {
 		k.recordEntry(e)
 	} else if k.t.gap != nil && !k.silent {
@@ -154,6 +155,7 @@ func (vs *views) removeViewer(k *knownObject) {
 	if k.owned && k.owedByFeed() {
 		o.leaveFeed() // while the owner is among the viewers, because it goes on hearing of some fields
 	}
+	k.removeHiddenBases()
 	last := int32(len(o.viewers) - 1)
 	o.viewers[k.view] = o.viewers[last]
 	o.viewers[k.view].view = k.view
@@ -332,6 +334,8 @@ type placeWatch struct {
 	upTo  uint64 // number of the feed's last value when the session was sent it
 	bases watchBases
 
+	marked []latestRef // values of hidden objects that wait for the place's turn: see fog.go
+
 	handles    int      // number of interests that cover the place
 	opening    *opening // loads the place; nil if the session has seen all objects
 	late       *opening // has timed out, but may still load the place (rule 114)
@@ -451,6 +455,7 @@ func (ld *openings) closeWatch(t *session, w *placeWatch, silent []do.Channel) [
 	p := w.place
 	delete(t.watches, p.loc)
 	w.closed = true
+	w.releaseMarks()
 	t.ration.waiting.stale = true
 	p.feed.removeReader(w.at)
 	p.feed.admitLoaded()

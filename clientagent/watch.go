@@ -34,21 +34,21 @@ func (ws *watching) settle() {
 		t := ws.objects.relisted[i]
 		l := t.watchList
 		l.changed = false
-		var wanted []do.ID
+		var wanted, favored []do.ID
 		var reveals revealed
 		if !t.ended && t.state == wire.StateEstablished {
 			wanted = l.wanted()
+			favored = t.namedBy(func(words fields.Words) bool { return !words.Has(fields.SeeHidden) })
 			reveals = revealed{hidden: t.namedWith(fields.SeeHidden), open: t.namedWith(fields.SeeWatched)}
 		}
-		for _, id := range l.sorted() {
-			if _, stays := slices.BinarySearchFunc(wanted, id, do.ID.Compare); !stays {
-				ws.remove(t, id)
-			}
+
+		before := l.settled
+		l.settled, l.favored = wanted, favored
+		for _, id := range without(before, wanted) {
+			ws.remove(t, id)
 		}
-		for _, id := range wanted {
-			if _, has := l.ids[id]; !has {
-				ws.add(t, id)
-			}
+		for _, id := range without(wanted, before) {
+			ws.add(t, id)
 		}
 		ws.reveal(t, reveals)
 		ws.checkLoaded(t)
@@ -237,11 +237,13 @@ func (ws *watching) askAll(lost bool) {
 
 // watchList has the objects that a session watches, which the watch fields of its owned objects name.
 type watchList struct {
-	named   map[do.ID]map[fields.Number][]do.ID // by owned object and field
+	named   map[do.ID]map[fields.Number][]do.ID // by owned object and field; ascending, and never changed in place
 	ids     map[do.ID]bool                      // all of them when they were last settled; true: its entry is awaited
 	missing int                                 // number of awaited entries
 	changed bool                                // in objects.relisted
 	reveals revealed                            // when they were last settled
+	settled []do.ID                             // the keys of ids, ascending
+	favored []do.ID                             // those of them that a field without seehidden names
 
 	unread []do.ID    // owned objects whose values are awaited, after the session came from another agent
 	until  int64      // when the session stops waiting for these and for entries
@@ -252,17 +254,46 @@ type watchList struct {
 func (l *watchList) loading() bool { return l != nil && (l.changed || l.missing+len(l.unread) > 0) }
 
 // wanted returns the named objects, ascending.
-func (l *watchList) wanted() (ids []do.ID) {
+func (l *watchList) wanted() []do.ID {
+	var all idUnion
 	for _, byField := range l.named {
 		for _, named := range byField {
-			ids = append(ids, named...)
+			all.add(named)
 		}
 	}
+	return all.sorted()
+}
+
+// idUnion merges ascending lists. Most sessions have one, which it need not copy.
+type idUnion struct {
+	ids   []do.ID
+	mixed bool
+}
+
+func (u *idUnion) add(ids []do.ID) {
+	switch {
+	case len(u.ids) == 0:
+		u.ids = slices.Clip(ids)
+	case len(ids) > 0:
+		u.ids = append(u.ids, ids...)
+		u.mixed = true
+	}
+}
+
+func (u *idUnion) sorted() []do.ID {
+	if u.mixed {
+		return sortIDs(u.ids)
+	}
+	return u.ids
+}
+
+// sortIDs sorts ids in place, and removes duplicates and the zero id.
+func sortIDs(ids []do.ID) []do.ID {
 	slices.SortFunc(ids, do.ID.Compare)
 	return slices.DeleteFunc(slices.Compact(ids), do.ID.IsZero)
 }
 
-func (l *watchList) sorted() []do.ID { return slices.SortedFunc(maps.Keys(l.ids), do.ID.Compare) }
+func (l *watchList) sorted() []do.ID { return l.settled }
 
 // watchesOthers reports whether the object has watch fields.
 func (o *object) watchesOthers() bool { return o.class != nil && o.class.Marks().Has(fields.Watch) }
@@ -292,7 +323,7 @@ func (ob *objects) setWatched(o *object, m fields.Map) {
 		if l.named[o.id] == nil {
 			l.named[o.id] = map[fields.Number][]do.ID{}
 		}
-		l.named[o.id][f.Number] = readIDs(f.Type, value)
+		l.named[o.id][f.Number] = sortIDs(readIDs(f.Type, value))
 	}
 	for it := m.Iter(); it.Next(); {
 		switch f := o.class.Field(it.Number()); {
@@ -320,6 +351,7 @@ func readIDs(t *fields.Type, value []byte) (ids []do.ID) {
 	if t.Kind() == fields.KindSlice {
 		n, value, _ = fields.ReadArrayHeader(value)
 	}
+	ids = slices.Grow(ids, min(n, len(value)/len(do.ID{})))
 	for range n {
 		id, rest, err := fields.ReadBin(value)
 		if err != nil || len(id) != len(do.ID{}) {

@@ -40,26 +40,32 @@ func (l *watchList) opening() bool {
 }
 
 // namedWith returns the objects that the session's watch fields with a keyword name, ascending.
-func (t *session) namedWith(word fields.Words) (ids []do.ID) {
+func (t *session) namedWith(word fields.Words) []do.ID {
+	return t.namedBy(func(words fields.Words) bool { return words.Has(word) })
+}
+
+// namedBy is namedWith for the watch fields whose keywords match.
+func (t *session) namedBy(match func(fields.Words) bool) []do.ID {
+	var all idUnion
 	for _, o := range t.owned {
 		for n, named := range t.watchList.named[o.id] {
-			if f := o.class.Field(n); f != nil && f.Words.Has(word) {
-				ids = append(ids, named...)
+			if f := o.class.Field(n); f != nil && match(f.Words) {
+				all.add(named)
 			}
 		}
 	}
-
-	slices.SortFunc(ids, do.ID.Compare)
-	return slices.DeleteFunc(slices.Compact(ids), do.ID.IsZero)
+	return all.sorted()
 }
 
 // without returns the ids of a that are not in b. Both are ascending.
 func without(a, b []do.ID) (rest []do.ID) {
 	for _, id := range a {
-		for len(b) > 0 && b[0].Compare(id) < 0 {
+		for len(b) > 0 && b[0] != id && b[0].Compare(id) < 0 {
 			b = b[1:]
 		}
-		if len(b) == 0 || b[0] != id {
+		if len(b) > 0 && b[0] == id {
+			b = b[1:]
+		} else {
 			rest = append(rest, id)
 		}
 	}
