@@ -53,7 +53,8 @@ func (k *knownObject) rationedCell() *placeWatch {
 
 // markAgain is called when marks may be waiting for the wrong cell. Their references there find nothing left to send.
 func (k *knownObject) markAgain() {
-	if !k.t.conn.rationed {
+	c := &k.t.conn
+	if !c.rationed || c.paused || c.away() || c.behind() { // references must not pile up while none are sent
 		return
 	}
 

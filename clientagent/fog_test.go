@@ -232,3 +232,18 @@ func (g *fog) checkSights() {
 		}
 	}
 }
+
+func TestAValueDoesNotWaitForTheCellThatItsObjectHasLeft(t *testing.T) {
+	g := newFog(t, Config{}, 1, 3)
+	g.populate(1, 0, 0)
+	g.populate(1, 3, 3)
+	c := g.joinSeeingAll(readsSmall, false)
+	g.setDetail(do.Detail{Rate: 1, Quarter: 3})
+	g.run(time.Second)
+
+	w := g.walkers[1]
+	w.Location = c.avatar.Location
+	g.publish(w)
+	g.run(time.Second)
+	require.GreaterOrEqual(t, c.got[0], 2*20)
+}
