@@ -82,6 +82,8 @@ type session struct {
 
 	watchList *watchList // nil if it never owned an object with watch fields
 
+	heldEvents []heldEvent // in their order
+
 	questions  []question // ascending by time
 	postponed  []*opening // openings that wait until other questions are answered
 	wakesUntil int64      // see wakeEvery: the time that its holds have used up

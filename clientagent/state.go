@@ -179,6 +179,8 @@ func (s *State) step(m *wire.Message) error {
 	case *wire.SendFields:
 		s.handovers.recordForGroups(m)
 		s.fanout.directed(m, b.DO, b.Fields)
+	case *wire.HoldEvent:
+		s.watching.holdEvent(m, b)
 	case *wire.EnterLocation:
 		s.views.enterLocation(&b.Entry)
 	case *wire.ChangingLocation:
@@ -491,6 +493,7 @@ func (s *State) sweepSession(t *session) {
 	}
 	s.openings.sweepQuestions(t)
 	t.forgetFormer()
+	t.expireHeldEvents()
 	t.forgetOwnerCalls()
 	s.requests.giveUp(t, func(q *request) bool { return q.deadline <= s.now })
 }

@@ -111,6 +111,7 @@ func (vs *views) present(k *knownObject, e *wire.Entry, loaded bool) {
 		vs.showEntry(k, e)
 	}
 	c.charged = nil
+	k.sendHeldEvents(e.Version)
 }
 
 // sendValues sends the values of an entry to the owner of a session object. The owner did not get what was set while it
@@ -243,6 +244,7 @@ func (s *State) deleted(b *wire.Deleted) {
 func (vs *views) remove(o *object) {
 	for _, k := range o.holders() {
 		t := k.t
+		k.sendLastValues()
 		if i := slices.Index(t.objects, o.id); i >= 0 {
 			t.objects = slices.Delete(t.objects, i, i+1)
 			t.deleted = append(t.deleted, o.id)
@@ -407,6 +409,9 @@ func (ld *openings) closeWatches(t *session, watches []*placeWatch, reason wire.
 	}
 	var silent []do.Channel
 	for _, w := range watches {
+		if reason == wire.LeaveDeleted {
+			t.sendLastValuesAt(w.place)
+		}
 		t.keepOwedValues(w.place)
 		w.skipFeed() // the session gets no more values
 		for _, o := range slices.Clone(w.place.objects) {

@@ -136,6 +136,7 @@ func (bs *bundles) doStep(op *wire.Op, o *object, onward bool, from do.Channel, 
 			set = o.class.parts(set)
 			c, _, _ = s.sets.check(o.class, set)
 		}
+		o.holdEvent(op, out)
 		s.sets.apply(o, set, c, from, o != written, out)
 		return o.row()
 	case wire.OpUnset:

@@ -121,6 +121,9 @@ func concerns(m *wire.Message) []do.ID {
 	if b, ok := m.Body.(*wire.Bundle); ok {
 		return withEarlier(bundleObjects(b), b.After)
 	}
+	if b, ok := m.Body.(*wire.AskEntries); ok && len(b.DOs) == 1 {
+		return b.DOs
+	}
 	return []do.ID{m.Body.Facts().DO}
 }
 
@@ -145,6 +148,10 @@ func (w *waits) busy(id do.ID) bool {
 // mustWait reports whether m has to wait for one of its objects. Messages about the children of an object wait only if the object
 // is not in memory. An order to children in other States does not wait.
 func (w *waits) mustWait(m *wire.Message) bool {
+	if b, ok := m.Body.(*wire.AskEntries); ok {
+		return w.awaitsEvent(b)
+	}
+
 	f := m.Body.Facts()
 	if f.Waits <= wire.WhileLoading {
 		return f.Waits != wire.Never && w.busy(f.DO) && w.world.objects[f.DO] == nil && w.world.mine(f.DO)

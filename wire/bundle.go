@@ -22,6 +22,8 @@ type Op struct {
 	Within   bool        // OpMove: refused unless the object has the parent of Location already
 	Final    bool        // OpReply: the call may have had an effect, so no other AI is asked; since BusProtocol 4
 	Mark     do.ID       // OpZone: the id of the mark, if that is not DO; since BusProtocol 4
+
+	Listeners []Listener // OpSet of one event: each gets a HoldEvent; since BusProtocol 5
 }
 
 func (m *Op) code(c *coder) {
@@ -35,14 +37,19 @@ func (m *Op) code(c *coder) {
 	num(c, "class", &m.Class)
 	c.channel("ai", &m.AI)
 	c.channel("owner", &m.Owner)
-	if c.optional(!m.Within && !m.Final && m.Mark.IsZero()) {
+
+	ends := m.Mark.IsZero() && len(m.Listeners) == 0
+	if c.optional(!m.Within && !m.Final && ends) {
 		c.bool("within", &m.Within)
 	}
-	if c.optional(!m.Final && m.Mark.IsZero()) {
+	if c.optional(!m.Final && ends) {
 		c.bool("final", &m.Final)
 	}
-	if c.optional(m.Mark.IsZero()) {
+	if c.optional(ends) {
 		c.id("mark", &m.Mark)
+	}
+	if c.optional(len(m.Listeners) == 0) {
+		list(c, "listeners", &m.Listeners, 6, nest[*Listener])
 	}
 }
 

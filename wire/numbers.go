@@ -276,6 +276,7 @@ var messages = specs[Type, Body]{
 	of[PassAI](),
 	of[Passing](),
 	of[SeatSaved](),
+	of[HoldEvent](),
 	of[AddChannels](),
 	of[RemoveChannels](),
 	of[AddRanges](),

@@ -617,6 +617,7 @@ func (a *Handler) take() []Op {
 	if a.job != nil {
 		a.s.AdviseOfJob(nil, a.ops)
 	}
+	a.s.orderEvents(a.ops)
 	ops := deletionsOf(a.ops).setsFirst(a.s.setsBeforeTransit(a.ops))
 	a.ops = nil
 	a.takes++

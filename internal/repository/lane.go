@@ -66,7 +66,7 @@ type laneSender interface {
 // has. It then takes over their memory.
 func (ws *writes) sendInLane(a *Handler, ops []Op) bool {
 	ws.bookOverdue()
-	if len(ops) != 1 || !ops[0].fitsLane() || ws.lanePort == nil {
+	if len(ops) != 1 || !ops[0].fitsLane() || ws.lanePort == nil || len(ws.eventsRevealedBy(&ops[0])) > 0 {
 		return false
 	}
 

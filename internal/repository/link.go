@@ -217,7 +217,7 @@ func (s *State) SendEvent(x *do.Object, f *do.Field, arg []byte, to do.Channel) 
 	if err != nil {
 		return err
 	}
-	s.AddOps(o, append(ops, Op{Kind: OpEvent, Object: o, Fields: m})...)
+	s.AddOps(o, append(ops, Op{Kind: OpEvent, Object: o, Fields: m, hearing: s.hearingOf(o, f)})...)
 	return nil
 }
 

@@ -277,6 +277,7 @@ func (o *Object) UpdateTarget() {
 // Store sets a stored field, or unsets it if value is nil, in the record and in the Go object.
 func (o *Object) Store(f *do.Field, value []byte) {
 	o.pending(f.Number) // the answer to an open write has to put its value back
+	o.noteReveal(f, value)
 	o.valueChanged(f)
 	old := o.Values[f.Slot]
 	if value == nil {

@@ -45,6 +45,10 @@ type Op struct {
 	walked  bool       // OpMove: to the cell of its position, which the game has not named
 	Send    func()     // OpSend: sends it
 	Channel do.Channel // OpSend: where to; OpZone: that of the mark
+
+	hearing     *hearing // OpEvent; nil: no secret can matter
+	early       bool     // an event has had it saved, perhaps with half a list, so the next set joins it in any case
+	behindEvent bool     // it must not join an earlier op of its object, which would take it past an event
 }
 
 // rowValue is a change of a field that is only in the database. Only the Go object has it here.
@@ -154,6 +158,7 @@ func (o *Object) takeChanges(spare []Op) ([]Op, error) {
 		for _, n := range removed {
 			if f := o.Class.Field(n); f != nil && f.Slot >= 0 {
 				p.Old = append(p.Old, OldValue{f, bytes.Clone(o.Values[f.Slot])})
+				o.noteReveal(f, f.Default)
 				o.valueChanged(f)
 				o.Values[f.Slot] = nil
 				if f.Default != nil {
@@ -225,6 +230,7 @@ func (o *Object) splitOrdinary(m fields.Map) bool {
 
 // saveField makes a value the saved one of the record, and appends the value before to old, whose spare memory is used again.
 func (o *Object) saveField(old []OldValue, f *do.Field, value []byte) []OldValue {
+	o.noteReveal(f, value)
 	o.valueChanged(f)
 	old = slices.Grow(old, 1)[:len(old)+1]
 	x := &old[len(old)-1]
@@ -362,7 +368,7 @@ func mergeSets(ops []Op, single bool) []Op {
 	last := make(map[*Object]int) // where the last op of an object is
 	for i, p := range ops {
 		j, ok := last[p.Object]
-		if !ok || p.Kind != OpSet || !plain(p) || !out[j].joins() {
+		if !ok || p.Kind != OpSet || p.behindEvent || !plain(p) || !out[j].joins() {
 			last[p.Object] = len(out)
 			out = append(out, p)
 			continue

@@ -31,6 +31,8 @@ type openWrites struct {
 	moves   []*Write // they give it another parent, or delete it
 	visited uint64   // by the walk upwards with this number
 
+	secretEvents []*Write // they have secret events of it, or of something below it
+
 	inLaneBelow laneSeq             // no later set in the lane changes something below it
 	bookedBelow map[*Write]struct{} // below, for writes from the lane, which are booked in any order
 }
@@ -229,6 +231,11 @@ func (ws *writes) predecessorsOf(w *Write) []earlier {
 		ps.writers(w.Commit, false)
 	}
 	ws.ancestors(w, ps.above)
+	for i := range w.Ops {
+		for _, x := range ws.eventsRevealedBy(&w.Ops[i]) {
+			ps.list = append(ps.list, earlier{Write: x})
+		}
+	}
 	if w.about != nil {
 		ps.writers(w.about, false)
 		ps.below(w.about)
@@ -260,6 +267,7 @@ func (ws *writes) enlist(w *Write) {
 		}
 	}
 	ws.ancestors(w, func(o *Object) { add(&o.open.below) })
+	ws.listEvents(w, add)
 	for i := range w.Ops {
 		if p := &w.Ops[i]; p.Reparents() {
 			add(&p.Object.openWrites().moves)

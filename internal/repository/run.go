@@ -24,6 +24,7 @@ type run struct {
 	copies  []handlerCopy // the rows that it has loaded or inserted, at most maxCopies
 	listed  bool          // it has asked for a list of objects, and so may rely on having seen all
 	queried bool          // it has read the database
+	looks   int           // how often its events have looked at an object: see maxLooks
 
 	// Its present transaction.
 	ops     []Op          // what it has done since the last save point, in order

@@ -78,6 +78,7 @@ type State struct {
 	transits index[do.ID]           // those in transit by themselves, by their parent
 	near     near
 	lastGrid parsedGrid
+	reveals  reveals
 
 	SharedGrids map[do.ID]do.Grid // of the maps of which this AI has taken cells
 

@@ -289,6 +289,7 @@ func (a *Handler) sendTick() {
 	var last map[*Object]*Write
 	if len(a.ops) > 0 {
 		a.gatherDeleted()
+		a.gatherForEvents()
 		var writes []*Write
 		writes, last, messages = splitByObject(a.take())
 		for o := range a.involved() {
@@ -325,7 +326,7 @@ func splitByObject(ops []Op) (writes []*Write, last map[*Object]*Write, messages
 			messages = append(messages, p)
 			continue
 		}
-		if w := last[p.Object]; w != nil && (p.Kind == OpSet || p.Kind == OpUnset || w == writes[len(writes)-1]) {
+		if w := last[p.Object]; w != nil && (p.joinsLastWrite() || w == writes[len(writes)-1]) {
 			w.Ops = append(w.Ops, p)
 			continue
 		}
@@ -333,6 +334,13 @@ func splitByObject(ops []Op) (writes []*Write, last map[*Object]*Write, messages
 		writes, last[p.Object] = append(writes, w), w
 	}
 	return writes, last, messages
+}
+
+// joinsLastWrite reports whether an op of a tick may pass those of other objects. The step of an object that can hide
+// does, because its State has to get the step together with the hiding.
+func (p *Op) joinsLastWrite() bool {
+	step := p.walked && p.Object.Class.Marks().Has(fields.Hidden)
+	return !p.behindEvent && (p.Kind == OpSet || p.Kind == OpUnset || step)
 }
 
 type stateKey struct{}

@@ -17,6 +17,8 @@ type writes struct {
 	last uint64    // number of the last write
 	held objectSet // those with a held write
 
+	secretEvents []*Write // the unanswered writes that have any, in order
+
 	rows     map[do.ID]*Object // those that unanswered writes insert or remove
 	greeting *Write            // see handshake; nil: nothing waits for it
 
