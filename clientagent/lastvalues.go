@@ -1,13 +1,16 @@
 package clientagent
 
-import "github.com/otpd/otpd/fields"
+import (
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/wire"
+)
 
 // sendLastValues sends the latest values that a client may lack of an object that is deleted, so that an arrow gets to
 // its point of impact. They go to the stream whatever the budget: nothing repeats them, and a datagram could come after
 // the object has left.
 func (k *knownObject) sendLastValues() {
 	o, c := k.o, &k.t.conn
-	if o.class == nil || k.awaited || k.unshown {
+	if o.class == nil || k.awaited || k.unshown || c.paused {
 		return
 	}
 
@@ -18,10 +21,13 @@ func (k *knownObject) sendLastValues() {
 			continue
 		}
 
-		repeated := !k.owned || f.Keywords.Has(fields.Position) // an owner's other values end with the object
-		mayBeLost := repeated && c.lossy && lf.queued && !k.gotOnStream(lf)
-		if k.marks&(1<<i) != 0 || k.feedOwes(lf) || mayBeLost {
+		owed := k.marks&(1<<i) != 0 || k.feedOwes(lf)
+		mayBeLost := c.lossy && lf.queued && !k.gotOnStream(lf)
+		switch {
+		case f.Keywords.Any(fields.Position|fields.Predicted) && (owed || mayBeLost):
 			c.append(lf.frame, 1)
+		case owed && k.streamed&(1<<i) == 0: // other fields are not repeated, so they need no serial
+			c.send(&wire.ClientUpdate{Alias: o.alias, Field: lf.number, Value: lf.frame[lf.head:]})
 		}
 	}
 }
