@@ -59,6 +59,12 @@
 //	leaving.go       OnBeforeLeave, at a change of map and at a logout
 //	withdraw.go      stuck writes
 //
+// Who hears the events of hidden objects:
+//
+//	reveals.go       what was revealed a moment ago
+//	listeners.go     for whom agents keep an event
+//	eventorder.go    events among the changes that hide or reveal
+//
 // What a handler does, and how that is sent:
 //
 //	link.go          Save, Commit, Move, Delete, events and calls
