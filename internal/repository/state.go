@@ -79,6 +79,7 @@ type State struct {
 	near      near
 	crossings crossings
 	lastGrid  parsedGrid
+	reveals   reveals
 
 	SharedGrids map[do.ID]do.Grid // of the maps of which this AI has taken cells
 
