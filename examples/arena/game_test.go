@@ -158,6 +158,7 @@ func TestShotsAtTheDrawnPointHit(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			d, shots := newDuel(t, 0.05), 0
 			for frame := range 9000 {
 				move(d, frame)

@@ -59,6 +59,12 @@
 //	leaving.go       OnBeforeLeave, at a change of map and at a logout
 //	withdraw.go      stuck writes
 //
+// Who hears the events of hidden objects:
+//
+//	reveals.go       what was revealed a moment ago
+//	listeners.go     for whom agents keep an event
+//	eventorder.go    events among the changes that hide or reveal
+//
 // What a handler does, and how that is sent:
 //
 //	link.go          Save, Commit, Move, Delete, events and calls
@@ -99,6 +105,9 @@
 //	ownerview.go     owner views
 //	places.go        objects by parent and zone
 //	near.go          objects by position
+//	stamp.go         the times and teleports of timed positions
+//	trail.go         their last half second
+//	rewind.go        objects by where they were
 //	walk.go          steps on a grid
 //
 // Zones that sleep:
