@@ -49,6 +49,10 @@ func (r *sampleRate) isPause(gap time.Duration) bool {
 
 // advance moves the lag towards its target, the faster the further it is off.
 func (r *sampleRate) advance(now time.Time) {
+	if r.drawn.Sub(now) > maxInterval { // the clock was wrong, so the samples only seemed late
+		r.sparse = 0
+	}
+
 	if off := r.target - r.lag; off != 0 && now.After(r.drawn) {
 		slew := min(max(off.Abs().Seconds(), minSlew), maxSlew)
 		limit := time.Duration(slew * float64(now.Sub(r.drawn)))
