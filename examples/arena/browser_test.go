@@ -27,7 +27,7 @@ var screenshots = flag.String("screenshots", "", "write pictures of the game to 
 // The player's fighter stands at -stand on the X axis, and the other one at +stand.
 const stand = 10
 
-// probe adds the helpers of the test to the page. film records the next arrow: its X in each frame, and a strip that has
+// probe adds helpers to the page. film records the next arrow: its X in each frame, and a strip that has
 // the middle of a frame for about every 80 ms.
 const probe = `
 	window.canvas = document.querySelector('canvas')
@@ -157,7 +157,8 @@ func (m *match) useEverything() {
 	m.act(`tap('KeyE')`, `drawn(true).parent === drawn(false).parent && drawn(true).position.X === 0`)
 }
 
-// film shoots until the page has drawn a whole flight. A busy machine drops frames, so that can take several arrows.
+// film shoots until the page has drawn a whole flight. That can take several arrows: a busy machine drops frames, and
+// an arrow whose entry has to be resent appears some way from the bow.
 func (m *match) film(name string, bow float64, shoot func()) {
 	for range 20 {
 		m.lineUp()
