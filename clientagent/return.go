@@ -375,20 +375,43 @@ const unheardMost = 1024
 // rememberReason keeps the reason for the end of a session whose client is away. It also keeps every final reason: the connection may
 // close before a busy client has read it, and one that is told of no session logs in again.
 func (ss *sessions) rememberReason(t *session) {
-	for len(ss.unheard) > 0 && (ss.unheard[0].until < ss.now || len(ss.unheard) == unheardMost) {
-		ss.unheard = ss.unheard[1:]
+	c := &t.closing
+	if c.silent {
+		return
 	}
-	final := t.conn.keeps && t.closing.reason.Info().Advice == wire.AdviceStay
-	if (t.conn.away() || final) && !t.closing.silent {
-		ss.unheard = append(ss.unheard, unheard{t.id, t.closing.reason, t.closing.text, ss.now + int64(ss.cfg.Linger)})
+
+	final := t.conn.keeps && c.reason.Info().Advice == wire.AdviceStay
+	if t.conn.away() || final {
+		ss.unheard = ss.appendReason(ss.unheard, t.id, c.reason, c.text)
 	}
+	if final && ss.inCluster() { // before the session unsubscribes, which tells the other daemons that it is gone
+		agents := do.Control(do.RoleClientAgent)
+		ss.out.SendTo(agents, agents, &wire.Ejected{Session: t.id, Reason: c.reason, Text: c.text})
+	}
+}
+
+// learnReason keeps a final reason of any agent, because a client dials several and asks the first one that answers.
+func (ss *sessions) learnReason(b *wire.Ejected) {
+	if workerOf(b.Session, ss.cfg.Workers) == ss.cfg.Worker {
+		ss.ejected = ss.appendReason(ss.ejected, b.Session, b.Reason, b.Text)
+	}
+}
+
+// appendReason adds a reason to a list, and drops those that have expired or do not fit.
+func (ss *sessions) appendReason(list []unheard, id do.ID, reason wire.Reason, text string) []unheard {
+	for len(list) > 0 && (list[0].until < ss.now || len(list) == unheardMost) {
+		list = list[1:]
+	}
+	return append(list, unheard{id, reason, text, ss.now + int64(ss.cfg.Linger)})
 }
 
 // reasonFor is what a client is told that cannot come back to a session.
 func (ss *sessions) reasonFor(id do.ID) (wire.Reason, string) {
-	for _, u := range ss.unheard {
-		if u.id == id {
-			return u.reason, u.text
+	for _, list := range [][]unheard{ss.unheard, ss.ejected} {
+		for _, u := range list {
+			if u.id == id {
+				return u.reason, u.text
+			}
 		}
 	}
 	return wire.ReasonNoSession, fmt.Sprintf("session %s is over, or the token was replaced by a newer one", id)

@@ -275,6 +275,7 @@ type sessions struct {
 	byID     map[do.ID]*session
 	returned map[do.ID]*session        // sessions whose clients came back, by their present connections
 	unheard  []unheard                 // by time
+	ejected  []unheard                 // the final reasons of the whole cluster, by time
 	ends     ends                      // for operators
 	order    []*session                // in any order; each session knows its index
 	welcomed int                       // how many of them have said Hello

@@ -150,6 +150,8 @@ func (s *State) step(m *wire.Message) error {
 		s.offered(m.From, b)
 	case *wire.ClaimSession:
 		s.moving.claim(m, b)
+	case *wire.Ejected:
+		s.sessions.learnReason(b)
 
 	// From the director and the database.
 	case *wire.ChannelsAdded:

@@ -373,6 +373,26 @@ func (m *ClaimSession) String() string { return text(m) }
 func (*ClaimSession) Facts() Facts     { return Facts{} }
 func (m *ClaimSession) code(c *coder)  { c.bytes("token", &m.Token) }
 
+// Ejected says that a session has ended for a reason after which its client must not log in again. The client may have
+// missed that, and may ask any agent for the session.
+//
+//	agent → control clientagent
+type Ejected struct {
+	Session do.ID
+	Reason  Reason
+	Text    string
+}
+
+func (*Ejected) Type() Type       { return 5853 }
+func (m *Ejected) String() string { return text(m) }
+func (*Ejected) Facts() Facts     { return Facts{} }
+
+func (m *Ejected) code(c *coder) {
+	c.id("session", &m.Session)
+	num(c, "reason", &m.Reason)
+	c.string("text", &m.Text)
+}
+
 // CutOff tells an agent's core that its daemon does not reach the others, which are about to adopt its sessions; or that it does again.
 //
 //	the shell of an agent → its core

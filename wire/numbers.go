@@ -271,6 +271,7 @@ var messages = specs[Type, Body]{
 	of[Handover](),
 	of[LocalAIs](),
 	of[AgentSynced](),
+	of[Ejected](),
 	of[PoolLoad](),
 	of[PickAI](),
 	of[PassAI](),
