@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/otpd/otpd/wire"
 )
@@ -32,6 +33,7 @@ const (
 	retryPreviousProcess
 	retryZoneAsleep
 	retryTransit
+	retryPreviousAI
 
 	retryCauses // their number
 )
@@ -88,6 +90,10 @@ var retryRules = [retryCauses]retryRule{
 		name: "transit", wait: waitForTransit,
 		why: "it used an object that was on its way to another AI",
 	},
+	retryPreviousAI: {
+		name: "previous_ai",
+		why:  "it had a conflict just after its object came from another AI, whose changes may still be arriving",
+	},
 }
 
 const (
@@ -96,6 +102,10 @@ const (
 	// maxGoneRetries is how often a handler is retried for retryObjectGone. The next run does not find those objects,
 	// so it gets further.
 	maxGoneRetries = 16
+	// previousAITime is how long the writes of an object's previous AI are expected, in nanoseconds.
+	previousAITime = int64(10 * time.Second)
+	// maxPreviousAIRetries ends retryPreviousAI for an object that keeps crossing a border.
+	maxPreviousAIRetries = 256
 )
 
 // retries counts the runs of one handler that were undone and repeated.
@@ -204,8 +214,20 @@ func (a *Handler) causeOfRetry(e *retryError) retryCause {
 		return retryConflict
 	case retryRules[e.cause].counts && a.retries.allows(retryObjectGone) && a.goneObject() != nil:
 		return retryObjectGone
+	case e.cause == retryConflict && errors.Is(e, wire.CodeConflict) && a.racesPreviousAI():
+		return retryPreviousAI
 	}
 	return e.cause
+}
+
+// Claimed is called when this AI has got the object because it takes its zone. Unlike a transit, that does not wait for
+// the writes of the previous AI, and each of them can undo one run of a handler here.
+func (o *Object) Claimed() { o.residence.contestedUntil = o.s.now + previousAITime }
+
+// racesPreviousAI reports whether the handler is that of an event whose object was just claimed. A call is left out,
+// since its caller hears of a failure.
+func (a *Handler) racesPreviousAI() bool {
+	return a.forAI && a.s.now < a.Object.residence.contestedUntil && a.retries.total < maxPreviousAIRetries
 }
 
 // goneObject returns an object of the run that is gone or about to go, or nil.

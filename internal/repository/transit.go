@@ -42,6 +42,8 @@ type residence struct {
 	settled bool     // it goes on running the object below parent, whoever runs that
 	parent  do.ID    // with settled
 	transit *transit // nil: the object is not in transit by itself, though it may be with an ancestor
+
+	contestedUntil int64 // until when writes of its previous AI may still be applied
 }
 
 // transit is the time until it is known which AI runs an object.
@@ -78,7 +80,7 @@ func (o *Object) checkTransit() {
 	if !r.tracked {
 		// A new persistent object has its creator as its AI only until it inherits that of its parent.
 		arriving := o.Creating != nil && !o.At.IsZero()
-		*r = residence{tracked: true, settled: !arriving, parent: o.ConfirmedLocation().Parent}
+		r.tracked, r.settled, r.parent = true, !arriving, o.ConfirmedLocation().Parent
 	}
 
 	s, parent := o.s, o.At.Parent

@@ -163,6 +163,8 @@ func (a *AI) receiveEnterAI(e *wire.Entry) {
 	if o := a.reloads.brought(e); o != nil {
 		if arrives && !claimed {
 			o.MayHaveOvertaken()
+		} else if arrives {
+			o.Claimed()
 		}
 		a.mistakes.reportOverlooked(o)
 		o.TakenOver()
