@@ -50,12 +50,17 @@ func (t *Track) flyAlone(c Clock) {
 // merge fades to the server's path, once that is known as far as the projectile has flown, or has ended.
 func (t *Track) merge(now, elapsed float64) {
 	f := t.flight
-	f.age = max(f.age, now-t.lag-f.start)
-
-	known := t.newest().At
-	if f.merged > 0 || t.left || known >= now-t.lag || known < now {
-		f.merged += elapsed / mergeTime
+	at, known := now-t.lag, t.newest().At
+	if t.left && f.age >= known-f.start { // it would have to fly back
+		t.ended = true
+		return
 	}
+
+	if f.merged > 0 || t.left || known >= at || known < now {
+		f.merged += elapsed / mergeTime
+		at = min(at, known)
+	}
+	f.age = max(f.age, at-f.start)
 	if f.merged >= 1 {
 		t.flight = nil
 	}

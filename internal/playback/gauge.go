@@ -13,6 +13,8 @@ const (
 	firstReserve = 100
 	maxReserve   = 250
 	maxDelay     = 1000
+	// A reserve beyond the first must not make a shot older than this on arrival. The server rewinds by 500.
+	maxShotAge = 450
 )
 
 // gauge measures the delay that a link needs. While nothing moves, it keeps its result.
@@ -68,7 +70,9 @@ func (g *gauge) delay(c Clock) float64 {
 	if len(g.ages) == 0 {
 		reserve = firstReserve
 	}
-	return min(g.age(c)+reserve, maxDelay)
+
+	room := max(maxShotAge-c.RoundTrip/2-g.age(c), firstReserve)
+	return min(g.age(c)+min(reserve, room), maxDelay)
 }
 
 // high returns the greatest number after leaving out the top eighth.

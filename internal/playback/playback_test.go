@@ -188,3 +188,44 @@ func TestClockThatIsSetBackStopsNothing(t *testing.T) {
 	require.Len(t, s.Tracks, 1)
 	require.EqualValues(t, 5, s.x(track))
 }
+
+func TestSlowObjectKeepsShotsWithinTheRewind(t *testing.T) {
+	for roundTrip, delay := range map[float64]float64{100: 300, 300: 300, 600: 400} {
+		s := newScreen()
+		s.c.RoundTrip = roundTrip
+		slow := s.enter()
+
+		for range 50 {
+			s.run(170)
+			s.Add(s.c, slow, Sample{At: s.c.Server - roundTrip/2})
+		}
+		require.InDelta(t, delay, s.Delay, 1, "with a round trip of %v", roundTrip)
+	}
+}
+
+func TestOwnArrowNeverFliesBack(t *testing.T) {
+	for _, roundTrip := range []int{30, 100, 300} {
+		for life := 0; life < 900; life += 30 {
+			s := newScreen()
+			arrow := s.Launch(s.c, "land", func(age float64) any { return age }, func() bool { return false })
+			s.run(roundTrip)
+			s.Enter(s.c, "land", s.sample(0, 0), arrow)
+			x := 0.0
+
+			for age := 0; len(s.Tracks) > 0; age += frame {
+				require.Less(t, age, life+200)
+				require.GreaterOrEqual(t, s.x(arrow), x, "round trip %d, life %d", roundTrip, life)
+				x = s.x(arrow)
+
+				if age <= life && age%30 == 0 {
+					s.Add(s.c, arrow, s.sample(float64(age), 0))
+				}
+				if age == life {
+					s.Leave(s.c, arrow)
+				}
+				s.run(frame)
+			}
+			require.GreaterOrEqual(t, x, float64(life))
+		}
+	}
+}

@@ -57,6 +57,7 @@ var ageSlack = 150;
 var firstReserve = 100;
 var maxReserve = 250;
 var maxDelay = 1e3;
+var maxShotAge = 450;
 var Gauge = class {
   /** The current period: the ages of its samples, and their longest interval. */
   began = 0;
@@ -78,7 +79,8 @@ var Gauge = class {
     return this.usualAge ?? c.roundTrip / 2;
   }
   delay(c) {
-    return Math.min(this.age(c) + this.usualReserve, maxDelay);
+    const room = Math.max(maxShotAge - c.roundTrip / 2 - this.age(c), firstReserve);
+    return Math.min(this.age(c) + Math.min(this.usualReserve, room), maxDelay);
   }
   endPeriod() {
     this.ages = [...this.ages, high(this.arrivals)].slice(-periods);
@@ -239,9 +241,17 @@ var Track = class {
   }
   /** Fades to the server's path, once that is known as far as the projectile has flown, or has ended. */
   merge(f, now, elapsed) {
-    f.age = Math.max(f.age, now - this.lag - f.start);
     const known = this.newest.at;
-    if (f.merged > 0 || this.left || known >= now - this.lag || known < now) f.merged += elapsed / mergeTime;
+    if (this.left && f.age >= known - f.start) {
+      this.ended = true;
+      return;
+    }
+    let at = now - this.lag;
+    if (f.merged > 0 || this.left || known >= at || known < now) {
+      f.merged += elapsed / mergeTime;
+      at = Math.min(at, known);
+    }
+    f.age = Math.max(f.age, at - f.start);
     if (f.merged >= 1) this.flight = void 0;
   }
 };

@@ -17,6 +17,8 @@ const ageSlack = 150
 const firstReserve = 100
 const maxReserve = 250
 const maxDelay = 1000
+/** A reserve beyond the first must not make a shot older than this on arrival. The server rewinds by 500. */
+const maxShotAge = 450
 
 /** While nothing moves, it keeps its result. */
 export class Gauge {
@@ -44,7 +46,8 @@ export class Gauge {
   }
 
   delay(c: Reading): number {
-    return Math.min(this.age(c) + this.usualReserve, maxDelay)
+    const room = Math.max(maxShotAge - c.roundTrip / 2 - this.age(c), firstReserve)
+    return Math.min(this.age(c) + Math.min(this.usualReserve, room), maxDelay)
   }
 
   private endPeriod(): void {

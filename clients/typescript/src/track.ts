@@ -213,10 +213,18 @@ export class Track {
 
   /** Fades to the server's path, once that is known as far as the projectile has flown, or has ended. */
   private merge(f: Flight, now: number, elapsed: number): void {
-    f.age = Math.max(f.age, now - this.lag - f.start)
-
     const known = this.newest.at
-    if (f.merged > 0 || this.left || known >= now - this.lag || known < now) f.merged += elapsed / mergeTime
+    if (this.left && f.age >= known - f.start) {
+      this.ended = true // it would have to fly back
+      return
+    }
+
+    let at = now - this.lag
+    if (f.merged > 0 || this.left || known >= at || known < now) {
+      f.merged += elapsed / mergeTime
+      at = Math.min(at, known)
+    }
+    f.age = Math.max(f.age, at - f.start)
     if (f.merged >= 1) this.flight = undefined
   }
 }

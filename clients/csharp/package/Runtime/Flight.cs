@@ -51,11 +51,18 @@ namespace Otpd
             return lag;
         }
 
+        /// <summary>Whether it has flown as far as a time on the server's path.</summary>
+        public bool HasReached(double at) => age >= at - start;
+
         /// <summary>Flies on to a time on the server's path, and fades to that path once it is ready.</summary>
-        public void Merge(double at, double elapsed, bool ready)
+        public void Merge(double at, double known, double elapsed, bool ready)
         {
+            if (Merged > 0 || ready)
+            {
+                Merged += elapsed / MergeTime;
+                at = Math.Min(at, known);
+            }
             age = Math.Max(age, at - start);
-            if (Merged > 0 || ready) Merged += elapsed / MergeTime;
         }
     }
 }

@@ -13,6 +13,8 @@ namespace Otpd
         private const double AgeSlack = 150;
         // The reserve is the part of the delay that waits for the next sample, and for the one after a lost one.
         private const double FirstReserve = 100, MaxReserve = 250, MaxDelay = 1000;
+        // A reserve beyond the first must not make a shot older than this on arrival. The server rewinds by 500.
+        private const double MaxShotAge = 450;
 
         // The current period: the ages of its samples, and their longest interval.
         private readonly List<double> arrivals = new(MaxAges);
@@ -36,7 +38,11 @@ namespace Otpd
         /// <summary>How old a slow sample is when it arrives.</summary>
         public double Age(Reading c) => ages.Count == 0 ? c.RoundTrip / 2 : usualAge;
 
-        public double Delay(Reading c) => Math.Min(Age(c) + usualReserve, MaxDelay);
+        public double Delay(Reading c)
+        {
+            double room = Math.Max(MaxShotAge - c.RoundTrip / 2 - Age(c), FirstReserve);
+            return Math.Min(Age(c) + Math.Min(usualReserve, room), MaxDelay);
+        }
 
         private void EndPeriod()
         {

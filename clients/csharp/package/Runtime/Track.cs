@@ -117,8 +117,14 @@ namespace Otpd
             lag += Math.Min(Math.Max(WantedLag - lag, -elapsed), elapsed / 2);
             if (flight == null) return;
 
+            if (Left && flight.HasReached(Newest.At))
+            {
+                Ended = true; // it would have to fly back
+                return;
+            }
+
             // The server's path is ready once it is known as far as the projectile has flown, or has ended.
-            flight.Merge(now - lag, elapsed, Left || Newest.At >= now - lag || Newest.At < now);
+            flight.Merge(now - lag, Newest.At, elapsed, Left || Newest.At >= now - lag || Newest.At < now);
             if (flight.Merged >= 1) flight = null;
         }
 

@@ -21,6 +21,8 @@ const AGE_SLACK = 150.0
 const FIRST_RESERVE = 100.0
 const MAX_RESERVE = 250.0
 const MAX_DELAY = 1000.0
+## A reserve beyond the first must not make a shot older than this on arrival. The server rewinds by 500.
+const MAX_SHOT_AGE = 450.0
 
 ## The current period: its start, the ages of its samples, and their longest interval.
 var _began := 0.0
@@ -50,7 +52,8 @@ func age(c: Reading) -> float:
 
 
 func delay(c: Reading) -> float:
-	return minf(age(c) + _usual_reserve, MAX_DELAY)
+	var room := maxf(MAX_SHOT_AGE - c.round_trip / 2 - age(c), FIRST_RESERVE)
+	return minf(age(c) + minf(_usual_reserve, room), MAX_DELAY)
 
 
 func _end_period() -> void:

@@ -147,8 +147,8 @@ func _show_next() -> void:
 
 
 func _end(t: Track) -> void:
-	tracks.erase(t.key)
-	ended.emit(t)
+	if tracks.erase(t.key): # a projectile can end before its leave is drawn
+		ended.emit(t)
 
 
 func _advance_time(c: Reading, elapsed: float) -> void:

@@ -61,7 +61,7 @@ const MERGE_TIME = 100.0
 var key: int
 ## The object has left, which may not be drawn yet.
 var left := false
-## It is a projectile for which the server has made no object.
+## It is a projectile for which the server has made no object, or which would have to fly back to its end.
 var expired := false
 ## Null while there is only a flight.
 var newest: Sample
@@ -261,9 +261,14 @@ func _fly_alone(c: Reading) -> void:
 
 ## Fades to the server's path, once that is known as far as the projectile has flown, or has ended.
 func _merge(now: float, elapsed: float) -> void:
-	flight.age = maxf(flight.age, now - _lag - flight.start)
+	if left and flight.age >= newest.at - flight.start:
+		expired = true
+		return
 
-	if flight.merged > 0 or left or newest.at >= now - _lag or newest.at < now:
+	var reached: float = now - _lag
+	if flight.merged > 0 or left or newest.at >= reached or newest.at < now:
 		flight.merged += elapsed / MERGE_TIME
+		reached = minf(reached, newest.at)
+	flight.age = maxf(flight.age, reached - flight.start)
 	if flight.merged >= 1:
 		flight = null
