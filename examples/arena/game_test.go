@@ -159,8 +159,13 @@ func TestShotsAtTheDrawnPointHit(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			frames := 9000
+			if name == "is pushed" { // 0.7 % miss, which 500 shots cannot tell from 1 %
+				frames *= 5
+			}
+
 			d, shots := newDuel(t, 0.05), 0
-			for frame := range 9000 {
+			for frame := range frames {
 				move(d, frame)
 				shots += d.press(d.shooter, Stick{Act: actRifle, Aim: d.aimAt(d.drawn())})
 				d.frame()
@@ -172,6 +177,24 @@ func TestShotsAtTheDrawnPointHit(t *testing.T) {
 			require.Greater(t, shots, 450)
 			require.InEpsilon(t, shots, hits, 0.01)
 		})
+	}
+}
+
+func TestHoldingInputsBackDodgesNoShots(t *testing.T) {
+	for _, every := range []int{12, 15, 16, 22, 30} { // frames
+		d, shots := newDuel(t, 0), 0
+		for frame := range 1800 {
+			if frame%every == 0 {
+				for range every / 2 {
+					require.NoError(t, d.target.stick.Input(Stick{X: side(frame, 3*every)}))
+				}
+			}
+			shots += d.press(d.shooter, Stick{Act: actRifle, Aim: d.aimAt(d.drawn())})
+			d.frame()
+		}
+		d.wait(2 * time.Second)
+
+		require.InEpsilon(t, shots, int(d.target.me.Wounds), 0.02, "every %d frames", every)
 	}
 }
 

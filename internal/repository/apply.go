@@ -62,6 +62,7 @@ func (o *Object) Apply(f *do.Field, value []byte, n news) {
 	if n != Snapshot && o.Behaviour != nil && o.Behaviour.HandlesEntries(f.Number) {
 		o.runHandler(o.entriesHandler(o.Behaviour, o.Instance, f, old, value, n))
 	}
+	o.paceInputs(f, value)
 	if !o.inputsChanged(f) && n != Snapshot && o.Behaviour != nil && o.Behaviour.Handles(f.Number) {
 		before := old
 		if before == nil {

@@ -94,6 +94,7 @@
 //	tick.go          game loops, and Atomic
 //	spread.go        TickEach, which is spread over its period
 //	inputs.go        the inputs of players
+//	pace.go          how fast late ones catch up
 //	limits.go        the game's limits on what clients send
 //
 // Objects:

@@ -26,6 +26,7 @@ type inputs struct {
 	next int64  // the earliest time for the next input, as in the generic cell rate algorithm
 	paid uint32 // the last input that counted against the rate
 	owed int    // how many up to that one follow each other; they do not count again if they are undone
+	pace pace   // only with a timed position
 
 	usedAt  int64 // when the last input counted against the rate
 	offGrid int   // how many steps in a row were undone for leaving the grid
@@ -73,7 +74,7 @@ func (x *inputs) dueAt(number uint32) int64 {
 	if x.paid-number < uint32(x.owed) {
 		return 0
 	}
-	return x.next
+	return max(x.next, x.pace.dueAt(number))
 }
 
 // step is an input that was taken.

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/fields"
 )
 
 // The AI process that saves a change of a timed position sets its members At and Teleports. Both are computed from the
@@ -69,10 +68,8 @@ func (o *Object) timeInput(number uint32, repeated bool) {
 // inputsAfter returns how many later inputs have arrived already, as they do after a lost packet.
 func (o *Object) inputsAfter(number uint32) int64 {
 	f, _ := o.Class.Inputs()
-	_, b, _ := fields.ReadArrayHeader(o.Values[f.Slot]) // its form was checked when it came
-	first, b, _ := fields.ReadUint(b)
-	n, _, _ := fields.ReadArrayHeader(b)
-	return max(0, int64(n)-1-int64(number-uint32(first)))
+	newest, _ := inputWindow(o.Values[f.Slot])
+	return int64(max(0, int32(newest-number)))
 }
 
 // timeStep notes when the step was due that the running handler makes with the object.
