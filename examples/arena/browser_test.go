@@ -126,6 +126,16 @@ func (m *match) lineUp() {
 // act does something once the fighter has reloaded, and waits for its result.
 func (m *match) act(action, result string) {
 	m.t.Helper()
+
+	// The result of the last action can arrive before the page has drawn the step that began the reload.
+	for end, ready := time.Now().Add(time.Minute), false; !ready; time.Sleep(10 * time.Millisecond) {
+		require.True(m.t, time.Now().Before(end), "the fighter does not reload")
+		m.change(true, func(f *FighterAI) error {
+			ready = f.Body.Reload == 0
+			return nil
+		})
+	}
+
 	m.Until(`!drawn(true).position.Reload`)
 	m.Eval(action, nil)
 	m.Until(result)
