@@ -240,7 +240,7 @@ type Smoother[V any] struct {
 	// Delay is how late the object is shown. Default 200 ms.
 	Delay time.Duration
 	// Ahead is for how long the object goes on as before when no sample comes; below 0: it stands. By default it
-	// stands, too, but goes on for 200 ms if the last two samples were rare or late.
+	// stands, too, but goes on for 200 ms if its recent samples were rare or late.
 	Ahead time.Duration
 	// Future is how far in the future a sample's time may lie. Beyond it one of the clocks is wrong: the sample is
 	// dropped, and Resync asks for a new look at the clock. Default 200 ms.

@@ -14,6 +14,8 @@ const (
 	averagedGaps = 4
 	// sparseFrom is how many samples in a row must be rare or late before silence no longer means a stop.
 	sparseFrom = 2
+	// maxSparse lets a distant object have a few early samples, as at a change of cell.
+	maxSparse = 6
 	// While the lag changes, the object is slower or faster by a fraction between minSlew and maxSlew.
 	minSlew = 0.05
 	maxSlew = 0.4
@@ -26,7 +28,7 @@ type sampleRate struct {
 	lag      time.Duration
 	drawn    time.Time // the argument of the last At
 	stalled  bool      // the object had come to a halt when the newest sample came
-	sparse   int       // how many of the newest samples were rare or late, up to sparseFrom
+	sparse   int       // rises with each sample that is rare or late, and falls with each other one
 }
 
 // glide hides a correction. Between start and end, it fades from the line that the object was on to the true path.
@@ -106,10 +108,13 @@ func (s *Smoother[V]) countSparse(at time.Time) {
 	rare := gap > s.step()*3/4 || (s.Adaptive && gap > brakesFrom)
 	late := r.drawn.Sub(newest) > orDefault(s.Delay)
 
-	if (rare || late) && !r.isPause(gap) {
-		r.sparse = min(r.sparse+1, sparseFrom)
-	} else {
+	switch {
+	case r.isPause(gap):
 		r.sparse = 0
+	case rare || late:
+		r.sparse = min(r.sparse+1, maxSparse)
+	default:
+		r.sparse = max(r.sparse-1, 0)
 	}
 }
 

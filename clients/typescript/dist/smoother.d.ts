@@ -12,7 +12,7 @@ export declare class Smoother<V> {
     readonly adaptive: boolean;
     /**
      * For how long the object goes on as before when no sample comes; below 0: it stands. With 0, the default, it stands,
-     * too, but goes on for the delay if the last two samples were rare or late.
+     * too, but goes on for the delay if its recent samples were rare or late.
      */
     ahead: number;
     private samples;
@@ -27,7 +27,7 @@ export declare class Smoother<V> {
     private drawn;
     /** The object had come to a halt when the newest sample came. */
     private stalled;
-    /** How many of the newest samples were rare or late. */
+    /** Rises with each sample that is rare or late, and falls with each other one. */
     private sparse;
     /** Hides a correction: fades from the line that the object was on to the true path. */
     private glide;

@@ -14,6 +14,8 @@ const pauseIntervals = 4
 const averagedGaps = 4
 /** How many samples in a row must be rare or late before silence no longer means a stop. */
 const sparseFrom = 2
+/** Lets a distant object have a few early samples, as at a change of cell. */
+const maxSparse = 6
 /** While the lag changes, the object is slower or faster by a fraction between these two. */
 const minSlew = 0.05
 const maxSlew = 0.4
@@ -39,7 +41,7 @@ export class Smoother<V> {
   readonly adaptive: boolean
   /**
    * For how long the object goes on as before when no sample comes; below 0: it stands. With 0, the default, it stands,
-   * too, but goes on for the delay if the last two samples were rare or late.
+   * too, but goes on for the delay if its recent samples were rare or late.
    */
   ahead: number
 
@@ -55,7 +57,7 @@ export class Smoother<V> {
   private drawn = -Infinity
   /** The object had come to a halt when the newest sample came. */
   private stalled = false
-  /** How many of the newest samples were rare or late. */
+  /** Rises with each sample that is rare or late, and falls with each other one. */
   private sparse = 0
   /** Hides a correction: fades from the line that the object was on to the true path. */
   private glide: { start: number; end: number; from: V; to: V } | undefined
@@ -180,7 +182,7 @@ export class Smoother<V> {
     const newest = this.samples.at(-1)!.at
     const rare = at - newest > (this.adaptive ? brakesFrom : 0.75 * Math.max(this.delay, defaultDelay))
     const late = this.drawn - newest > this.delay
-    this.sparse = (rare || late) && !this.isPause(at - newest) ? this.sparse + 1 : 0
+    this.sparse = this.isPause(at - newest) ? 0 : clamp(this.sparse + (rare || late ? 1 : -1), 0, maxSparse)
   }
 
   /** Adapts to a sample that is about to become the newest. */

@@ -26,6 +26,8 @@ namespace Otpd
         private const int AveragedGaps = 4;
         // How many samples in a row must be rare or late before silence no longer means a stop.
         private const int SparseFrom = 2;
+        // Lets a distant object have a few early samples, as at a change of cell.
+        private const int MaxSparse = 6;
         // While the lag changes, the object is slower or faster by a fraction between these two.
         private const double MinSlew = 0.05, MaxSlew = 0.4;
         private const long Never = long.MinValue / 2;
@@ -40,7 +42,7 @@ namespace Otpd
         private long lag;
         private long drawn = Never; // the argument of the last At
         private bool wasStalled; // the object had come to a halt when the newest sample came
-        private int sparse; // how many of the newest samples were rare or late, up to SparseFrom
+        private int sparse; // rises with each sample that is rare or late, and falls with each other one
         // Hides a correction: fades from the line that the object was on to the true path.
         private (long Start, long End, T From, T To) glide;
 
@@ -54,7 +56,7 @@ namespace Otpd
 
         /// <summary>
         /// For how long the object goes on as before when no sample comes; below zero: it stands. By default it stands,
-        /// too, but goes on for the delay if the last two samples were rare or late.
+        /// too, but goes on for the delay if its recent samples were rare or late.
         /// </summary>
         public TimeSpan Ahead { get; set; }
 
@@ -172,7 +174,7 @@ namespace Otpd
             long newest = samples[samples.Count - 1].At;
             bool rare = at - newest > (Adaptive ? BrakesFrom : Math.Max(delay, DefaultDelay) * 3 / 4);
             bool late = drawn - newest > delay;
-            sparse = (rare || late) && !IsPause(at - newest) ? Math.Min(sparse + 1, SparseFrom) : 0;
+            sparse = IsPause(at - newest) ? 0 : Math.Clamp(sparse + (rare || late ? 1 : -1), 0, MaxSparse);
         }
 
         // Adapts to a sample that is about to become the newest.

@@ -24,6 +24,8 @@ const _PAUSE_INTERVALS = 4.0
 const _AVERAGED_GAPS = 4.0
 ## How many samples in a row must be rare or late before silence no longer means a stop.
 const _SPARSE_FROM = 2
+## Lets a distant object have a few early samples, as at a change of cell.
+const _MAX_SPARSE = 6
 ## While the lag changes, the object is slower or faster by a fraction between these two.
 const _MIN_SLEW = 0.05
 const _MAX_SLEW = 0.4
@@ -33,7 +35,7 @@ var delay := _DEFAULT_DELAY
 ## Follows the rate of the samples, and glides to a corrected place.
 var adaptive := false
 ## For how many seconds the object goes on as before when no sample comes; below 0: it stands. With 0 it stands, too,
-## but goes on for [member delay] if the last two samples were rare or late.
+## but goes on for [member delay] if its recent samples were rare or late.
 var ahead := 0.0
 
 ## The stretch that [method at] has used last, with the lag added. Most frames fall into the same one.
@@ -60,7 +62,7 @@ var _target_lag := 0.0
 var _lag := 0.0
 ## The object had come to a halt when the newest sample came.
 var _stalled := false
-## How many of the newest samples were rare or late.
+## Rises with each sample that is rare or late, and falls with each other one.
 var _sparse := 0
 ## Samples are frequent, and nothing is left of a lag, a halt or a glide.
 var _steady := false
@@ -95,7 +97,7 @@ func add(time: float, place: Variant) -> void:
 	if gap > 0.0 and gap <= _FREQUENT and _steady and _drawn - delay <= _newest:
 		# This is all that _insert would do for most samples, and each call counts in a crowd.
 		_interval += (gap - _interval) / _AVERAGED_GAPS
-		_sparse = _sparse + 1 if adaptive and gap > _BRAKES_FROM else 0
+		_sparse = clampi(_sparse + (1 if adaptive and gap > _BRAKES_FROM else -1), 0, _MAX_SPARSE)
 		_newest = time
 		_times.append(time)
 		_places.append(place)
@@ -239,7 +241,7 @@ func _is_pause(gap: float) -> bool:
 func _count_sparse(gap: float) -> void:
 	var rare := gap > (_BRAKES_FROM if adaptive else maxf(0.75 * delay, _FREQUENT))
 	var late := _drawn - _newest > delay
-	_sparse = _sparse + 1 if (rare or late) and not _is_pause(gap) else 0
+	_sparse = 0 if _is_pause(gap) else clampi(_sparse + (1 if rare or late else -1), 0, _MAX_SPARSE)
 
 
 ## Adapts to a sample that is about to become the newest.
