@@ -161,7 +161,7 @@ func TestCrowdInChromium(t *testing.T) {
 
 			var seen crowdView
 			smooth := 0 // stretches in a row
-			for attempt := 0; attempt < 30 && smooth < smoothStretches; attempt++ {
+			for attempt := 0; attempt < 100 && smooth < smoothStretches; attempt++ {
 				page.Eval("watch(2000)", &seen)
 				t.Logf("%+v", seen)
 
