@@ -131,7 +131,7 @@ func NewAgent(cfg AgentConfig) (*Agent, error) {
 		return nil, err
 	}
 	a := &Agent{
-		cfg: cfg, log: cfg.Log, grace: cfg.Grace, state: state, perAddr: new(link.PerAddress),
+		cfg: cfg, log: cfg.Log, grace: cfg.Grace, state: state, perAddr: &link.PerAddress{Log: cfg.Log},
 		opened: make(chan *peer), input: make(chan timed, inputQueue), orders: make(chan func()), ended: make(chan struct{}), closed: make(chan error, 1),
 		peers: map[do.ID]*peer{}, pace: newPace(cfg.FlushMost), polling: polling{inputs: make(chan polledInputs, inputQueue/most)},
 	}

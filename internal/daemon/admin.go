@@ -84,7 +84,7 @@ func startAdmin(d *Daemon, addr string) (*admin, error) {
 // UDP flows of a daemon that is not ready, so that all its players would reconnect at the worst moment.
 func serveReady(ready func() error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if err := ready(); err != nil && (!errors.Is(err, errOverloaded) || r.URL.Query().Get("exclude") != "overloaded") {
+		if err := ready(); !countsAsReady(err, r) {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 			return
 		}

@@ -191,6 +191,8 @@ func (d *Daemon) web(agent *atomic.Pointer[clientagent.Pool]) *link.WebConfig {
 		Schema:     schema,
 		Heartbeat:  d.cfg.Heartbeat,
 
+		Tunnels:      d.game.Tunnels,
+		Health:       d.answerHealthCheck,
 		Pages:        http.HandlerFunc(site.serveDirect),
 		ProxiedPages: http.HandlerFunc(site.serveProxied),
 	}

@@ -3,6 +3,7 @@ package link
 import (
 	"crypto/tls"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/netip"
 	"runtime"
@@ -113,6 +114,10 @@ func (g *gate) gated(conf *quic.Config) *quic.Config {
 
 // PerAddress limits the connections from one IPv4 address or one IPv6 /64 network. The zero value has no limit. It is safe for concurrent use.
 type PerAddress struct {
+	// Log gets a warning about refusals, at a bounded rate. It is set before the first use, and may be nil.
+	Log    *slog.Logger
+	warned proxyLog
+
 	mu sync.Mutex
 	// Guarded by mu.
 	limit int
@@ -141,6 +146,9 @@ func (p *PerAddress) Admit(c Conn) (host string, ok bool) {
 	p.mu.Unlock()
 	if !fits {
 		_ = c.Close(wire.ReasonFull, fmt.Sprintf("too many connections from this address: the limit is %d", limit))
+		if p.Log != nil && p.warned.due(proxyLine{addressOf(c.RemoteAddr()), logPerAddress}, false, time.Now()) {
+			p.Log.Warn(logPerAddress, "remote", host, "limit", limit)
+		}
 	}
 	return host, fits
 }

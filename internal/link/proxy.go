@@ -199,6 +199,10 @@ const (
 	logOrigin    = "page behind a proxy refused: have the proxy pass on the Host header, or add the site to origins"
 	logPlain     = "client refused: it needs TLS, unless its address is in proxies or plain_from"
 	logIgnored   = "X-Forwarded-For is ignored: if this address is your proxy, add it to proxies"
+	logTunnel    = "page behind a proxy refused: to play through a tunnel, add its site to origins"
+
+	logPerAddress = "connection refused by per_address: if this address is a proxy's, add it to proxies; " +
+		"if many players share it, raise the limit"
 )
 
 const (

@@ -49,6 +49,12 @@ type WebConfig struct {
 	// ProxiedPages takes the place of Pages for requests through Proxies. Their path may begin with a prefix of the
 	// proxy, and their RemoteAddr is the client's. nil: Pages gets the last segment of the path.
 	ProxiedPages http.Handler
+	// Health sees each HTTP request first, and reports whether it has answered it as a health check. Those often lack
+	// TLS or a client's address; admitted says whether the request could go on to Pages.
+	Health func(w http.ResponseWriter, r *http.Request, admitted bool) bool
+	// Tunnels says that a forwarded request most likely comes through a developer's tunnel. It changes only the advice
+	// in the log.
+	Tunnels bool
 	// Schema returns the agent's schema for clients that play in JSON, or nil until it is known. If it is not set, there are none.
 	Schema func() *do.Schema
 	// NoRelocate says that clients may not move objects, so that those in JSON are not moved from cell to cell of a grid.
@@ -191,6 +197,9 @@ func allowWebTransport(tlsConf *tls.Config, conf *quic.Config) {
 	conf.EnableStreamResetPartialDelivery = true
 }
 
+// noSessionLimit is the highest limit for streams that a WebTransport session can announce.
+const noSessionLimit = 1 << 60
+
 // webTransport returns the server for the connections of browsers.
 func (l *listener) webTransport() *webtransport.Server {
 	return &webtransport.Server{
@@ -200,6 +209,12 @@ func (l *listener) webTransport() *webtransport.Server {
 			return context.WithValue(ctx, arrivalKey{}, l.conns[conn])
 		}},
 		CheckOrigin: func(*http.Request) bool { return true }, // upgrade has
+		// Safari refuses a server that announces no limits (webtransport-go, issue 355). Those of QUIC still hold.
+		Config: &webtransport.Config{
+			MaxIncomingStreams:    noSessionLimit,
+			MaxIncomingUniStreams: noSessionLimit,
+			MaxIncomingData:       noSessionLimit,
+		},
 	}
 }
 

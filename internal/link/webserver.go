@@ -24,10 +24,10 @@ type webSockets struct {
 	l        *listener
 	tcp      *tcpArrivals
 	conf     *tls.Config
-	http     *http.Server
 	mistakes proxyLog
-	others   handedOver     // connections for http
-	visitors *httpConns     // those that http has
+	browsers *handedOver    // the HTTP server for clients
+	proxies  *handedOver    // the one for proxies, which keep idle connections for much longer
+	visitors *httpConns     // the connections of both
 	meeting  sync.WaitGroup // accept, and connections whose first request has not come
 
 	open sync.WaitGroup // connections
@@ -48,27 +48,39 @@ var suitesOfTLS12 = []uint16{
 type connKey struct{}
 
 func newWebSockets(l *listener, tcp *net.TCPListener) *webSockets {
-	s := &webSockets{l: l, conns: map[*webSocketConn]struct{}{}, others: handedOver{l: l, conns: make(chan net.Conn)}}
+	s := &webSockets{l: l, conns: map[*webSocketConn]struct{}{}}
 	s.mistakes.log = l.cfg.Web.Log
 	s.visitors = newHTTPConns()
-	s.http = &http.Server{
+	s.conf = l.tcpTLS()
+	s.conf.NextProtos = []string{"http/1.1"}
+	s.browsers, s.proxies = s.startHTTP(l.cfg.StreamTimeout), s.startHTTP(proxyIdleTime)
+	s.tcp = &tcpArrivals{TCPListener: tcp, l: l}
+	s.meeting.Go(s.accept)
+	return s
+}
+
+// proxyIdleTime is longer than proxies keep an idle connection. If this side closed first, a request that crosses the
+// close would get 502.
+const proxyIdleTime = 2 * time.Hour
+
+// startHTTP starts an HTTP server that closes connections after they have been idle for the given time.
+func (s *webSockets) startHTTP(idle time.Duration) *handedOver {
+	h := &handedOver{l: s.l, conns: make(chan net.Conn)}
+	h.server = &http.Server{
 		Handler:           s,
-		ReadHeaderTimeout: l.cfg.StreamTimeout,
+		ReadHeaderTimeout: s.l.cfg.StreamTimeout,
 		ReadTimeout:       stallTime,
 		ConnState:         s.visitors.follow,
-		IdleTimeout:       l.cfg.StreamTimeout,
+		IdleTimeout:       idle,
 		MaxHeaderBytes:    16 << 10,
 		ErrorLog:          log.New(io.Discard, "", 0), // of clients that do not finish a handshake
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
 			return context.WithValue(ctx, connKey{}, belowOf(c))
 		},
 	}
-	s.conf = l.tcpTLS()
-	s.conf.NextProtos = []string{"http/1.1"}
-	l.wg.Go(func() { _ = s.http.Serve(&s.others) })
-	s.tcp = &tcpArrivals{TCPListener: tcp, l: l}
-	s.meeting.Go(s.accept)
-	return s
+
+	s.l.wg.Go(func() { _ = h.server.Serve(h) })
+	return h
 }
 
 // tcpTLS returns the TLS configuration of a TCP port.
@@ -86,6 +98,10 @@ func (l *listener) tcpTLS() *tls.Config {
 func (s *webSockets) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	conn, _ := r.Context().Value(connKey{}).(*tcpConn)
 	web := s.l.cfg.Web
+	if web.Health != nil && !wantsUpgrade(r) && web.Health(w, r, conn.isServed(r)) {
+		return
+	}
+
 	switch denied := s.admit(r, conn); {
 	case denied != nil:
 		w.Header().Set("Connection", "close")
@@ -132,8 +148,8 @@ func (s *webSockets) admit(r *http.Request, c *tcpConn) *denial {
 	}
 	web, peer := s.l.cfg.Web, c.RemoteAddr()
 	forwarded := r.Header.Get("X-Forwarded-For") != ""
-	if c.secure || web.Plain && fromHere(peer) || within(web.PlainFrom, addressOf(peer)) {
-		if forwarded {
+	if c.isServed(r) {
+		if forwarded && !web.Tunnels {
 			s.mistakes.warn(c, logIgnored)
 		}
 		return nil
@@ -149,6 +165,17 @@ func (s *webSockets) admit(r *http.Request, c *tcpConn) *denial {
 	}
 	s.mistakes.warn(c, message, "err", "a request without TLS")
 	return &denial{status, text}
+}
+
+// isServed reports whether admit lets a request in.
+func (c *tcpConn) isServed(r *http.Request) bool {
+	if c.proxied {
+		_, err := c.clientOf(r)
+		return err == nil
+	}
+
+	web, peer := c.l.cfg.Web, c.RemoteAddr()
+	return c.secure || (web.Plain && fromHere(peer)) || within(web.PlainFrom, addressOf(peer))
 }
 
 // pathOf returns the path that a request asks for. A proxy may serve the agent below a path, and need not remove that.
@@ -168,7 +195,12 @@ func (s *webSockets) refusePage(r *http.Request, c *tcpConn) string {
 		why = web.refusal(r)
 	}
 	if why != "" && (c.proxied || r.Header.Get("X-Forwarded-For") != "") {
-		s.mistakes.warn(c, logOrigin, "origin", fmt.Sprintf("%.100s", r.Header.Get("Origin")), "host", fmt.Sprintf("%.100s", r.Host))
+		message := logOrigin
+		if web.Tunnels && !c.proxied {
+			message = logTunnel
+		}
+		origin, host := fmt.Sprintf("%.100s", r.Header.Get("Origin")), fmt.Sprintf("%.100s", r.Host)
+		s.mistakes.warn(c, message, "origin", origin, "host", host)
 	}
 	return why
 }
@@ -252,7 +284,7 @@ func (s *webSockets) forget(c *webSocketConn) {
 func (s *webSockets) close() error {
 	err := s.tcp.Close()
 	s.meeting.Wait()
-	err = errors.Join(err, s.http.Close())
+	err = errors.Join(err, s.browsers.server.Close(), s.proxies.server.Close())
 	s.mu.Lock()
 	s.closed = true
 	for c := range s.conns {
@@ -312,8 +344,16 @@ func (s *webSockets) meet(below *tcpConn) {
 		}
 		below.met()
 		s.l.accepted(below.arrival)
-		s.others.give(s.visitors.add(conn, below.hangUp))
+		s.serverFor(below, r).give(s.visitors.add(conn, below.hangUp))
 	}
+}
+
+// serverFor chooses the HTTP server by a connection's first request, which is nil if it was too long to look at.
+func (s *webSockets) serverFor(c *tcpConn, first *http.Request) *handedOver {
+	if c.proxied || (first != nil && first.Header.Get("X-Forwarded-For") != "") {
+		return s.proxies
+	}
+	return s.browsers
 }
 
 // refuseHeader ends a connection whose first bytes did not come, or are a PROXY header that is invalid or not trusted.
@@ -355,10 +395,11 @@ func firstRequest(conn net.Conn) (r *http.Request, read, behind []byte, err erro
 	return r, read, behind, err
 }
 
-// handedOver is the listener of the HTTP server.
+// handedOver is the listener of an HTTP server.
 type handedOver struct {
-	l     *listener
-	conns chan net.Conn
+	server *http.Server
+	l      *listener
+	conns  chan net.Conn
 }
 
 func (h *handedOver) give(c net.Conn) {
