@@ -62,13 +62,13 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	}
 	defer func() { err = errors.Join(err, unlock()) }()
 
-	front, err := relay.Listen(localhost, cfg.Port)
+	front, err := takePort(cfg.Port)
 	if err != nil {
 		return fmt.Errorf("port %d is not available: stop the program that uses it, or choose another one with --port: %w", cfg.Port, err)
 	}
 	defer front.Close()
 	s := &session{Config: cfg, url: "http://" + front.Addr(), page: newPage(), gameLogLevel: "info", shown: pageSource{folder: pageDir}}
-	fronts, hosted := []relay.Port{front}, daemon.Hosted{Page: s.page}
+	fronts, hosted := []relay.Port{front}, daemon.Hosted{Tunnels: true, Page: s.page}
 	if cfg.LAN.On {
 		lan, notice, err := openLAN(cfg.LAN, netip.MustParseAddrPort(front.Addr()).Port())
 		if err != nil {

@@ -25,7 +25,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/otpd/otpd/internal/relay"
 	"github.com/otpd/otpd/internal/routes"
 	"github.com/otpd/otpd/internal/static"
 )
@@ -225,7 +224,7 @@ func runVite(ctx context.Context, p *page, out io.Writer, shared bool) error {
 	if shared {
 		return buildByVite(ctx, p, out)
 	}
-	free, err := relay.Listen(localhost, 0)
+	free, err := takePort(0)
 	if err != nil {
 		return err
 	}
