@@ -290,6 +290,9 @@ func (c *Config) Warnings() (warnings []string) {
 			}
 		}
 	}
+	if c.lacksCertificate() && c.PlainFrom != "" {
+		warnings = append(warnings, "plain_from: passwords and tokens are not encrypted: set domain for a certificate")
+	}
 	if c.States != 0 {
 		warnings = append(warnings, "states: this setting has no effect: one state server has the whole world, unless shards is set")
 	}

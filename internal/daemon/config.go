@@ -33,7 +33,7 @@ type Config struct {
 	DBWait       time.Duration `yaml:"db_wait" default:"30s" env:"OTPD_DB_WAIT" help:"How long to wait at startup for a database that is not up yet, or that is read-only; 0: do not wait. At shutdown, a daemon of a cluster that can neither hand over nor save its shards waits this long, and at least 5s."`
 	WriteEvery   time.Duration `yaml:"write_every" default:"10ms" env:"OTPD_WRITE_EVERY" help:"How often changed rows are written to the database; at most 1s. A longer interval saves CPU, but a crash loses more uncommitted changes, and queries see older rows. Commit does not wait for it. 0: 10ms."`
 	Migrate      string        `yaml:"migrate" enum:"auto,manual," default:"" env:"OTPD_MIGRATE" help:"How the tables, columns and indexes for the game's schema are created: auto, by the daemon; manual, by otpd migrate up. Empty: manual, but with dev the daemon migrates and accepts any change to a class."`
-	Cert         string        `yaml:"cert" env:"OTPD_CERT" path:"" live:"" help:"TLS certificate chain (PEM). Required unless domain, dev, cluster or proxies is set."`
+	Cert         string        `yaml:"cert" env:"OTPD_CERT" path:"" live:"" help:"TLS certificate chain (PEM). Required unless domain, dev, cluster, proxies or plain_from is set."`
 	Key          string        `yaml:"key" env:"OTPD_KEY" path:"" live:"" help:"TLS private key (PEM)."`
 	Domain       string        `yaml:"domain" env:"OTPD_DOMAIN" help:"The server's DNS name, such as play.example.com. The daemon obtains and renews a certificate for it by ACME, and accepts the CA's terms of service. TCP port 443 of that name must reach listen."`
 	ACMEURL      string        `name:"acme-url" yaml:"acme_url" default:"https://acme-v02.api.letsencrypt.org/directory" env:"OTPD_ACME_URL" help:"With domain: the directory URL of the certificate authority."`
@@ -169,8 +169,10 @@ func (c *Config) Validate() error {
 		return bad("agents", "each listens on the next port, up to %d", c.lastPort())
 	case (c.Cert == "") != (c.Key == ""):
 		return bad("cert", "set both cert and key, or neither")
-	case !c.trusted() && !c.Dev && !c.Cluster && len(words(c.Proxies)) == 0:
-		return bad("cert", "no certificate: set cert and key, or dev for a self-signed one, or domain for one from Let's Encrypt")
+	case c.lacksCertificate() && len(words(c.PlainFrom)) == 0:
+		return bad("cert", "no certificate: set cert and key, or dev for a self-signed one, "+
+			"or domain for one from Let's Encrypt, or proxies behind a reverse proxy, "+
+			"or plain_from to serve players without encryption")
 	case c.Cluster && c.DB == "":
 		return bad("cluster", "a cluster needs PostgreSQL: set db to its postgres:// URL")
 	case c.Cluster && len(c.tokens()) == 0:
@@ -206,6 +208,12 @@ func (c *Config) OnlyLocal() bool {
 	return !c.trusted() && !c.Cluster && c.DB == "" && c.Proxies == "" && !slices.ContainsFunc(c.endpoints(0), func(e link.Endpoint) bool {
 		return e.Host != "localhost" && !net.ParseIP(e.Host).IsLoopback()
 	})
+}
+
+// lacksCertificate reports whether neither the daemon nor a proxy has a certificate that is meant for players.
+// Only plain_from makes such settings valid.
+func (c *Config) lacksCertificate() bool {
+	return !c.trusted() && !c.Dev && !c.Cluster && len(words(c.Proxies)) == 0
 }
 
 // manual reports whether only otpd migrate may change tables.

@@ -183,7 +183,7 @@ func (d *Daemon) web(agent *atomic.Pointer[clientagent.Pool]) *link.WebConfig {
 	plainFrom, _ := networks(d.cfg.PlainFrom)
 	return &link.WebConfig{
 		Origins:    d.cfg.origins(),
-		Plain:      plain,
+		Plain:      plain && !d.cfg.lacksCertificate(), // a public server admits the pages of its own host
 		Proxies:    proxies,
 		PlainFrom:  plainFrom,
 		Log:        d.log,
