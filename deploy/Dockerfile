@@ -1,10 +1,10 @@
 # docker build -t otpd -f deploy/Dockerfile .
 FROM golang:1.26 AS build
 WORKDIR /src
-COPY go.mod go.sum ./
-RUN go mod download
 COPY . .
-RUN make build
+# The caches outlast a build, so the next one compiles only what has changed.
+RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache/go-build \
+    make build
 
 # Alpine has wget, with which compose.yaml asks for the health.
 FROM alpine:3.22

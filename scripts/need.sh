@@ -2,7 +2,7 @@
 # Usage: scripts/need.sh [--long]
 #
 # Sees to it that the machine has what the tests need besides Go: a C compiler for the race detector, the server programs of
-# PostgreSQL (initdb, postgres) and PgBouncer, nginx, the ACME server Pebble, Chromium, Node.js with npm, which compiles the client for browsers, Python, in
+# PostgreSQL (initdb, postgres) and PgBouncer, nginx, Caddy, sqlite3, curl, the ACME server Pebble, Chromium, Node.js with npm, which compiles the client for browsers, Python, in
 # which one client is written, ip, by which tests make networks, and systemd-analyze, which checks the unit in deploy. What is missing is installed by apt-get, as root or by sudo without a password. No server is
 # started here: internal/testpg starts its own, in a temporary directory.
 # --long adds what only the tests of the C# client need: Emscripten, which links the C# client's .jslib.
@@ -95,6 +95,16 @@ if ! command -v nginx >/dev/null && ! [ -x /usr/sbin/nginx ]; then
 	fi
 fi
 echo "nginx: $(command -v nginx || echo /usr/sbin/nginx)"
+if ! command -v caddy >/dev/null; then
+	install Caddy caddy
+	# Debian's package starts one on port 80.
+	if [ -d /run/systemd/system ]; then
+		"${root[@]}" systemctl disable --now caddy
+	fi
+fi
+echo "Caddy: $(command -v caddy)"
+command -v sqlite3 >/dev/null || install sqlite3 sqlite3
+command -v curl >/dev/null || install curl curl
 command -v pebble >/dev/null || install Pebble pebble
 echo "Pebble: $(command -v pebble)"
 # The names that internal/test/browser looks for, too.

@@ -7,7 +7,7 @@ import { draw } from './draw.js'
 import { connect, Smoother } from './otpd.js' // never from that server: anybody can send a link that names one
 
 const asked = new URLSearchParams(location.search)
-const server = asked.get('server') ?? location.origin
+const server = asked.get('server') ?? new URL('.', location.href).href
 const $ = id => document.getElementById(id)
 
 const speed = 12 // metres per second

@@ -54,10 +54,7 @@ func New(ctx context.Context, cfg Config) (dir string, err error) {
 	if err := checkEmpty(dir); err != nil {
 		return "", err
 	}
-	for name, text := range files {
-		text = bytes.ReplaceAll(text, []byte(placeholder), []byte(gameName(modulePath)))
-		files[name] = bytes.ReplaceAll(text, []byte(templatePackages+cfg.Template), []byte(modulePath))
-	}
+	files = renamed(files, cfg.Template, modulePath)
 	from, err := findSource(cfg.Checkout)
 	if err != nil {
 		return "", err
@@ -76,6 +73,19 @@ func New(ctx context.Context, cfg Config) (dir string, err error) {
 		return "", fmt.Errorf("%w; nothing was created", err)
 	}
 	return dir, nil
+}
+
+// renamed returns a template's files with the game's name and module path, in their names and contents.
+func renamed(files map[string][]byte, template, modulePath string) map[string][]byte {
+	game := gameName(modulePath)
+	own := make(map[string][]byte, len(files))
+
+	for name, text := range files {
+		text = bytes.ReplaceAll(text, []byte(placeholder), []byte(game))
+		text = bytes.ReplaceAll(text, []byte(templatePackages+template), []byte(modulePath))
+		own[strings.ReplaceAll(name, placeholder, game)] = text
+	}
+	return own
 }
 
 // splitName returns the folder and the module path for Config.Name.

@@ -5,7 +5,9 @@
 FROM golang:1.26 AS build
 WORKDIR /src
 COPY . .
-RUN CGO_ENABLED=0 go build -o /server .
+# The caches outlast a build, so the next one compiles only what has changed.
+RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache/go-build \
+    CGO_ENABLED=0 go build -o /server .
 
 FROM alpine:3.22
 RUN adduser -D game && install -d -o game /data

@@ -4,14 +4,19 @@
 # If go.mod replaces otpd by a folder on your machine, run `go mod vendor` first.
 FROM node:22 AS web
 WORKDIR /src
+COPY package*.json ./
+COPY gen/client gen/client
+RUN --mount=type=cache,target=/root/.npm npm install
 COPY . .
-RUN npm install && npm run build
+RUN npm run build -- --base=./
 
 FROM golang:1.26 AS build
 WORKDIR /src
 COPY . .
 COPY --from=web /src/page page
-RUN CGO_ENABLED=0 go build -o /server .
+# The caches outlast a build, so the next one compiles only what has changed.
+RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache/go-build \
+    CGO_ENABLED=0 go build -o /server .
 
 FROM alpine:3.22
 RUN adduser -D game && install -d -o game /data

@@ -1,3 +1,3 @@
 about: the game of world, with a bare client in TypeScript that Vite builds; needs Node.js
 base: world
-without: [page, jsconfig.json]
+without: [page, types, jsconfig.json]

@@ -1,8 +1,11 @@
 // Players begin as guests. A token in the browser brings them back to the same account.
 
-import { connect, ServerError } from '/otpd.js'
+import { connect, ServerError } from './otpd.js'
 
-/** @typedef {import('/otpd.js').World<import('../gen/game').Game>} World */
+/** @typedef {import('./otpd.js').World<import('../gen/game').Game>} World */
+
+/** The game's address: the folder of this page, which a proxy may serve below a path. */
+export const server = new URL('.', location.href).href
 
 const key = 'mygame' + (new URLSearchParams(location.search).get('player') ?? '')
 const denied = 11 // the code of a ServerError
@@ -33,7 +36,7 @@ export function isRefusal(error) {
  * @param {{ Name: string, Password: string }} login
  */
 export async function signIn(login) {
-  const other = await connect(location.origin)
+  const other = await connect(server)
   try {
     await other.Auth.SignIn(login)
     const { Secret } = await other.Auth.Token({ Device: 'browser' })

@@ -1,5 +1,5 @@
-import { connect } from '/otpd.js'
-import { isRefusal, logIn, startAsGuest } from './login.js'
+import { connect } from './otpd.js'
+import { isRefusal, logIn, server, startAsGuest } from './login.js'
 
 const $ = selector => document.querySelector(selector)
 const show = text => ($('#status').textContent = text)
@@ -12,7 +12,7 @@ function ended(error) {
 $('#guest').onclick = startAsGuest
 
 /** @type {import('./login.js').World} */
-const world = window.world = await connect(location.origin, null, {
+const world = window.world = await connect(server, null, {
   async login(world) {
     await logIn(world)
     await world.follow(await world.own('Player'))

@@ -1,8 +1,8 @@
-import { connect } from '/otpd.js'
-import { predict, timelineOf } from '/otpd-predict.js'
+import { connect } from './otpd.js'
+import { predict, timelineOf } from './otpd-predict.js'
 import { $, askToSignIn, offerAccount } from './account.js'
 import * as draw from './draw.js'
-import { isRefusal, logIn } from './login.js'
+import { isRefusal, logIn, server } from './login.js'
 
 const speed = 6, edge = 20 // as in game.go
 const clamp = v => Math.max(-edge, Math.min(edge, v))
@@ -16,7 +16,7 @@ function ended(error) {
 }
 
 /** @type {import('./login.js').World} */
-const world = await connect(location.origin, null, {
+const world = await connect(server, null, {
   async login(world) {
     await logIn(world)
     await world.follow(await world.own('Avatar'))

@@ -1,0 +1,2 @@
+// What otpd serves as /otpd-predict.js.
+export * from '@otpd/client/predict'

@@ -1,0 +1,2 @@
+// What otpd serves as /otpd.js.
+export * from '@otpd/client'
