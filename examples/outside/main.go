@@ -1,7 +1,7 @@
 // Outside is a game server that deals with the world outside: a payment provider, a paid service, and visitors of a
 // leaderboard. docs/games/outside.md explains it.
 //
-//	PAYMENT_SECRET=... ORACLE_URL=... go run ./examples/outside
+//	STRIPE_WEBHOOK_SECRET=... PAYMENT_SECRET=... ORACLE_URL=... go run ./examples/outside
 package main
 
 import (
@@ -55,7 +55,7 @@ type HeroAI struct {
 // game is what handlers and routes share.
 type game struct {
 	// Set before the loop runs, then read-only.
-	secret    []byte // shared with the payment provider
+	secret    []byte // shared with the shop that calls /hooks/payment
 	oracleURL string
 	repo      *ai.Repository
 
@@ -75,8 +75,8 @@ func (g *game) classes(r *do.Registry) error {
 }
 
 func (g *game) start(repo *ai.Repository) error {
-	if len(g.secret) == 0 {
-		return errors.New("set PAYMENT_SECRET, or anybody could sign a payment")
+	if len(g.secret) == 0 && os.Getenv("STRIPE_WEBHOOK_SECRET") == "" {
+		return errors.New("set PAYMENT_SECRET or STRIPE_WEBHOOK_SECRET, with which payments are signed")
 	}
 
 	g.repo = repo
@@ -88,6 +88,9 @@ func (g *game) start(repo *ai.Repository) error {
 		return err
 	}
 
+	if err := repo.HandleHTTP("POST /hooks/stripe", g.stripeWebhook(os.Getenv("STRIPE_WEBHOOK_SECRET"))); err != nil {
+		return err
+	}
 	if err := repo.HandleHTTP("POST /hooks/payment", http.HandlerFunc(g.servePayment)); err != nil {
 		return err
 	}

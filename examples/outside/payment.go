@@ -1,38 +1,27 @@
 package main
 
 import (
-	"context"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
-	"errors"
 	"io"
-	"log/slog"
 	"net/http"
 
-	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
 )
 
-// payment is what the provider sends. The game has named the hero at the checkout.
+// payment is what the shop sends. The game has named the hero at the checkout.
 type payment struct {
-	ID   string `json:"id"`
+	ID   string `json:"id"` // of the order, not of one delivery
 	Hero do.ID  `json:"hero"`
 	Gems int64  `json:"gems"`
 }
 
-// Receipt records that a payment was credited.
-type Receipt struct {
-	do.Object
-	Payment string `do:"required,db,unique,max=255"`
-	Hero    do.ID  `do:"required,db,index"`
-}
-
-// servePayment is the provider's webhook. The provider repeats it until the status is 200.
+// servePayment is the webhook of a shop of your own, which repeats it until the status is 200.
 func (g *game) servePayment(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(r.Body)
-	if err != nil || !hmac.Equal([]byte(r.Header.Get("X-Signature")), sign(g.secret, body)) {
+	if err != nil || len(g.secret) == 0 || !hmac.Equal([]byte(r.Header.Get("X-Signature")), sign(g.secret, body)) {
 		http.Error(w, "wrong signature", http.StatusUnauthorized)
 		return
 	}
@@ -44,11 +33,12 @@ func (g *game) servePayment(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 
-	err = g.repo.DoCommit(r.Context(), func(ctx context.Context) error { return g.credit(ctx, p) })
-	if err != nil {
-		slog.Warn("a payment is not confirmed", "payment", p.ID, "hero", p.Hero, "err", err)
-		http.Error(w, "try again", http.StatusServiceUnavailable)
+	if p.Hero.IsWellKnown() { // a bug of the shop, and not a deleted account
+		http.Error(w, "that id cannot be a hero's", http.StatusServiceUnavailable)
+		return
 	}
+
+	g.confirmOrder(w, r, &Receipt{Payment: p.ID, Hero: p.Hero, State: OrderState{Gems: p.Gems}})
 }
 
 // sign returns the HMAC of a body, in hex.
@@ -56,22 +46,4 @@ func sign(secret, body []byte) []byte {
 	mac := hmac.New(sha256.New, secret)
 	mac.Write(body)
 	return hex.AppendEncode(nil, mac.Sum(nil))
-}
-
-// credit gives a hero the gems of a payment, unless that was done before.
-func (g *game) credit(ctx context.Context, p payment) error {
-	hero, err := ai.Load[Hero](ctx, g.repo, p.Hero)
-	if err != nil {
-		return err
-	}
-
-	err = g.repo.Transact(ctx, func() error {
-		hero.Object.Gems += p.Gems
-		_, err := ai.Insert(g.repo, &Receipt{Payment: p.ID, Hero: p.Hero})
-		return err
-	}, &hero.Object.Object)
-	if errors.Is(err, ai.CodeUnique) {
-		return nil // a repeat
-	}
-	return err
 }
