@@ -67,7 +67,7 @@ type Config struct {
 
 	// Authenticator checks tickets. nil: logins by ticket are refused.
 	Authenticator     Authenticator
-	AuthenticatorTime time.Duration // time limit for a ticket; 0: 5 s
+	AuthenticatorTime time.Duration // time limit for a ticket, once it has its turn; 0: 5 s
 	NoPasswords       bool          // refuse passwords and registrations
 
 	Random io.Reader    // of salts and tokens; nil: the system's
@@ -188,8 +188,10 @@ func newService(cfg Config) (*service, error) {
 	queue := func(slots int, memory uint64) *workQueue {
 		return &workQueue{slots: slots, memory: memory, queue: cfg.Queue, patience: cfg.Patience, now: time.Now}
 	}
+	issuers := newIssuerQueues(cfg.Authenticator, func() *workQueue { return queue(maxAuthenticating, 0) })
+
 	return &service{
-		cfg: cfg, hasher: h, hashing: queue(cfg.Hashes, uint64(cfg.Memory)), authenticating: queue(maxAuthenticating, 0),
+		cfg: cfg, hasher: h, hashing: queue(cfg.Hashes, uint64(cfg.Memory)), authenticating: issuers,
 		names: newLimiter(cfg.Burst, cfg.Interval), addresses: newLimiter(cfg.AddressBurst, cfg.AddressInterval),
 		locks: accountLocks{waiting: make(map[do.ID][]*lockWaiter)}, loggingIn: make(map[do.Channel]bool), log: cfg.Log,
 		turns:       loginTurns{limit: cfg.Concurrent, running: make(map[do.Channel]time.Time)},

@@ -95,7 +95,7 @@ type service struct {
 	sessions       sessionControl
 	hasher         *hasher
 	hashing        *workQueue
-	authenticating *workQueue
+	authenticating *issuerQueues
 	names          *limiter
 	addresses      *limiter
 	newGuests      *limiter  // by address

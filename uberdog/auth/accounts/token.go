@@ -356,9 +356,6 @@ func Anybody() Authenticator {
 	})
 }
 
-// maxAuthenticating is how many tickets are checked at once.
-const maxAuthenticating = 64
-
 // OnEnter logs a session in by a ticket.
 func (s *service) OnEnter(ctx context.Context, t auth.Ticket) (auth.Identity, error) {
 	if s.cfg.Authenticator == nil {
@@ -416,10 +413,12 @@ func (s *service) authenticate(ctx context.Context, session do.Channel, t auth.T
 		return Subject{}, err
 	}
 
-	limited, cancel := context.WithTimeout(WithNonce(context.Background(), nonce), s.cfg.AuthenticatorTime)
-	defer cancel()
+	queue := s.authenticating.of(t.Issuer)
 	var who Subject
-	err = s.offloadQueued(ctx, s.authenticating, session, 0, "ask the authenticator", func() (err error) {
+	err = s.offloadQueued(ctx, queue.work, session, 0, "ask the authenticator", func() (err error) {
+		limited, cancel := context.WithTimeout(WithNonce(context.Background(), nonce), s.cfg.AuthenticatorTime)
+		defer cancel()
+
 		who, err = s.cfg.Authenticator.Authenticate(limited, t)
 		if err == nil && who.Name == "" {
 			err = errors.New("the authenticator gave no name")
@@ -428,7 +427,8 @@ func (s *service) authenticate(ctx context.Context, session do.Channel, t auth.T
 	})
 	switch {
 	case errors.Is(err, ErrTicket):
-		s.log.Debug("accounts: refused a ticket", "session", session, "err", err)
+		level := queue.noteRefusal(s.now())
+		s.log.Log(ctx, level, "accounts: refused a ticket", "session", session, "err", err)
 		s.counts.denied.Add(1)
 		return Subject{}, refused(wire.CodeDenied, ErrTicket.Error())
 	case errors.Is(err, wire.CodeOverload):
@@ -436,6 +436,10 @@ func (s *service) authenticate(ctx context.Context, session do.Channel, t auth.T
 	case err != nil:
 		s.log.Warn("accounts: authenticator", "session", session, "err", err)
 		return Subject{}, refused(wire.CodeAway, "the login provider is unavailable, try again")
+	}
+
+	if who.Issuer == t.Issuer {
+		s.authenticating.learn(t.Issuer)
 	}
 	return who, nil
 }

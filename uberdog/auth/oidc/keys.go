@@ -2,11 +2,11 @@ package oidc
 
 import (
 	"context"
-	"crypto"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -23,6 +23,30 @@ const (
 	maxDocument   = 1 << 20          // bytes
 )
 
+// errKeyTooNew asks the player to try again, since the provider may have added the key after the last fetch.
+var errKeyTooNew = errors.New("the token names an unknown key, and the keys were fetched only seconds ago")
+
+// keySet is the keys of one fetch.
+type keySet struct {
+	gooidc.StaticKeySet
+	ids []string
+}
+
+// lacksKeyOf reports whether a token names a key that is not in the set.
+func (s keySet) lacksKeyOf(token string) bool {
+	var allowed []jose.SignatureAlgorithm
+	for _, name := range algorithms {
+		allowed = append(allowed, jose.SignatureAlgorithm(name))
+	}
+
+	signed, err := jose.ParseSignedCompact(token, allowed)
+	if err != nil {
+		return false
+	}
+	id := signed.Signatures[0].Header.KeyID
+	return id != "" && !slices.Contains(s.ids, id)
+}
+
 // provider caches a provider's keys. The RemoteKeySet of go-oidc would fetch them for each forged token, and trust a
 // withdrawn key for as long as no such token comes. Its methods are safe for concurrent use.
 type provider struct {
@@ -33,7 +57,7 @@ type provider struct {
 
 	// Guarded by mu.
 	mu       sync.Mutex
-	keys     gooidc.StaticKeySet
+	keys     keySet
 	fetched  time.Time     // when the keys came
 	tried    time.Time     // when the last fetch ended
 	err      error         // of the last fetch
@@ -59,24 +83,29 @@ func (c *signatureCheck) VerifySignature(ctx context.Context, token string) ([]b
 	}
 
 	// If this fails, the keys that we have keep working.
-	outage := c.provider.refresh(ctx)
+	asked, outage := c.provider.refresh(ctx)
 
 	keys, _ := c.provider.known()
 	payload, err := keys.VerifySignature(ctx, token)
-	if err != nil {
+	switch {
+	case err == nil:
+	case outage != nil:
 		c.outage = outage
+	case !asked && keys.lacksKeyOf(token):
+		c.outage = errKeyTooNew
 	}
 	return payload, err
 }
 
-func (p *provider) known() (keys gooidc.StaticKeySet, fresh bool) {
+func (p *provider) known() (keys keySet, fresh bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.keys, p.now().Sub(p.fetched) < keyLife
 }
 
-// refresh returns the outcome of a recent fetch, or waits for a new one, which all callers share.
-func (p *provider) refresh(ctx context.Context) error {
+// refresh returns the outcome of a recent fetch, or waits for a new one, which all callers share. asked reports the
+// latter.
+func (p *provider) refresh(ctx context.Context) (asked bool, err error) {
 	p.mu.Lock()
 	if p.fetching == nil && p.now().Sub(p.tried) >= fetchInterval {
 		p.fetching = make(chan struct{})
@@ -89,13 +118,13 @@ func (p *provider) refresh(ctx context.Context) error {
 		select {
 		case <-done:
 		case <-ctx.Done():
-			return fmt.Errorf("wait for the keys: %w", ctx.Err())
+			return true, fmt.Errorf("wait for the keys: %w", ctx.Err())
 		}
 	}
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.err
+	return done != nil, p.err
 }
 
 func (p *provider) update() {
@@ -109,7 +138,7 @@ func (p *provider) update() {
 	p.tried = p.now()
 	p.err = err
 	if err == nil {
-		p.keys.PublicKeys = keys
+		p.keys = keys
 		p.fetched = p.tried
 	}
 
@@ -118,56 +147,59 @@ func (p *provider) update() {
 }
 
 // fetch asks the provider where its keys are, and reads them.
-func (p *provider) fetch(ctx context.Context) ([]crypto.PublicKey, error) {
+func (p *provider) fetch(ctx context.Context) (keySet, error) {
+	// The document may name another issuer than the tokens do, as Apple's has. Only the issuer of a token counts.
+	ctx = gooidc.InsecureIssuerURLContext(ctx, p.issuer)
 	discovered, err := gooidc.NewProvider(gooidc.ClientContext(ctx, p.client), p.issuer)
 	if err != nil {
-		return nil, fmt.Errorf("discovery: %w", err)
+		return keySet{}, fmt.Errorf("discovery: %w", err)
 	}
 	var metadata struct {
 		Keys string `json:"jwks_uri"`
 	}
 	if err := discovered.Claims(&metadata); err != nil {
-		return nil, fmt.Errorf("discovery: %w", err)
+		return keySet{}, fmt.Errorf("discovery: %w", err)
 	}
 
 	keys, err := p.readKeys(ctx, metadata.Keys)
 	if err != nil {
-		return nil, fmt.Errorf("read the keys: %w", err)
+		return keySet{}, fmt.Errorf("read the keys: %w", err)
 	}
 	return keys, nil
 }
 
-func (p *provider) readKeys(ctx context.Context, address string) ([]crypto.PublicKey, error) {
+func (p *provider) readKeys(ctx context.Context, address string) (keySet, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
-		return nil, err
+		return keySet{}, err
 	}
 	response, err := p.client.Do(request)
 	if err != nil {
-		return nil, err
+		return keySet{}, err
 	}
 	defer response.Body.Close()
 
 	if response.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("status %d", response.StatusCode)
+		return keySet{}, fmt.Errorf("status %d", response.StatusCode)
 	}
 	var set struct {
 		Keys []json.RawMessage `json:"keys"`
 	}
 	if err := json.NewDecoder(response.Body).Decode(&set); err != nil {
-		return nil, err
+		return keySet{}, err
 	}
 
 	// Keys of an unknown kind are skipped (RFC 7517, 5).
-	var keys []crypto.PublicKey
+	var keys keySet
 	for _, text := range set.Keys {
 		var key jose.JSONWebKey
 		if err := json.Unmarshal(text, &key); err == nil && key.IsPublic() && key.Use != "enc" {
-			keys = append(keys, key.Key)
+			keys.PublicKeys = append(keys.PublicKeys, key.Key)
+			keys.ids = append(keys.ids, key.KeyID)
 		}
 	}
-	if len(keys) == 0 {
-		return nil, errors.New("none is a public key for signatures")
+	if len(keys.PublicKeys) == 0 {
+		return keySet{}, errors.New("none is a public key for signatures")
 	}
 	return keys, nil
 }

@@ -83,7 +83,8 @@ type verdict struct {
 		Player
 	} `json:"params"`
 	Error *struct {
-		Code int `json:"errorcode"`
+		Code int    `json:"errorcode"`
+		Text string `json:"errordesc"`
 	} `json:"error"`
 }
 
@@ -93,14 +94,17 @@ func (c Config) authenticate(ctx context.Context, t auth.Ticket) (accounts.Subje
 		return accounts.Subject{}, fmt.Errorf("steam: %w: want 1 to %d bytes in hex", accounts.ErrTicket, maxTicket)
 	}
 
+	hide := strings.NewReplacer(c.Key, "(key)", url.QueryEscape(c.Key), "(key)")
 	v, err := c.ask(ctx, t.Text)
 	switch {
 	case err != nil:
 		// The cause is not wrapped, since a transport may quote the request.
-		hide := strings.NewReplacer(c.Key, "(key)", url.QueryEscape(c.Key), "(key)")
 		return accounts.Subject{}, errors.New("steam: " + hide.Replace(err.Error()))
 	case v.Error != nil:
-		return accounts.Subject{}, fmt.Errorf("steam: %w: error code %d", accounts.ErrTicket, v.Error.Code)
+		text := strings.ReplaceAll(hide.Replace(v.Error.Text), t.Text, "(ticket)")
+		return accounts.Subject{}, fmt.Errorf(
+			"steam: %w: error code %d, %.200q: if all players get this, check AppID and Identity",
+			accounts.ErrTicket, v.Error.Code, text)
 	case v.Params.Result != "OK" || v.Params.ID == 0:
 		return accounts.Subject{}, errors.New("steam: the answer has neither a player nor an error")
 	case !c.Allow(v.Params.Player):
