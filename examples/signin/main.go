@@ -3,7 +3,8 @@
 //
 //	OIDC_ISSUER=https://id.example.com OIDC_CLIENT=mygame go run ./examples/signin
 //
-// docs/games/logins.md explains it.
+// For Google, the issuer is https://accounts.google.com. OIDC_RESPONSE_TYPE=code or id_token overrides the page's
+// choice of a flow. docs/games/logins.md explains it.
 package main
 
 import (
@@ -15,6 +16,7 @@ import (
 	"io/fs"
 	"net/http"
 	"os"
+	"slices"
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
@@ -59,8 +61,16 @@ func (p provider) start(repo *ai.Repository) error {
 		return err
 	}
 
+	settings := struct {
+		provider
+		ResponseType string `json:"responseType"`
+	}{p, os.Getenv("OIDC_RESPONSE_TYPE")}
+	if !slices.Contains([]string{"", "code", "id_token"}, settings.ResponseType) {
+		return errors.New("OIDC_RESPONSE_TYPE must be code, id_token or empty")
+	}
+
 	return repo.HandleHTTP("GET /provider", http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		_ = json.NewEncoder(w).Encode(p) // the browser may be gone
+		_ = json.NewEncoder(w).Encode(settings) // the browser may be gone
 	}))
 }
 
