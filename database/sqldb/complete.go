@@ -137,7 +137,7 @@ func (b *Backend) fill(ctx context.Context, c chore) error {
 	}
 }
 
-// alone runs a statement outside of a transaction, and without the server's statement_timeout. It may take long, so it
+// alone runs a statement outside of a transaction, and without the server's timeouts. It may take long, so it
 // gets a connection that is not of the pool.
 func (p *postgres) alone(ctx context.Context, text string) error {
 	return p.useFresh(ctx, func(conn *pgx.Conn) (bool, error) {
@@ -145,11 +145,17 @@ func (p *postgres) alone(ctx context.Context, text string) error {
 	})
 }
 
-// execUnlimited lifts the session's statement_timeout, runs a statement, and restores the timeout, also after an error.
+// execUnlimited lifts the session's timeouts, runs a statement, and restores them, also after an error.
 // Each is a transaction of its own, as CREATE INDEX CONCURRENTLY demands. All three are sent at once, because a pooler
 // keeps its connection to the server for a client only while that has requests open.
 func execUnlimited(ctx context.Context, conn *pgconn.PgConn, text string) error {
-	steps := []string{"SET statement_timeout = 0", text, "RESET statement_timeout"}
+	var lift, restore string
+	for _, name := range append(durationLimits(conn), "lock_timeout") {
+		lift += "SET " + name + " = 0;"
+		restore += "RESET " + name + ";"
+	}
+
+	steps := []string{lift, text, restore}
 	for _, step := range steps {
 		conn.Frontend().SendQuery(&pgproto3.Query{String: step})
 	}

@@ -261,14 +261,29 @@ func isFreeText(pair string) bool {
 // the default of the driver, are then missing or already exist. So behind a pooler only the descriptions of statements are
 // cached, which costs the server a parse for each statement.
 
-// execMode is the parameter of an address that selects how the driver runs statements. If it is set, it is respected.
+// execMode is the parameter of an address that selects how the driver runs statements.
+// It is respected unless it cannot work.
 const execMode = "default_query_exec_mode"
 
 // errPooled ends the first connection that turns out to use a pooler.
 var errPooled = errors.New("the connection goes through a pooler")
 
+// replaceUnusableMode turns the settings that hosts of poolers advise into the mode that otpd uses behind one. In the
+// modes exec and simple_protocol, the driver does not learn the types of parameters, and so cannot encode them.
+func replaceUnusableMode(c *pgx.ConnConfig) {
+	mode := c.DefaultQueryExecMode
+	untyped := mode == pgx.QueryExecModeExec || mode == pgx.QueryExecModeSimpleProtocol
+	if untyped || (mode == pgx.QueryExecModeCacheStatement && c.StatementCacheCapacity <= 0) {
+		c.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe
+	}
+	if c.DescriptionCacheCapacity <= 0 {
+		c.DescriptionCacheCapacity = 512 // the driver's default; this cache leaves nothing on the server
+	}
+}
+
 // heedPooler lets the connections of a pool find out whether they use a pooler. config has a BeforeConnect.
 func heedPooler(config *pgxpool.Config, address string) {
+	replaceUnusableMode(config.ConnConfig)
 	if strings.Contains(address, execMode) {
 		return
 	}

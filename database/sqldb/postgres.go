@@ -118,7 +118,7 @@ func (p *postgres) close() error {
 func (p *postgres) transact(ctx context.Context, mode mode, f func(tx transaction) error) error {
 	return p.try(ctx, func(conn *pgx.Conn) (begun bool, err error) {
 		began := time.Now()
-		tx, err := conn.BeginTx(ctx, pgx.TxOptions{BeginQuery: beginSQL(ctx, mode)})
+		tx, err := conn.BeginTx(ctx, pgx.TxOptions{BeginQuery: beginSQL(ctx, conn.PgConn(), mode)})
 		if err != nil {
 			return false, postgresError(err)
 		}
@@ -245,7 +245,7 @@ const idleLimit = 2 * time.Second
 
 // beginSQL starts a transaction. It sets the limits for the transaction and not for the connection, which clients of a pooler may
 // share.
-func beginSQL(ctx context.Context, mode mode) string {
+func beginSQL(ctx context.Context, conn *pgconn.PgConn, mode mode) string {
 	text := "BEGIN ISOLATION LEVEL READ COMMITTED"
 	if mode == reading {
 		text = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY" // one snapshot for all statements
@@ -254,9 +254,21 @@ func beginSQL(ctx context.Context, mode mode) string {
 
 	// A migration, its dry run and the like have no deadline, and must outlast the limit of a hosted server.
 	if _, limited := ctx.Deadline(); mode == changing || !limited {
-		return text + "; SET LOCAL statement_timeout = 0"
+		for _, name := range durationLimits(conn) {
+			text += "; SET LOCAL " + name + " = 0"
+		}
+		return text
 	}
 	return text + statementLimit(ctx, 2)
+}
+
+// durationLimits returns the settings by which a connection's server ends long work.
+func durationLimits(conn *pgconn.PgConn) []string {
+	var major int
+	if _, err := fmt.Sscanf(conn.ParameterStatus("server_version"), "%d", &major); err != nil || major < 17 {
+		return []string{"statement_timeout"}
+	}
+	return []string{"statement_timeout", "transaction_timeout"}
 }
 
 // statementLimit gives each following statement a share of the time that ctx has left, so that a statement that waits for a lock,
