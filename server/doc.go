@@ -13,6 +13,7 @@
 // version of the game restarts the daemon, so players reconnect. With --join they stay connected.
 //
 // If a game's server listens on loopback, uses SQLite and has no certificate, it runs in dev mode without being told.
+// It then converts no data that has run in production: that takes its command migrate, or --dev.
 //
 // A program can have several roles, such as one for each map: see [Game].OtherRoles. The flag --ai-roles splits them over processes.
 // In a cluster, one daemon at a time runs each role. The others serve players and wait for it.

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -43,7 +42,7 @@ func Main(game Game) {
 	if err == nil {
 		os.Exit(0)
 	}
-	logging.Flush(os.Stderr, fmt.Sprintf("%s: %s\n", cmp.Or(game.Name, "otpd"), printable.Lines(err.Error())))
+	logging.Flush(os.Stderr, fmt.Sprintf("%s: %s\n", game.title(), printable.Lines(err.Error())))
 	if errors.Is(err, ErrConfig) {
 		os.Exit(2)
 	}
@@ -79,9 +78,9 @@ func Run(game Game, args ...string) error {
 		slog.SetDefault(p.log)
 	}
 	if daemon.OutliveLogReader(); o.Join != "" {
-		return p.join(daemon.UntilSignal())
+		return game.advise(p.join(daemon.UntilSignal()), "", "")
 	}
-	return p.serve()
+	return game.advise(p.serve(), o.Settings.DB, o.Settings.Data)
 }
 
 // process is a program that Run runs.
@@ -123,7 +122,7 @@ func (p *process) join(ctx context.Context) error {
 // announceJoined says that a game which has joined is ready, once its zones can open.
 func (p *process) announceJoined(ctx context.Context, game ai.Measured) {
 	if daemon.AwaitLoaded(ctx, game, p.log) {
-		p.log.Info("ready", "game", p.game.Name)
+		p.log.Info("ready", "game", p.game.title())
 	}
 }
 
@@ -174,7 +173,7 @@ func (p *process) announce(d *daemon.Daemon) {
 	case p.game.isZero():
 		fmt.Print(next(d, cfg.Data))
 	case p.game.Page != nil && cfg.Cert == "" && cfg.Domain == "":
-		fmt.Printf("\n%s runs in dev mode. Play at http://%s\n\n", p.game.Name, near(d.Addrs()[0].String()))
+		fmt.Printf("\n%s runs in dev mode. Play at http://%s\n\n", p.game.title(), near(d.Addrs()[0].String()))
 	}
 	switch link := d.ConsoleLink(); {
 	case link == "":
@@ -325,6 +324,8 @@ type options struct {
 	args   []string // without the game's own flags
 	level  slog.LevelVar
 	blanks []string // warnings about settings without a value
+
+	impliedDev bool // Settings.Dev is set although nobody has asked for it
 }
 
 // unvalidated is a Config without the method Validate, which kong would call: a game that joins needs no certificate.
@@ -342,7 +343,7 @@ func parse(game Game, args []string) (*options, error) {
 	help := func(h kong.HelpOptions, k *kong.Context) error {
 		err := kong.DefaultHelpPrinter(h, k)
 		if !game.isZero() {
-			fmt.Fprintf(k.Stdout, "\nTo migrate a database to this release, see: %s migrate --help\n", game.Name)
+			fmt.Fprintf(k.Stdout, "\nTo migrate a database to this release, see: %s migrate --help\n", invocation())
 		}
 		if game.Flags != nil {
 			fmt.Fprintln(k.Stdout, "\nFlags of the game:")
@@ -351,7 +352,7 @@ func parse(game Game, args []string) (*options, error) {
 		}
 		return err
 	}
-	parsed, err := daemon.Parse(o, args, true, kong.Name(cmp.Or(game.Name, "otpd")), kong.Help(help))
+	parsed, err := daemon.Parse(o, args, true, kong.Name(game.title()), kong.Help(help))
 	if err != nil {
 		return nil, usageError{err}
 	}
@@ -364,7 +365,8 @@ func parse(game Game, args []string) (*options, error) {
 		return o, nil
 	}
 	cfg := o.config()
-	cfg.Dev = cfg.Dev || !game.isZero() && cfg.OnlyLocal()
+	o.impliedDev = !cfg.Dev && !game.isZero() && cfg.OnlyLocal()
+	cfg.Dev = cfg.Dev || o.impliedDev
 	o.Settings = unvalidated(cfg)
 	return o, parsed.Sources.Locate(cfg.Validate())
 }
@@ -455,7 +457,8 @@ func (g Game) migrate(args []string) error {
 		return usageError{err}
 	}
 	var o migrateOptions
-	parsed, err := daemon.Parse(&o, args, false, kong.Name(g.Name+" migrate"), kong.Description("Migrate a database to this release of the game."))
+	parsed, err := daemon.Parse(&o, args, false, kong.Name(g.title()+" migrate"),
+		kong.Description("Migrate a database to this release of the game."))
 	if err != nil {
 		return usageError{err}
 	}
@@ -466,17 +469,22 @@ func (g Game) migrate(args []string) error {
 	c := migrationOf(registry, o.DB, o.Data)
 	c.JSON, c.Replace, c.Grow = o.JSON, o.Plan.Replace || o.Up.Replace, o.Plan.Grow || o.Up.Grow
 	c.Tighten = o.Plan.Tighten || o.Up.Tighten
+	if !o.JSON {
+		c.Out = reportWriter{c.Out, g.title()}
+	}
+
 	switch ctx, r := context.Background(), o.Restore; parsed.Context.Command() {
 	case "status":
-		return c.Status(ctx)
+		err = c.Status(ctx)
 	case "plan":
-		return c.Plan(ctx)
+		err = c.Plan(ctx)
 	case "up":
-		return c.Up(ctx)
+		err = c.Up(ctx)
 	default:
 		c.Schema = nil
-		return c.Restore(ctx, migration.Restore{Only: r.Only, Overwrite: r.Overwrite, Discard: r.Discard}, r.DryRun)
+		err = c.Restore(ctx, migration.Restore{Only: r.Only, Overwrite: r.Overwrite, Discard: r.Discard}, r.DryRun)
 	}
+	return g.advise(err, o.DB, o.Data)
 }
 
 func migrationOf(game *do.Registry, db, data string) *migrate.Command {

@@ -39,7 +39,7 @@ func (b *Backend) Migrate(ctx context.Context, job *migration.Job) (result *migr
 	if job.DryRun {
 		err = b.engine.transact(ctx, reading, run)
 	} else {
-		err = b.change(ctx, run)
+		err = b.change(ctx, b.keepingScratch(ctx, run))
 	}
 	if err != nil && job.Restore != nil {
 		return nil, fmt.Errorf("database: restore: %w", err)

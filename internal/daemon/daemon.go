@@ -40,6 +40,7 @@ type Daemon struct {
 	log        *slog.Logger
 	director   *messagedirector.Director
 	backend    *sqldb.Backend
+	guard      devGuard
 	hosting    hosting
 	world      world
 	game       Hosted
@@ -166,7 +167,7 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 	}
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, d.stop(nil))
+			err = errors.Join(d.explainGuard(err), d.stop(nil))
 			d = nil
 		}
 	}()
@@ -213,7 +214,10 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 			return d, fmt.Errorf("record: %w", err)
 		}
 	}
-	if d.game.Steps != nil {
+	if err := d.guardData(ctx, schema, from.schema, d.game.Schema); err != nil {
+		return d, err
+	}
+	if d.game.Steps != nil && d.guard != handsOff {
 		if err := d.game.Steps(ctx); err != nil {
 			return d, err
 		}
@@ -234,6 +238,9 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 	}
 	if err := d.readRestrictions(ctx); err != nil {
 		return d, err
+	}
+	if !cfg.Dev { // before the first player, and after nearly all that can refuse a start
+		d.recordUsage(ctx, sqldb.Usage{Production: true})
 	}
 	if err := d.startAgents(); err != nil {
 		return d, err
@@ -281,6 +288,9 @@ func (d *Daemon) startRoles(ctx context.Context, schema *do.Schema, from origin)
 	opening, err := d.awaitDatabase(ctx, schema)
 	if err != nil {
 		return err
+	}
+	if d.guard == scratchData {
+		d.recordUsage(ctx, sqldb.Usage{Scratch: true})
 	}
 	if err := d.replaceSchema(ctx, cmp.Or(schema, from.schema)); err != nil {
 		return err

@@ -31,6 +31,8 @@ type Hosted struct {
 	Schema *do.Schema
 	// Steps converts the game's data. It is called before the database is opened, once files and ports are checked.
 	Steps func(ctx context.Context) error
+	// ImpliedDev says that nobody has asked for dev mode: the program has chosen it because its settings are local.
+	ImpliedDev bool
 	// Build and Guest are those of the game's ai.Config.
 	Build string
 	Guest bool

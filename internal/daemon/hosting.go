@@ -98,7 +98,7 @@ func (d *Daemon) startDatabase() error {
 	if err != nil {
 		return err
 	}
-	db, err := database.NewServer(d.director, d.backend, database.ServerConfig{
+	db, err := database.NewServer(d.director, d.guardedBackend(), database.ServerConfig{
 		State: cfg, Log: d.log, Recorder: rec.writer(), Replace: d.startOver, Observer: d.traces.database(d.cfg.engine()),
 	})
 	if err != nil {

@@ -1,0 +1,90 @@
+package sqldb
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/wire"
+)
+
+// Usage says how daemons have used a database. Releases up to 0.5.0 record none.
+type Usage struct {
+	// Production says that a daemon has run on it outside of dev mode. Backups and Copy keep this, and nothing ends it.
+	Production bool
+	// Scratch says that dev mode may convert it without keeping a copy. It holds for a new SQLite database, and ends
+	// when a daemon starts that does not record it again.
+	Scratch bool
+}
+
+// Production is an entry of otpd_object, like the geometry of a grid, so earlier releases ignore and copy it.
+// Scratch holds while SQLite's user_version is the last epoch, which the daemons of all releases raise.
+const productionEntry = "has run in production"
+
+// Usage returns what RecordUsage has recorded.
+func (b *Backend) Usage(ctx context.Context) (Usage, error) {
+	return read(ctx, b, "read its usage", func(tx transaction) (Usage, error) {
+		q := builder{d: b.d}
+		q.text("SELECT 1 FROM otpd_object WHERE otpd_id = %s", q.param(b.productionID()))
+		rows, err := tx.query(ctx, q.statement())
+		if err != nil {
+			return Usage{}, err
+		}
+
+		scratch, err := b.isScratch(ctx, tx)
+		return Usage{Production: len(rows) > 0, Scratch: scratch}, err
+	})
+}
+
+// RecordUsage records the fields of u that are true. PostgreSQL ignores Scratch.
+func (b *Backend) RecordUsage(ctx context.Context, u Usage) error {
+	return during("record its usage", b.engine.transact(ctx, writing, func(tx transaction) error {
+		if u.Scratch && !b.isPostgres() {
+			if err := markScratch(ctx, tx); err != nil {
+				return err
+			}
+		}
+		if !u.Production {
+			return nil
+		}
+
+		q := builder{d: b.d}
+		q.text("INSERT INTO otpd_object (otpd_id, class)")
+		q.text(" VALUES (%s, %s) ON CONFLICT DO NOTHING", q.param(b.productionID()), q.param(productionEntry))
+		return execute(ctx, tx, q.statement())
+	}))
+}
+
+func (b *Backend) productionID() any { return b.d.id(wire.MarkID(do.ID{}, productionEntry)) }
+
+func (b *Backend) isScratch(ctx context.Context, tx transaction) (bool, error) {
+	if b.isPostgres() {
+		return false, nil
+	}
+
+	const epoch = "(SELECT coalesce(max(epoch), 0) FROM otpd_partition)"
+	rows, err := tx.query(ctx, statement{sql: "SELECT 1 FROM pragma_user_version WHERE user_version = " + epoch})
+	return len(rows) > 0, err
+}
+
+func markScratch(ctx context.Context, tx transaction) error {
+	epoch, err := lastEpoch(ctx, tx)
+	if err != nil {
+		return err
+	}
+	return execute(ctx, tx, statement{sql: fmt.Sprint("PRAGMA user_version = ", epoch)})
+}
+
+// keepingScratch wraps the transaction of a migration, which raises the epoch although no daemon has run.
+func (b *Backend) keepingScratch(ctx context.Context, migrate func(transaction) error) func(transaction) error {
+	return func(tx transaction) error {
+		scratch, err := b.isScratch(ctx, tx)
+		if err != nil {
+			return err
+		}
+		if err := migrate(tx); err != nil || !scratch {
+			return err
+		}
+		return markScratch(ctx, tx)
+	}
+}

@@ -1,0 +1,24 @@
+package sqldb
+
+import (
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestCopyOfProductionDataIsProductionData(t *testing.T) {
+	ctx, from, to := t.Context(), newPostgres(t), "sqlite:"+filepath.Join(t.TempDir(), "copy.db")
+	b, err := Open(ctx, from)
+	require.NoError(t, err)
+	for range 2 {
+		require.NoError(t, b.RecordUsage(ctx, Usage{Production: true}))
+	}
+	require.NoError(t, b.Close())
+
+	_, err = Copy(ctx, from, to, nil)
+	require.NoError(t, err)
+	usage, err := opened(t, to).Usage(ctx)
+	require.NoError(t, err)
+	require.True(t, usage.Production)
+}

@@ -1,0 +1,88 @@
+package server
+
+import (
+	"cmp"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"runtime/debug"
+	"strings"
+)
+
+// title is what the program calls itself. With several roles, Name is only that of the first.
+func (g Game) title() string {
+	if len(g.OtherRoles) > 0 {
+		return strings.TrimSuffix(filepath.Base(os.Args[0]), ".exe")
+	}
+	return cmp.Or(g.Name, "otpd")
+}
+
+// invocation returns what a person types to start this program.
+func invocation() string {
+	path := os.Args[0]
+	info, ok := debug.ReadBuildInfo()
+	if !ok || !strings.Contains(path, "go-build") || strings.HasSuffix(info.Path, ".test") {
+		return word(path)
+	}
+	return "go run " + strings.Replace(info.Path, "command-line-arguments", ".", 1)
+}
+
+// advisedMigration finds the command that a refusal advises.
+var advisedMigration = regexp.MustCompile(`(?:otpd|mygame) (migrate up(?: --replace| --grow)?)`)
+
+// advise rewords a refusal for a game's program, whose server may have no otpd, and adds the command to type. The
+// daemon that has refused may be another process, so there is only the text to go by. db and data are the settings of
+// these names, or empty. err may be nil.
+func (g Game) advise(err error, db, data string) error {
+	if err == nil || g.isZero() {
+		return err
+	}
+	advised := advisedMigration.FindStringSubmatch(err.Error())
+	if advised == nil || strings.Contains(err.Error(), "--all-tables") { // only otpd has that flag
+		return err
+	}
+
+	program := invocation()
+	const byOtpd = "run otpd migrate up with this schema"
+	text := strings.NewReplacer(
+		byOtpd, "run "+program+" migrate up, or "+byOtpd,
+		"otpd migrate", program+" migrate",
+		"mygame migrate", g.title()+" migrate",
+		" with the new schema", "",
+	).Replace(err.Error())
+
+	command := program + " " + advised[1]
+	switch {
+	case db != "" && data != "": // the URL may have a password
+		command += " --db URL, with the database's URL, and with OTPD_DATA set to " + word(data)
+	case data != "":
+		command += " --data " + word(data)
+	default:
+		command += ", with the daemon's --data or --db"
+	}
+	return rewordedError{err, text + "\nTo migrate, run: " + command}
+}
+
+// rewordedError is an error with another text.
+type rewordedError struct {
+	error
+	text string
+}
+
+func (e rewordedError) Error() string { return e.text }
+func (e rewordedError) Unwrap() error { return e.error }
+
+// reportWriter makes the report of a migration name the game's commands instead of otpd's. It is given whole lines.
+type reportWriter struct {
+	out   io.Writer
+	title string
+}
+
+func (w reportWriter) Write(line []byte) (int, error) {
+	text := strings.ReplaceAll(string(line), "otpd migrate", w.title+" migrate")
+	if _, err := io.WriteString(w.out, text); err != nil {
+		return 0, err
+	}
+	return len(line), nil
+}
