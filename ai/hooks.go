@@ -107,6 +107,7 @@ type Code = wire.Code
 const (
 	CodeNoObject = wire.CodeNoObject
 	CodeExists   = wire.CodeExists
+	CodeNoClass  = wire.CodeNoClass
 	CodeDenied   = wire.CodeDenied
 	CodeUnique   = wire.CodeUnique
 	CodeConflict = wire.CodeConflict

@@ -10,7 +10,6 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/wire"
 )
 
 // Receipt is all that the provider has told about an order. It has no field Account, so it outlasts the account.
@@ -136,7 +135,7 @@ func (g *game) loadBuyer(ctx context.Context, id do.ID) (*Hero, error) {
 	}
 
 	row, err := ai.Load[Hero](ctx, g.repo, id)
-	if errors.Is(err, ai.CodeNoObject) || errors.Is(err, wire.CodeNoClass) {
+	if errors.Is(err, ai.CodeNoObject) || errors.Is(err, ai.CodeNoClass) {
 		return nil, nil
 	}
 	return row.Object, err
