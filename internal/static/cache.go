@@ -3,8 +3,10 @@ package static
 import (
 	"bytes"
 	"crypto/sha256"
+	byteorder "encoding/binary"
 	"encoding/hex"
 	"errors"
+	"hash/crc32"
 	"io"
 	"net/http"
 	"sync"
@@ -61,6 +63,9 @@ type version struct {
 type description struct {
 	digest  string
 	sniffed string // its Content-Type
+
+	checksum trailer // what a gzip file with this content ends with
+	end      trailer // what this file ends with
 }
 
 func newCache() *cache {
@@ -123,16 +128,23 @@ func (c *cache) forget(name string) {
 func describe(f *file) (description, error) {
 	const sniffLength = 512
 
-	sum := sha256.New()
-	head, err := io.ReadAll(io.TeeReader(io.LimitReader(f, sniffLength), sum))
+	var d description
+	sum, crc := sha256.New(), crc32.NewIEEE()
+	all := io.MultiWriter(sum, crc, &d.end)
+	head, err := io.ReadAll(io.TeeReader(io.LimitReader(f, sniffLength), all))
 	if err != nil {
 		return description{}, err
 	}
 
-	if _, err := io.Copy(sum, f); err != nil {
+	if _, err := io.Copy(all, f); err != nil {
 		return description{}, err
 	}
-	return description{digest: hex.EncodeToString(sum.Sum(nil)[:16]), sniffed: http.DetectContentType(head)}, nil
+
+	d.digest = hex.EncodeToString(sum.Sum(nil)[:16])
+	d.sniffed = http.DetectContentType(head)
+	byteorder.LittleEndian.PutUint32(d.checksum[:4], crc.Sum32())
+	byteorder.LittleEndian.PutUint32(d.checksum[4:], uint32(f.info.Size()))
+	return d, nil
 }
 
 // compressed returns the file of an entry in gzip, or nil if that saves little or there is no room for it.

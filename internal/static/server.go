@@ -24,7 +24,10 @@ const (
 )
 
 // private matches the files that tools leave in a folder, and that may have secrets. Pages do use other dot files.
-var private = regexp.MustCompile(`(?i)(^|/)\.(env|git|hg|svn|ssh|npmrc|htpasswd|ds_store)($|[/.])`)
+// Windows also opens a file by its short name, with a trailing space, or with a stream's name after a colon.
+var private = regexp.MustCompile(`(?i)(^|[/\\])` +
+	`(\.(env|git|hg|svn|ssh|npmrc|htpasswd|ds_store)|(env|git|hg|svn|ssh|npmrc|htpass|ds_sto)~\d)` +
+	`($|[/\\.: ])`)
 
 var errBusy = errors.New("too many downloads at once: try again")
 
@@ -99,16 +102,22 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Location", folder.String())
 		w.WriteHeader(http.StatusMovedPermanently)
 	case !found:
-		http.NotFound(w, r)
+		fail(w, "404 page not found", http.StatusNotFound)
 	case !Reads(r):
 		w.Header().Set("Allow", "GET, HEAD")
-		http.Error(w, "this is a file, and no route", http.StatusMethodNotAllowed)
+		fail(w, "this is a file, and no route", http.StatusMethodNotAllowed)
 	default:
 		if err := s.send(w, r, v); err != nil {
 			s.warn("a file of the game's page cannot be read", "file", v.name, "err", err)
-			http.Error(w, "the file cannot be read", http.StatusInternalServerError)
+			fail(w, "the file cannot be read", http.StatusInternalServerError)
 		}
 	}
+}
+
+// fail answers with an error, which no cache may keep for as long as the game wanted it to keep the file.
+func fail(w http.ResponseWriter, text string, status int) {
+	w.Header().Set("Cache-Control", "no-store")
+	http.Error(w, text, status)
 }
 
 // Reads reports whether a file is an answer to a request. Portals open a game by posting a form to its page, but the

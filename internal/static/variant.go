@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 )
 
 // variant is the file that answers a request.
@@ -22,10 +21,7 @@ var codings = []struct{ name, suffix string }{{"br", ".br"}, {"gzip", ".gz"}}
 
 // decodedByBrowser are the files that Unity asks for by their compressed names, and expects the browser to decode.
 // A page that asks for any other .gz or .br file wants its bytes.
-var decodedByBrowser = []string{".js", ".wasm", ".data"}
-
-// copyTime is how much older than its original a precompressed file may be. A copy writes them in any order.
-const copyTime = 2 * time.Second
+var decodedByBrowser = []string{".js", ".wasm", ".data", ".symbols.json"}
 
 const binary = "application/octet-stream"
 
@@ -36,7 +32,8 @@ func (s *Server) choose(name string, r *http.Request) (v variant, found bool) {
 
 	for _, c := range codings {
 		inner, isPacked := strings.CutSuffix(name, c.suffix)
-		if isPacked && slices.Contains(decodedByBrowser, path.Ext(inner)) {
+		endsWith := func(suffix string) bool { return strings.HasSuffix(inner, suffix) }
+		if isPacked && slices.ContainsFunc(decodedByBrowser, endsWith) {
 			return variant{name: name, kind: typeOf(inner), coding: c.name}, original != nil
 		}
 	}
@@ -46,7 +43,7 @@ func (s *Server) choose(name string, r *http.Request) (v variant, found bool) {
 		switch {
 		case packed == nil || !Accepts(r, c.name):
 			continue
-		case original != nil && (!mayEncode(r, c.name) || original.ModTime().Sub(packed.ModTime()) > copyTime):
+		case original != nil && (!mayEncode(r, c.name) || Outdated(packed, original) || s.gzipDiffers(name)):
 			continue
 		case kind == "":
 			kind = binary
