@@ -1,19 +1,32 @@
 // Package typescript has the client of browsers, compiled, so that a program can serve it to its pages.
 package typescript
 
-import "embed"
+import (
+	"bytes"
+	"embed"
+)
+
+var (
+	//go:embed dist/otpd.js
+	clientModule []byte
+	//go:embed dist/otpd-predict.js
+	predictModule []byte
+)
 
 // Client is the JavaScript module that src is compiled to.
-//
-//go:embed dist/otpd.js
-var Client []byte
+var Client = withoutSourceMap(clientModule)
 
 // Predict is the module for client-side prediction, which only games with inputs load.
-//
-//go:embed dist/otpd-predict.js
-var Predict []byte
+var Predict = withoutSourceMap(predictModule)
 
-// Package has the files of the npm package @otpd/client: package.json, LICENSE, and the modules and their types in dist.
+// Package has the files of the npm package @otpd/client: package.json, LICENSE, and the modules with their types and
+// source maps in dist.
 //
-//go:embed package.json LICENSE dist/otpd*.js dist/*.d.ts
+//go:embed package.json LICENSE dist/otpd*.js dist/otpd*.js.map dist/*.d.ts
 var Package embed.FS
+
+// withoutSourceMap removes a module's last line, which names a file that only the npm package has.
+func withoutSourceMap(module []byte) []byte {
+	code, _, _ := bytes.Cut(module, []byte("//# sourceMappingURL="))
+	return code
+}

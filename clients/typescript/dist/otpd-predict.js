@@ -34,3 +34,4 @@ eased(e);return t<1?this.ends.map((n,i)=>this.between(this.wrong[i],n,t)):this.e
 return e;this.truth=t;let n=this.last-t.Input|0;n<0&&(this.last=t.Input),this.unused=this.unused.slice(Math.max(0,this.unused.length-n)),this.unsent=Math.min(this.unsent,this.unused.length);let i=this.unused.reduce(([,a],h)=>[a,this.apply(a,h)],[t,t]),[s,r]=[this.ends[1],i[1]];return Object.keys(r).every(a=>a==="Input"||
 r[a]instanceof Date||R(s[a],r[a]))?(this.ends=[this.ends[0],r],e):(this.wrong=this.blend(e),this.correctedAt=S(s,r)?-1/0:e,this.ends=i,this.options.corrected?.(s,r),e)}};function S(o,e){return typeof o.Teleports=="number"&&o.Teleports!==e.Teleports}function R(o,e){return typeof o!="object"||typeof e!="object"?o===e||Object.
 is(o,e):o instanceof Date?+o==+e:Object.keys(o).length===Object.keys(e).length&&Object.keys(o).every(t=>R(o[t],e[t]))}export{y as Predictor,ne as predict,w as timelineOf};
+//# sourceMappingURL=otpd-predict.js.map

@@ -5,3 +5,4 @@ watch(n),s=y.getSnapshot();function r(){let a=t.getSnapshot().filter(o).map(i=>e
 let x=[i.subscribe(a),t.subscribe(m)];return m(),()=>{for(let d of[...x,...u])d()}}return{subscribe:c,getSnapshot:r}}var R=32;function f(e,n,o=0){if(e===n||Object.is(e,n))return!0;if(typeof e!="object"||typeof n!="object"||!e||!n||o>R)return!1;let t=Object.getPrototypeOf(e);if(t!==Object.getPrototypeOf(n))return!1;if(Array.
 isArray(e)||e instanceof Uint8Array)return e.length===n.length&&e.every((r,c)=>f(r,n[c],o+1));if(e instanceof Date)return e.getTime()===n.getTime();if(e instanceof Map||e instanceof Set)return f([...e],[...n],o);if(t!==null&&t!==Object.prototype)return!1;let s=Object.keys(e);return f(s,Object.keys(n))&&s.every(r=>f(e[r],
 n[r],o+1))}export{q as useAll,M as useObject,N as useOwn};
+//# sourceMappingURL=otpd-react.js.map

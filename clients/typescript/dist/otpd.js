@@ -185,3 +185,4 @@ let[t,s]=this.samples;if(!s||e<=t.at)return t.v;if(e<=s.at)return this.onLine(e)
 let t=this.samples.at(-1).at,s=Math.max(0,this.drawn-this.delay-this.currentLag-t),n=s>this.coast&&s<e-t+1250,{interval:i}=this;if(!this.isPause(e-t)){let a=Math.min(e-t,1250);i=n||this.stalled?a:i+(a-i)/4}let o=this.delay>0&&i>.75*Math.max(this.delay,200),h=o?2*i-1.5*this.delay:0;this.stalled&&!o&&this.currentLag>0?(this.
 startGlide(s,200),this.currentLag=0):s>0&&(this.startGlide(s,2*s),n&&(this.currentLag+=N(h-this.currentLag,0,s-this.beyond(s)))),this.interval=i,this.targetLag=h,this.stalled=n}startGlide(e,t){let s=this.drawn,n=N(t,(this.glide?.end??s)-s,200),i=this.at(s),o=e>0&&e<this.coast?this.onLine(this.samples[1].at+this.beyond(
 e)+n):i;this.glide={start:s,end:s+n,from:i,to:o}}};export{se as Clock,b as Reader,u as ServerError,ie as Session,Ye as Smoother,g as Writer,us as connect,De as difference,v as read,$ as write};
+//# sourceMappingURL=otpd.js.map
