@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
@@ -72,21 +73,24 @@ func loadMap(maps fs.FS) (*tiled.Map, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(m.Markers["start"]) == 0 {
-		return nil, fmt.Errorf("map %s: add a point named start to an object layer, where players begin", mapName)
-	}
 	if !m.HasWalls() {
 		slog.Warn("the map has no walls: set the property collides on tiles or a layer, not on a class", "map", mapName)
 	}
 
+	var problems []error
+	if len(m.Markers["start"]) == 0 {
+		problems = append(problems,
+			fmt.Errorf("map %s: add a point named start to an object layer, where players begin", mapName))
+	}
 	for _, name := range []string{"start", "slime", "wood"} {
 		for _, t := range m.Markers[name] {
 			if m.Wall(t) {
-				return nil, fmt.Errorf("map %s: the %s at %d, %d is in a wall or off the map", mapName, name, t.X, t.Y)
+				problems = append(problems,
+					fmt.Errorf("map %s: the %s at %d, %d is in a wall or off the map", mapName, name, t.X, t.Y))
 			}
 		}
 	}
-	return m, nil
+	return m, errors.Join(problems...)
 }
 
 func (g *game) startTile() tiled.Tile { return g.tiles.Markers["start"][0] }

@@ -38,12 +38,21 @@ type tileset struct {
 	TileWidth        int    `xml:"tilewidth,attr"`
 	TileHeight       int    `xml:"tileheight,attr"`
 	TileCount        uint32 `xml:"tilecount,attr"`
+	Margin           int    `xml:"margin,attr"`
+	Spacing          int    `xml:"spacing,attr"`
+	ObjectAlignment  string `xml:"objectalignment,attr"`
+	TileRenderSize   string `xml:"tilerendersize,attr"`
+	FillMode         string `xml:"fillmode,attr"`
 	Image            string `xml:"-"`
+	ImageWidth       int    `xml:"-"`
+	ImageHeight      int    `xml:"-"`
 	TransparentColor string `xml:"-"`
 
 	XMLImage struct {
 		Source string `xml:"source,attr"`
 		Trans  string `xml:"trans,attr"`
+		Width  int    `xml:"width,attr"`
+		Height int    `xml:"height,attr"`
 	} `xml:"image"`
 
 	TileOffset struct {
@@ -51,11 +60,16 @@ type tileset struct {
 		Y int `xml:"y,attr"`
 	} `xml:"tileoffset"`
 
-	Tiles []struct {
-		ID          uint32     `xml:"id,attr"`
-		Properties  properties `xml:"properties>property"`
-		ObjectGroup layer      `xml:"objectgroup"` // the collision shapes
-	} `xml:"tile"`
+	Tiles []tileInfo `xml:"tile"`
+	byID  map[uint32]*tileInfo
+}
+
+type tileInfo struct {
+	ID          uint32     `xml:"id,attr"`
+	Type        string     `xml:"type,attr"`
+	Class       string     `xml:"class,attr"`
+	Properties  properties `xml:"properties>property"`
+	ObjectGroup layer      `xml:"objectgroup"` // the collision shapes
 }
 
 type layer struct {
@@ -93,7 +107,40 @@ type object struct {
 	Height   float64 `xml:"height,attr"`
 	Rotation float64 `xml:"rotation,attr"`
 
+	Point    present `xml:"point"`
+	Ellipse  present `xml:"ellipse"`
+	Polygon  shape   `xml:"polygon"`
+	Polyline shape   `xml:"polyline"`
+
 	Properties properties `xml:"properties>property"`
+}
+
+// present is a bool in JSON, and an empty element in XML.
+type present bool
+
+// UnmarshalXML notes that the element is there.
+func (p *present) UnmarshalXML(d *xml.Decoder, _ xml.StartElement) error {
+	*p = true
+	return d.Skip()
+}
+
+// UnmarshalXML reads an element such as <polygon points="0,0 16,0 0,16"/>.
+func (s *shape) UnmarshalXML(d *xml.Decoder, start xml.StartElement) error {
+	var element struct {
+		Points string `xml:"points,attr"`
+	}
+	if err := d.DecodeElement(&element, &start); err != nil {
+		return err
+	}
+
+	for pair := range strings.FieldsSeq(element.Points) {
+		var p point
+		if _, err := fmt.Sscanf(pair, "%g,%g", &p.X, &p.Y); err != nil {
+			return fmt.Errorf("%s has the point %q: %w", start.Name.Local, pair, err)
+		}
+		*s = append(*s, p)
+	}
+	return nil
 }
 
 type property struct {

@@ -6,6 +6,7 @@ import Phaser from 'phaser'
 import type { Avatar, Game } from '../gen/game'
 import type { Player } from './player'
 import { hopTime, type Point } from './rules'
+import { depth, drawMap } from './scenery'
 import type { TiledMap } from './tiled'
 
 /** sprites.png has a row of things, and then a row for each outfit: three frames each of front, side and back. */
@@ -13,9 +14,6 @@ const sheet = { size: 16, columns: 9, outfits: 4, Log: 0, Fence: 1, Slime: 2, ta
 
 /** A player sees at least 15 tiles in each direction: see the grid in world.go. */
 const tilesInView = 30
-
-/** Sprites are sorted by their row, between these two. */
-const depth = { ground: -1, above: 10_000 }
 
 /** What shows an avatar. */
 interface Figure {
@@ -40,16 +38,11 @@ export class WorldScene extends Phaser.Scene {
 
   preload() {
     this.load.spritesheet('sprites', 'sprites.png', { frameWidth: sheet.size })
-    this.load.tilemapTiledJSON('map', this.map.json)
     for (const { name, image } of this.map.json.tilesets) this.load.image(name, image)
   }
 
   create() {
-    const tilemap = this.make.tilemap({ key: 'map', insertNull: true })
-    for (const { name } of this.map.json.tilesets) tilemap.addTilesetImage(name)
-    for (const { name, visible, above } of this.map.json.layers) {
-      if (visible) tilemap.createLayer(name, tilemap.tilesets).setDepth(above ? depth.above : depth.ground)
-    }
+    drawMap(this, this.map)
     this.target = this.add.sprite(0, 0, 'sprites', sheet.target).setOrigin(0).setScale(this.tile / sheet.size)
 
     // The world outlives a scene that restarts, so the scene takes its handlers along.

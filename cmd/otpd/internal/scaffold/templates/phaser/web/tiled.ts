@@ -1,100 +1,139 @@
 // Reads a map as Tiled saves it. By itself, Phaser reads neither XML, nor compressed layers, nor external tilesets.
 // The server has checked the same files with the package tiled, and finds the same walls.
 
+import { findWalls, isTrue, meansWalls } from './walls'
+
 /** The parts of Tiled's JSON format that the page uses. */
 interface MapFile {
   width: number
   height: number
   tilewidth: number
   tileheight: number
-  tilesets: Tileset[]
-  layers: Layer[]
+  renderorder?: string
+  tilesets: TilesetFile[]
+  layers: LayerFile[]
 }
 
-interface Tileset {
+interface TilesetFile {
   firstgid: number
   source?: string
   name: string
   image: string
-  tilecount: number
-  tiles?: { id: number; properties?: Property[]; objectgroup?: { objects?: unknown[] } }[]
+  tilewidth: number
+  tileheight: number
+  tilecount?: number
+  margin?: number
+  spacing?: number
+  objectalignment?: string
+  tiles?: TileInfo[]
 }
 
-interface Layer {
+interface TileInfo {
+  id: number
+  type?: string
+  class?: string
+  properties?: Property[]
+  objectgroup?: { objects?: MapObject[] }
+}
+
+interface LayerFile {
   type: string
+  name?: string
   visible?: boolean | number
   opacity?: number
   properties?: Property[]
-  layers?: Layer[]
-  data: string | number[]
+  layers?: LayerFile[]
+  objects?: MapObject[]
+  draworder?: string
+  data?: string | number[]
   compression?: string
 }
 
-interface Property {
+export interface MapObject extends Partial<Pixel> {
+  type?: string
+  class?: string
+  gid?: number
+  width?: number
+  height?: number
+  rotation?: number
+  visible?: boolean | number
+  opacity?: number
+  ellipse?: boolean
+  polygon?: Pixel[]
+  polyline?: Pixel[]
+  properties?: Property[]
+}
+
+export interface Pixel {
+  x: number
+  y: number
+}
+
+export interface Property {
   name: string
   value: unknown
 }
 
 export type TiledMap = Awaited<ReturnType<typeof loadMap>>
-
-/** The bits of a tile's number without those that flip and rotate it. */
-const numberBits = 0x0fffffff
+export type Tileset = Awaited<ReturnType<typeof loadTileset>>
+export type Layer = Awaited<ReturnType<typeof loadLayer>>
 
 export async function loadMap(path: string) {
   const url = new URL(path, location.href)
   const file = await read<MapFile>(url)
-  const { width, height, tilewidth, tileheight } = file
+  const { width, height, tilewidth, tileheight, renderorder = 'right-down' } = file
 
   const tilesets = await Promise.all(file.tilesets.map(set => loadTileset(set, url)))
-  const layers = await Promise.all(flatten(file.layers).map(async (layer, i) => ({
-    type: 'tilelayer', name: String(i), x: 0, y: 0, width, height,
-    visible: !!layer.visible,
-    opacity: layer.opacity,
-    above: isTrue(layer, 'above'),
-    collides: isTrue(layer, 'collides'),
-    data: await unpack(layer),
-  })))
+  tilesets.sort((a, b) => a.firstgid - b.firstgid)
+  const layers = await Promise.all(flatten(file.layers).map(loadLayer))
 
-  const colliding = new Set(tilesets.flatMap(set => set.colliding))
-  function wall(x: number, y: number) {
-    if (x < 0 || y < 0 || x >= width || y >= height) return true
-
-    return layers.some(layer => {
-      const gid = layer.data[y * width + x] & numberBits
-      return gid !== 0 && (layer.collides || colliding.has(gid))
-    })
+  // This is the map as Phaser takes it.
+  const json = {
+    orientation: 'orthogonal', width, height, tilewidth, tileheight, renderorder, tilesets,
+    layers: layers.filter(layer => layer.type === 'tilelayer').map(layer => ({ ...layer, x: 0, y: 0, width, height })),
   }
-
-  return { wall, json: { orientation: 'orthogonal', width, height, tilewidth, tileheight, tilesets, layers } }
+  return { json, layers, wall: findWalls(layers, tilesets, tilewidth, width, height) }
 }
 
-async function loadTileset(listed: Tileset, map: URL) {
+async function loadTileset(listed: TilesetFile, map: URL) {
   const { firstgid, source } = listed
   const url = source ? beside(map, source) : map
-  const { tiles = [], ...set } = source ? await read<Tileset>(url) : listed
-
-  const colliding = tiles
-    .filter(tile => tile.id < set.tilecount && (isTrue(tile, 'collides') || tile.objectgroup?.objects?.length))
-    .map(tile => firstgid + tile.id)
+  const { tiles = [], ...set } = source ? await read<TilesetFile>(url) : listed
+  const byID = new Map(tiles.map(tile => [tile.id, tile]))
 
   // Phaser finds a tileset by its name, which need not be unique in Tiled.
-  return { ...set, firstgid, colliding, name: `tileset ${firstgid}`, image: beside(url, set.image).href }
+  return { ...set, firstgid, byID, name: `tileset ${firstgid}`, image: beside(url, set.image).href }
 }
 
-/** Returns the tile layers of all groups, with what they inherit. */
-function flatten(layers: Layer[], group?: Layer): Layer[] {
+async function loadLayer(layer: LayerFile, index: number) {
+  return {
+    type: layer.type,
+    name: String(index),
+    visible: !!layer.visible,
+    opacity: layer.opacity ?? 1,
+    above: isTrue(layer, 'above'),
+    collides: isTrue(layer, 'collides'),
+    draworder: layer.draworder,
+    objects: layer.objects ?? [],
+    data: await unpack(layer),
+  }
+}
+
+/** Returns the layers of all groups, with what they inherit. */
+function flatten(layers: LayerFile[], group?: LayerFile): LayerFile[] {
   return layers.flatMap(own => {
+    const byName = { name: 'collides', value: meansWalls(own.name) }
     const layer = {
       ...own,
       visible: (own.visible ?? true) && (group?.visible ?? true),
       opacity: (own.opacity ?? 1) * (group?.opacity ?? 1),
-      properties: [...own.properties ?? [], ...group?.properties ?? []],
+      properties: [byName, ...own.properties ?? [], ...group?.properties ?? []],
     }
-    return layer.type === 'tilelayer' ? [layer] : flatten(layer.layers ?? [], layer)
+    return layer.type === 'group' ? flatten(layer.layers ?? [], layer) : [layer]
   })
 }
 
-async function unpack({ data, compression }: Layer): Promise<number[]> {
+async function unpack({ data = [], compression }: LayerFile): Promise<number[]> {
   if (typeof data !== 'string') return data
 
   let bytes = new Blob([Uint8Array.from(atob(data), letter => letter.charCodeAt(0))]).stream()
@@ -102,10 +141,6 @@ async function unpack({ data, compression }: Layer): Promise<number[]> {
     bytes = bytes.pipeThrough(new DecompressionStream(compression === 'gzip' ? 'gzip' : 'deflate'))
   }
   return Array.from(new Uint32Array(await new Response(bytes).arrayBuffer()))
-}
-
-function isTrue({ properties = [] }: { properties?: Property[] }, name: string) {
-  return properties.some(p => String(p.name).toLowerCase() === name && /^(true|1)$/i.test(String(p.value)))
 }
 
 function beside(url: URL, file: string) {
@@ -130,7 +165,7 @@ function fromXML(element: Element): Record<string, unknown> {
   const json: Record<string, unknown> = {}
 
   for (const { name, value } of element.attributes) {
-    json[name] = /^[\d.]+$/.test(value) ? Number(value) : value
+    json[name] = name !== 'value' && /^-?[\d.]+(e[-+]?\d+)?$/.test(value) ? Number(value) : value
   }
 
   for (const { source, width, height } of children('image').map(fromXML)) {
@@ -140,13 +175,20 @@ function fromXML(element: Element): Record<string, unknown> {
     json.data = data.getAttribute('encoding') === 'csv' ? data.textContent.split(',').map(Number) : data.textContent
     json.compression = data.getAttribute('compression')
   }
+  for (const shape of children('polygon, polyline')) {
+    const pairs = shape.getAttribute('points')?.match(/\S+/g) ?? []
+    json[shape.tagName] = pairs.map(pair => pair.split(',').map(Number)).map(([x, y]) => ({ x, y }))
+  }
+  if (element.matches('layer, objectgroup, group')) {
+    json.type = element.tagName === 'layer' ? 'tilelayer' : element.tagName
+  }
 
   return {
     ...json,
-    type: element.tagName === 'layer' ? 'tilelayer' : element.tagName,
+    ellipse: children('ellipse').length > 0,
     tilesets: children('tileset').map(fromXML),
     tiles: children('tile').map(fromXML),
-    layers: children('layer, group').map(fromXML),
+    layers: children('layer, objectgroup, group').map(fromXML),
     objectgroup: children('objectgroup').map(fromXML)[0],
     objects: children('object').map(fromXML),
     properties: children('properties').flatMap(list => Array.from(list.children, fromXML)),

@@ -1,0 +1,157 @@
+package tiled
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+)
+
+// inherited is what a group passes on to its layers.
+type inherited struct {
+	where            string // names the layer in messages
+	collides, hidden bool
+}
+
+// meansWalls reports whether the name of a layer, or the class of an object, stands for the property collides.
+func meansWalls(name string) bool {
+	return slices.Contains([]string{"collision", "collisions"}, strings.ToLower(name))
+}
+
+func (r *reader) readLayers(layers []layer, group inherited) {
+	for _, l := range layers {
+		r.readLayer(l, inherited{
+			where:    fmt.Sprintf("%s: layer %q", group.where, l.Name),
+			collides: group.collides || l.Properties.isTrue("collides") || meansWalls(l.Name),
+			hidden:   group.hidden || (l.Visible != nil && !*l.Visible),
+		})
+	}
+}
+
+func (r *reader) readLayer(l layer, is inherited) {
+	kind := cmp.Or(l.Type, l.XMLName.Local)
+	if kind != "imagelayer" && (l.OffsetX != 0 || l.OffsetY != 0) {
+		r.refuse(is.where, "it has an offset: set that to 0 in the layer's properties")
+	}
+
+	switch kind {
+	case "imagelayer":
+		if !is.hidden {
+			r.refuse(is.where, "the page does not draw image layers: hide it, or paint it with tiles")
+		}
+	case "group":
+		r.readLayers(l.Layers, is)
+	case "objectgroup":
+		for _, o := range l.Objects {
+			r.readObject(o, is)
+		}
+	case "layer", "tilelayer":
+		r.readTiles(l, is)
+	}
+}
+
+func (r *reader) readTiles(l layer, is inherited) {
+	if len(r.result.walls) == 0 { // the map's size is refused, so only the format can be checked
+		if cmp.Or(l.Compression, l.XMLData.Compression) == "zstd" {
+			r.refuse(is.where, "%w", errLayerFormat)
+		}
+		return
+	}
+
+	gids, err := l.gids(len(r.result.walls))
+	if err != nil {
+		r.refuse(is.where, "%w", err)
+		return
+	}
+
+	var unknown []Tile
+	for i, gid := range gids {
+		if gid&^flags == 0 {
+			continue
+		}
+
+		at := Tile{int32(i % r.file.Width), int32(i / r.file.Width)}
+		if tile, ok := r.stampOf(gid); !ok {
+			unknown = append(unknown, at)
+		} else if is.collides || tile.collides() {
+			r.blockTile(tile, at)
+		}
+	}
+	if len(unknown) > 0 {
+		r.refuse(is.where, "the tile at %d, %d is in no tileset: erase it (%d in this layer)",
+			unknown[0].X, unknown[0].Y, len(unknown))
+	}
+}
+
+// blockTile adds the walls of a layer's tile. A large one extends up and to the right from its place.
+func (r *reader) blockTile(tile stamp, at Tile) {
+	if r.fitsGrid(tile.set) {
+		r.result.walls[int(at.Y)*r.file.Width+int(at.X)] = true
+		return
+	}
+
+	left := float64(at.X) * r.side
+	top := float64(at.Y+1)*r.side - tile.size().Y
+	r.result.block(moved(tile.shapes(), func(p point) point { return point{left + p.X, top + p.Y} }), r.side)
+}
+
+func (r *reader) readObject(o object, is inherited) {
+	is.collides = is.collides || o.Properties.isTrue("collides")
+	if o.Template != "" {
+		r.refuse(is.where, "object %d is made from a template: right-click it, and choose Detach", o.ID)
+		return
+	}
+	if o.GID != 0 {
+		r.readTileObject(o, is)
+		return
+	}
+
+	class := cmp.Or(o.Type, o.Class)
+	r.mark(o.Name, class, o.place(point{o.Width / 2, o.Height / 2}))
+
+	if is.collides || meansWalls(class) {
+		shapes := o.shapes()
+		if len(shapes) == 0 {
+			r.refuse(is.where, "object %d cannot be a wall, since it has no size: resize or remove it", o.ID)
+		}
+		r.result.block(shapes, r.side)
+	}
+}
+
+func (r *reader) readTileObject(o object, is inherited) {
+	tile, ok := r.stampOf(o.GID &^ flippedDiagonal) // an object has a rotation instead
+	if !ok {
+		r.refuse(is.where, "object %d is a tile that is in no tileset: remove it", o.ID)
+		return
+	}
+	if o.Point {
+		r.refuse(is.where, "object %d is a tile and also a point: remove it, and insert it again", o.ID)
+	}
+	if tile.set.FillMode == "preserve-aspect-fit" && o.Width*tile.size().Y != o.Height*tile.size().X {
+		r.refuse(is.where, "object %d is not filled by its tile: set the tileset's Fill Mode to Stretch", o.ID)
+	}
+
+	size, origin := tile.size(), tile.origin()
+	width, height := cmp.Or(o.Width, size.X), cmp.Or(o.Height, size.Y)
+	place := func(p point) point {
+		return o.place(point{(p.X/size.X - origin.X) * width, (p.Y/size.Y - origin.Y) * height})
+	}
+
+	class := cmp.Or(o.Type, o.Class, tile.Type, tile.Class)
+	r.mark(o.Name, class, place(point{size.X / 2, size.Y / 2}))
+
+	if is.collides || meansWalls(class) || tile.collides() {
+		r.result.block(moved(tile.shapes(), place), r.side)
+	}
+}
+
+// mark adds the tile under the middle of an object to the markers.
+func (r *reader) mark(name, class string, middle point) {
+	at := Tile{int32(math.Floor(middle.X / r.side)), int32(math.Floor(middle.Y / r.side))}
+	for _, key := range slices.Compact([]string{strings.ToLower(name), strings.ToLower(class)}) {
+		if key != "" {
+			r.result.Markers[key] = append(r.result.Markers[key], at)
+		}
+	}
+}
