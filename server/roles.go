@@ -13,6 +13,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/devlink"
 	"github.com/otpd/otpd/internal/repository"
 )
 
@@ -21,6 +22,7 @@ type role struct {
 	Game
 	classes *do.Registry // its own, because behaviours keep the repository
 	several bool         // the program has other roles, so logs, errors and metrics name this one
+	wrapper pageWrapper  // that of the program, or nil
 }
 
 // roles checks all roles of the program, and returns those in a list with commas. An empty list means all.
@@ -29,6 +31,7 @@ func (g Game) roles(list string) ([]role, error) {
 	var names []string
 	for i, game := range append([]Game{g}, g.OtherRoles...) {
 		r, name := role{Game: game, several: len(g.OtherRoles) > 0}, cmp.Or(game.AI.Role, game.Name)
+		r.wrapper = g.WrapPage
 		var err error
 		switch r.classes, err = game.registry(); {
 		case err != nil || i == 0:
@@ -82,6 +85,14 @@ func (r role) metrics(repo *ai.Repository) measured {
 // runRoles runs some roles until ctx ends, or one of them does. It calls ready each time that one begins to serve, with the metrics of all
 // that do, and with whether that is all of them.
 func runRoles(ctx context.Context, roles []role, at ai.Config, ready func(m ai.Measured, all bool)) error {
+	if wrapper := roles[0].wrapper; wrapper != nil && devlink.Active() {
+		page, err := devlink.ServePage(wrapper.around)
+		if err != nil {
+			return err
+		}
+		defer page.Close()
+	}
+
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	errs, serving := make([]error, len(roles)), make([]atomic.Value, len(roles))

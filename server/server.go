@@ -8,13 +8,15 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"net/http"
 	"runtime/debug"
 	"sync"
+	"time"
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon"
-	"github.com/otpd/otpd/internal/static"
+	"github.com/otpd/otpd/internal/devlink"
 	"github.com/otpd/otpd/messagedirector"
 )
 
@@ -50,6 +52,7 @@ func start(ctx context.Context, game Game, o *options, log *slog.Logger) (*daemo
 	if err != nil {
 		return nil, err
 	}
+	hosted.ImpliedDev = o.impliedDev
 	hosted.Steps = func(ctx context.Context) error { return runSteps(ctx, registry, o.config(), log) }
 	return daemon.StartWith(ctx, o.config(), log, hosted)
 }
@@ -87,6 +90,10 @@ type Game struct {
 	Restore func(ctx context.Context, repo *ai.Repository) error
 	// Page has the files that a whole server, and otpd dev, serve at its port for clients, beside /otpd.js. index.html is the page at /.
 	Page fs.FS
+	// WrapPage puts a handler in front of the one that serves Page, to set headers or to answer for missing files.
+	// It is called once, before Start. The handler gets the requests for pages and files that neither otpd nor a
+	// route takes, each on its own goroutine. See docs/games/web.md.
+	WrapPage func(files http.Handler) http.Handler
 	// Flags are the game's own flags. They are parsed before Classes is called.
 	Flags *flag.FlagSet
 	// AI has further settings. Its Registry, Restore, URL, Director and Log are set by this package.
@@ -129,12 +136,19 @@ func (g Game) registry() (*do.Registry, error) {
 	if g.Name == "" || g.Classes == nil {
 		return nil, fmt.Errorf("a server.Game needs Name and Classes: %w", ErrConfig)
 	}
+	if g.WrapPage != nil && g.Page == nil {
+		return nil, fmt.Errorf("a server.Game with WrapPage needs a Page: %w", ErrConfig)
+	}
 	r := do.NewRegistry()
 	if err := g.Classes(r); err != nil {
 		return nil, fmt.Errorf("register classes: %w", err)
 	}
 	return r, nil
 }
+
+// debugGrace is how long a role's objects wait under otpd dev. To the daemon, a game at a breakpoint looks dead, and
+// sessions would end with their avatars.
+const debugGrace = 24 * time.Hour
 
 func (r role) run(ctx context.Context, at ai.Config, ready func(ai.Measured)) error {
 	if r.several && at.Log != nil {
@@ -153,6 +167,9 @@ func (r role) run(ctx context.Context, at ai.Config, ready func(ai.Measured)) er
 		return r.Restore(ctx, repo)
 	}
 	cfg.Role = r.roleName()
+	if devlink.Active() && cfg.Grace >= 0 {
+		cfg.Grace = max(cfg.Grace, debugGrace)
+	}
 	repo, err := ai.Connect(ctx, cfg)
 	if err != nil {
 		if ctx.Err() != nil && errors.Is(err, ctx.Err()) { // told to end while it waited for its role
@@ -171,9 +188,12 @@ func (r role) run(ctx context.Context, at ai.Config, ready func(ai.Measured)) er
 
 // hosted returns the game as a daemon runs it, and its registry, which is nil for the zero Game. list is that of --ai-roles.
 func (g Game) hosted(cfg ai.Config, list string) (h daemon.Hosted, _ *do.Registry, _ error) {
-	if g.Page != nil {
-		h.Page = static.New(g.Page, cfg.Log)
+	page, err := g.pageHandler(cfg.Log)
+	if err != nil {
+		return h, nil, err
 	}
+	h.Page = page
+
 	if g.isZero() {
 		return h, nil, nil
 	}

@@ -27,6 +27,7 @@ type devCmd struct {
 	Latency time.Duration `help:"Round-trip time to add for players, such as 100ms; at most 2s."`
 	Loss    percentage    `placeholder:"N%" help:"Packets to lose in each direction, such as 2%."`
 	Bots    int           `help:"Number of bots that run the script bots.otpd."`
+	Debug   bool          `help:"Build the game for a debugger, and print how to attach one."`
 	Package string        `default:"." help:"The game's main package, such as ./cmd/server."`
 	Args    []string      `arg:"" optional:"" help:"Flags for the game, after --."`
 }
@@ -79,7 +80,7 @@ func (c devCmd) Run() error {
 	defer stop()
 	err := dev.Run(ctx, dev.Config{
 		Package: c.Package, Args: c.Args, Port: c.Port, LAN: dev.LAN(c.LAN), Latency: c.Latency, Loss: float64(c.Loss), Bots: c.Bots, Out: os.Stdout,
-		Generators: clientGenerators(),
+		Generators: clientGenerators(), Debug: c.Debug,
 	})
 	if err != nil {
 		return fmt.Errorf("dev: %w", err)

@@ -59,9 +59,21 @@ func (s *site) serve(w http.ResponseWriter, r *http.Request, local string) {
 		s.page.ServeHTTP(w, r)
 	case !s.gateway.GameRuns():
 		routes.Unavailable(w, routes.NoGame)
+	case s.mayFallBack(r, local):
+		s.page.ServeHTTP(w, r)
 	default:
 		s.gateway.Table().ServeHTTP(w, r) // the game may have started just now
 	}
+}
+
+// mayFallBack reports whether the game's WrapPage gets a request that names no file. A page that otpd dev has left
+// open needs its 404, by which it knows to reload.
+func (s *site) mayFallBack(r *http.Request, local string) bool {
+	page, wrapped := s.page.(static.Wrapped)
+	if !wrapped || !static.Reads(r) || strings.HasPrefix(r.URL.Path, "/.otpd") {
+		return false
+	}
+	return !page.Has(local) && s.gateway.Table().Match(r) == ""
 }
 
 // claims reports whether a route keeps a path that ends like one of the daemon's, which behind a proxy it might be.

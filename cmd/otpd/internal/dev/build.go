@@ -26,7 +26,7 @@ const schemaTimeout = 20 * time.Second
 type build struct {
 	program  string // each build has a file of its own, because Windows cannot replace a running program
 	schema   *do.Schema
-	embedded []string // absolute patterns of go:embed, and of the Go files of each package
+	embedded []string // absolute patterns of go:embed, with their all:, and of the Go files of each package
 	page     pageSource
 	took     time.Duration
 	finished time.Time // when the compiler was done
@@ -34,7 +34,7 @@ type build struct {
 }
 
 // compile builds the game and asks it for its classes. So mistakes in tags and handlers show before the running game is stopped.
-func compile(ctx context.Context, pkg string, number int) *build {
+func compile(ctx context.Context, pkg string, number int, debug bool) *build {
 	b := &build{program: filepath.Join(buildDir, fmt.Sprintf("game-%d", number))}
 	if runtime.GOOS == "windows" {
 		b.program += ".exe"
@@ -44,14 +44,14 @@ func compile(ctx context.Context, pkg string, number int) *build {
 	defer listed.Wait()
 
 	began := time.Now()
-	if err := goBuild(ctx, pkg, b.program); err != nil {
+	if err := goBuild(ctx, pkg, b.program, debug); err != nil {
 		b.err = err
 		return b
 	}
 	b.finished = time.Now()
 	b.took = b.finished.Sub(began)
 	export := ""
-	if listed.Wait(); needsExport(b.embedded) {
+	if listed.Wait(); needsExport(withoutAll(b.embedded)) {
 		export = b.pagePath()
 	}
 	if b.schema, b.err = schemaOf(ctx, b.program, export); b.err == nil {
@@ -64,9 +64,11 @@ func compile(ctx context.Context, pkg string, number int) *build {
 }
 
 // goBuild compiles a main package into the file program.
-func goBuild(ctx context.Context, pkg, program string) error {
+func goBuild(ctx context.Context, pkg, program string, debug bool) error {
 	args := []string{"build", "-buildvcs=false", "-o", program}
-	if !strings.Contains(os.Getenv("GOFLAGS"), "-ldflags") {
+	if debug {
+		args = append(args, "-gcflags=./...=-N -l") // only the game's packages, so that otpd is not compiled again
+	} else if !strings.Contains(os.Getenv("GOFLAGS"), "-ldflags") {
 		args = append(args, "-ldflags=-w") // links faster; stack traces need no debug information
 	}
 
@@ -109,7 +111,7 @@ func failure(what string, output []byte, err error) error {
 func embedPatterns(ctx context.Context) []string {
 	const format = `{{.Dir}}/*.go{{"\n"}}{{range .EmbedPatterns}}{{$.Dir}}/{{.}}{{"\n"}}{{end}}`
 	out, _ := command(ctx, "go", "list", "-e", "-find", "-f", format, "./...").Output()
-	return strings.FieldsFunc(strings.ReplaceAll(string(out), "/all:", "/"), func(r rune) bool { return r == '\n' })
+	return strings.FieldsFunc(string(out), func(r rune) bool { return r == '\n' })
 }
 
 // removeBuilds removes all programs and pages but those of keep, in which nil is allowed.

@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -20,6 +19,7 @@ import (
 	"github.com/otpd/otpd/cmd/otpd/internal/scaffold"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/daemon/logging"
+	"github.com/otpd/otpd/internal/devlink"
 	"github.com/otpd/otpd/internal/relay"
 )
 
@@ -42,6 +42,7 @@ type Config struct {
 	Latency time.Duration
 	Loss    float64 // 0 to 1, in each direction
 	Bots    int
+	Debug   bool // build the game for a debugger
 
 	Generators
 	Out io.Writer // must be safe for concurrent use
@@ -68,14 +69,22 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	}
 	defer front.Close()
 	s := &session{Config: cfg, url: "http://" + front.Addr(), page: newPage(), gameLogLevel: "info", shown: pageSource{folder: pageDir}}
-	fronts, hosted := []relay.Port{front}, daemon.Hosted{Tunnels: true, Page: s.page}
+	s.page.out = cfg.Out
+	s.page.game, err = devlink.Listen(buildDir, http.HandlerFunc(s.page.serveFiles))
+	if err != nil {
+		return err
+	}
+	defer s.page.game.Close()
+
+	site := entrance{page: s.page, origins: settings.Origins, lan: cfg.LAN.On}
+	fronts, hosted := []relay.Port{front}, daemon.Hosted{Tunnels: true, Page: site}
 	if cfg.LAN.On {
 		lan, notice, err := openLAN(cfg.LAN, netip.MustParseAddrPort(front.Addr()).Port())
 		if err != nil {
 			return err
 		}
 		defer lan.Close()
-		s.lan, fronts, hosted.Page = netip.MustParseAddrPort(lan.Addr()), append(fronts, lan), byAddress(s.page)
+		s.lan, fronts = netip.MustParseAddrPort(lan.Addr()), append(fronts, lan)
 		admit(&settings, s.lan.Addr())
 		s.say("%s", notice)
 	}
@@ -268,9 +277,9 @@ func admit(c *daemon.Config, lan netip.Addr) {
 // byAddress refuses requests for a DNS name. Any site can point its own name at this machine, and would then read the answers.
 func byAddress(page http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		host := strings.ToLower((&url.URL{Host: r.Host}).Hostname())
-		if net.ParseIP(host) == nil && !strings.HasSuffix("."+host, ".localhost") {
-			http.Error(w, "otpd dev --lan serves no DNS names: open the address that it has printed", http.StatusForbidden)
+		if isPublicName(hostname(r.Host)) {
+			const text = "otpd dev --lan serves no DNS names but those in origins: open the address it has printed"
+			http.Error(w, text, http.StatusForbidden)
 			return
 		}
 		page.ServeHTTP(w, r)

@@ -41,7 +41,7 @@ func (g Generators) Generate(ctx context.Context, pkg string) error {
 	defer os.RemoveAll(scratch)
 
 	program := filepath.Join(scratch, "game.exe") // Windows needs the extension
-	if err := goBuild(ctx, pkg, program); err != nil {
+	if err := goBuild(ctx, pkg, program, false); err != nil {
 		return err
 	}
 

@@ -14,8 +14,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"net/http/httputil"
-	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -25,6 +23,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/otpd/otpd/internal/devlink"
 	"github.com/otpd/otpd/internal/routes"
 	"github.com/otpd/otpd/internal/static"
 )
@@ -41,6 +40,9 @@ const (
 
 // page serves the game's page from disk or from Vite, with overlay.js added.
 type page struct {
+	warnings
+	game *devlink.Host // set before the first request
+
 	mu sync.Mutex
 	// Guarded by mu.
 	files    http.Handler // nil: not available yet
@@ -50,16 +52,19 @@ type page struct {
 }
 
 func newPage() *page {
-	return &page{problems: map[string]string{}, files: folderHandler(pageDir)}
+	p := &page{problems: map[string]string{}, warnings: warnings{out: io.Discard, printed: map[string]bool{}}}
+	p.files = p.folderHandler(pageDir)
+	return p
 }
 
-func folderHandler(folder string) http.Handler {
+func (p *page) folderHandler(folder string) http.Handler {
 	files := static.New(os.DirFS(folder), slog.Default())
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/" && !exists(folder) {
 			notice(w, "The game is running. It has neither Game.Page nor a folder named "+pageDir+", so there is no page to show.")
 			return
 		}
+		p.checkCase(os.DirFS(folder), r.URL.Path)
 		files.ServeHTTP(w, r)
 	})
 }
@@ -110,6 +115,9 @@ func (p *page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	out := &htmlDetector{ResponseWriter: w}
 	switch {
+	case files != nil && p.game.Wraps() && static.Reads(r):
+		w.Header().Del("Cache-Control") // the game decides
+		p.game.ServeHTTP(out, r)
 	case files != nil:
 		files.ServeHTTP(out, r)
 	case static.Reads(r) && (r.URL.Path == "/" || strings.HasPrefix(r.Header.Get("Accept"), "text/html")):
@@ -120,6 +128,16 @@ func (p *page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if out.html {
 		fmt.Fprintf(w, "\n<script src=\"/.otpd-dev/overlay.js?version=%s\"></script>\n", version)
 	}
+}
+
+// serveFiles is the handler that the game's WrapPage wraps.
+func (p *page) serveFiles(w http.ResponseWriter, r *http.Request) {
+	files, _, _ := p.state()
+	if files == nil {
+		routes.Unavailable(w, routes.NoGame)
+		return
+	}
+	files.ServeHTTP(w, r)
 }
 
 func notice(w http.ResponseWriter, html string) {
@@ -191,7 +209,7 @@ func (s *session) showPage(next pageSource) {
 		return
 	}
 	s.shown = next
-	s.page.setFiles(folderHandler(next.folder))
+	s.page.setFiles(s.page.folderHandler(next.folder))
 	if next.digest == "" {
 		s.watcher.setPage(next.folder)
 	} else {
@@ -247,7 +265,7 @@ func runVite(ctx context.Context, p *page, out io.Writer, shared bool) error {
 			if conn, err := net.Dial("tcp", addr); err == nil {
 				_ = conn.Close() // it has carried nothing
 				look.Stop()
-				p.setFiles(proxyTo(addr))
+				p.setFiles(p.proxyToVite(addr))
 				fmt.Fprintln(out, "Vite is running.")
 			}
 		}
@@ -264,7 +282,7 @@ func buildByVite(ctx context.Context, p *page, out io.Writer) error {
 	cmd := command(ctx, "node", viteProgram, "build", "--watch", "--mode", "development", "--minify", "false",
 		"--outDir", folder, "--emptyOutDir", "--logLevel", "info", "--clearScreen", "false")
 	cmd.Env = append(cmd.Environ(), "NODE_ENV=development", "NO_COLOR=1")
-	vite := startChild(cmd, viteLog{out, p, folderHandler(folder)}, "")
+	vite := startChild(cmd, viteLog{out, p, p.folderHandler(folder)}, "")
 	<-vite.done
 	return failure("Vite has exited", []byte(vite.output()), vite.Err)
 }
@@ -290,12 +308,4 @@ func (l viteLog) Write(line []byte) (int, error) {
 		return len(line), err
 	}
 	return l.out.Write(line)
-}
-
-func proxyTo(addr string) http.Handler {
-	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: addr})
-	proxy.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, err error) {
-		http.Error(w, err.Error(), http.StatusBadGateway)
-	}
-	return proxy
 }

@@ -84,7 +84,7 @@ func (s *session) loop(ctx context.Context) error {
 			s.stale, s.building = false, true
 			s.builds++
 			number := s.builds
-			s.background.Go(func() { built <- compile(ctx, s.Package, number) })
+			s.background.Go(func() { built <- compile(ctx, s.Package, number, s.Debug) })
 		}
 		var joined, exited <-chan struct{}
 		if s.game != nil {
@@ -126,6 +126,9 @@ func (s *session) changed(ctx context.Context, c change) {
 	s.stale = s.stale || c&changedSource != 0
 	if c&changedPage != 0 {
 		s.page.reload()
+		if s.live {
+			s.page.checkEmbedding(s.current.embedded, s.shown)
+		}
 	}
 	if c&changedConfig != 0 {
 		s.say("%s has changed: restart otpd dev to apply it.", configFile)
@@ -136,7 +139,7 @@ func (s *session) changed(ctx context.Context, c change) {
 }
 
 func (s *session) compiled(ctx context.Context, b *build) error {
-	s.watcher.setEmbedded(b.embedded)
+	s.watcher.setEmbedded(withoutAll(b.embedded))
 	if b.err != nil {
 		text := b.err.Error()
 		if s.game != nil {
@@ -147,6 +150,7 @@ func (s *session) compiled(ctx context.Context, b *build) error {
 	}
 	s.page.setProblem(fromGame, "")
 	if s.game != nil {
+		s.page.game.Suspend()
 		// The state servers hold the role's objects, calls and events until the next process joins.
 		s.game.stop(replaceTimeout)
 		if s.live {
@@ -166,13 +170,20 @@ func (s *session) start(b *build) {
 	args := append([]string{"--join", join, "--dev", "--log-format=text", "--log-level=" + s.gameLogLevel}, s.Args...)
 	s.page.setProblem(fromHandler, "")
 	out := &gameLog{out: s.Out, page: s.page, debug: s.gameLogLevel == "debug", now: time.Now}
-	s.game, s.current, s.live = startChild(command(context.Background(), b.program, args...), out, " INF ready game="), b, false
+	cmd := command(context.Background(), b.program, args...)
+	cmd.Env = append(cmd.Environ(), s.page.game.Prepare())
+	s.game, s.current, s.live = startChild(cmd, out, " INF ready game="), b, false
 }
 
 func (s *session) joined(ctx context.Context) {
 	s.live = true
 	b := s.current
 	s.showPage(b.page)
+	s.page.game.Resume()
+	s.page.checkEmbedding(b.embedded, s.shown)
+	if s.Debug {
+		s.say("To debug the game: dlv attach %d", s.game.Cmd.Process.Pid)
+	}
 	if b == s.fallback {
 		return
 	}
@@ -206,6 +217,7 @@ func (s *session) joined(ctx context.Context) {
 
 // exited handles a game that has ended by itself. Its output is in the terminal already.
 func (s *session) exited() {
+	s.page.game.Suspend()
 	output, text := s.game.output(), fmt.Sprintf("The game has exited (%v).", s.game.status())
 	if s.current == s.fallback {
 		s.fallback = nil
