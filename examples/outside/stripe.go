@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/otpd/otpd/do"
@@ -23,14 +24,20 @@ const stripeTolerance = 5 * time.Minute
 
 // stripeWebhook returns the route for Stripe's events. secret is the endpoint's signing secret, with its "whsec_".
 func (g *game) stripeWebhook(secret string) http.HandlerFunc {
+	warnOfSecret := sync.OnceFunc(func() { // only once, because anybody can cause it
+		slog.Warn("a request to Stripe's route was refused: check STRIPE_WEBHOOK_SECRET, and this machine's clock")
+	})
+
 	return func(w http.ResponseWriter, r *http.Request) {
 		if secret == "" { // anybody could sign
+			warnOfSecret()
 			http.Error(w, "STRIPE_WEBHOOK_SECRET is not set", http.StatusServiceUnavailable)
 			return
 		}
 
 		body, err := io.ReadAll(r.Body)
 		if err != nil || !signedByStripe(secret, r.Header.Get("Stripe-Signature"), body) {
+			warnOfSecret()
 			http.Error(w, "wrong or expired signature", http.StatusBadRequest)
 			return
 		}

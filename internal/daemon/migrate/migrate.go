@@ -292,6 +292,10 @@ func (c *Command) Up(ctx context.Context) error {
 		}
 	}
 	return c.with(ctx, true, func(s *session) error {
+		if c.Replace && s.state.Cluster == "" {
+			c.log().Warn("this database is new, so there is nothing to convert: check --data or --db",
+				"db", s.state.Address)
+		}
 		if err := s.up(ctx); err != nil {
 			return err
 		}

@@ -5,7 +5,7 @@ import { connect, ServerError } from './otpd.js'
 /** @typedef {import('./otpd.js').World<import('../gen/game').Game>} World */
 
 /** The game's address: the folder of this page, which a proxy may serve below a path. */
-export const server = new URL('.', location.href).href
+export const server = new URL('.', document.baseURI).href
 
 const key = 'mygame' + (new URLSearchParams(location.search).get('player') ?? '')
 const denied = 11 // the code of a ServerError

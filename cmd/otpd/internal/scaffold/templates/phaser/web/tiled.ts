@@ -79,7 +79,7 @@ export type Tileset = Awaited<ReturnType<typeof loadTileset>>
 export type Layer = Awaited<ReturnType<typeof loadLayer>>
 
 export async function loadMap(path: string) {
-  const url = new URL(path, location.href)
+  const url = new URL(path, document.baseURI)
   const file = await read<MapFile>(url)
   const { width, height, tilewidth, tileheight, renderorder = 'right-down' } = file
 

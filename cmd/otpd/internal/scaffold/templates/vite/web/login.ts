@@ -4,7 +4,7 @@ import { connect, ServerError, type World } from '@otpd/client'
 import { Code, schema, type Game } from '../gen/game'
 
 /** The server is where the page came from, also below a path of a proxy. */
-export const server = new URL('.', location.href).href
+export const server = new URL('.', document.baseURI).href
 
 const key = 'mygame' + (new URLSearchParams(location.search).get('player') ?? '')
 
