@@ -45,6 +45,7 @@ func (s *State) setClientID(t *session, account do.ID) {
 		s.unlisten(do.Account(t.account))
 	}
 	t.account = account
+	s.noteLogin(account)
 	if !account.IsZero() && s.sessions.join(t, do.Account(account)) {
 		s.listen(do.Account(account))
 	}

@@ -42,6 +42,8 @@ type State struct {
 	sweepAt int64 // when deadlines are checked next
 	swept   int   // number of sessions that were checked in this round
 	unswept int   // sessions that the present sweep has yet to check
+
+	logins lastLogins // since the last TakeLogins
 }
 
 // errRefused is wrapped by the errors that Step returns for messages that changed nothing.

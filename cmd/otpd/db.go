@@ -261,7 +261,7 @@ type migrateUpCmd struct {
 	Grow    bool `help:"Also accept a schema with longer structs or arrays. All values are kept, including those of the saved world. Stop the daemon first."`
 	Tighten bool `help:"With --replace: also apply the limits that earlier releases have tightened. Values beyond them are reset, and set aside."`
 
-	AllTables bool `help:"Also create the tables for mutes, maintenance and the alarms of sums, for daemons that may not create tables."`
+	AllTables bool `help:"Also create the tables for mutes, maintenance, players' records and the alarms of sums."`
 }
 
 // Run applies the plan.

@@ -170,6 +170,7 @@ var (
 		jumpName:         {"id", jumpTable},
 		ledgerName:       {"id", ledgerTable},
 		restrictionName:  {"id", []string{restrictionTable}},
+		recordName:       {"id", recordTable},
 		asideName:        {key: "n"},
 		historyName:      {"fingerprint", []string{historyTable}},
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/database"
+	"github.com/otpd/otpd/internal/record"
 )
 
 // adminTables has the logins and the audit log of the admin API. The tables are created on first use, and earlier releases ignore them,
@@ -181,6 +182,8 @@ type AuditEntry struct {
 	Operator, Address, Action, Target string
 	Old, New                          string // JSON, or empty
 	Outcome, Error                    string
+
+	Filing record.Filing // Audit returns only its class, and only in a search for a player
 }
 
 const auditColumns = "id, time, operator, address, action, target, old_value, new_value, outcome, error"
@@ -198,7 +201,10 @@ func (b *Backend) WriteAudit(ctx context.Context, e AuditEntry) error {
 	}
 	_, err := b.admin(ctx, writing, "INSERT INTO otpd_audit ("+auditColumns+`) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10) ON CONFLICT (id) DO UPDATE SET
 		target = excluded.target, old_value = excluded.old_value, new_value = excluded.new_value, outcome = excluded.outcome, error = excluded.error`, args...)
-	return err
+	if err != nil {
+		return err
+	}
+	return records{b}.file(ctx, e)
 }
 
 // AuditFilter selects entries of the audit log. Empty members select all.
@@ -208,12 +214,19 @@ type AuditFilter struct {
 	Limit                    int
 	Size                     int    // characters of old and new values after which no entry is added; 0: no limit
 	NewPrefix                string // how the new value begins, in ASCII
+
+	Player record.Search // selects entries in addition to those of Target
 }
 
 // Audit returns entries of the audit log, the newest first, and whether older ones follow these.
 func (b *Backend) Audit(ctx context.Context, f AuditFilter) (all []AuditEntry, more bool, err error) {
-	where, args := "1 = 1", []any{}
-	for _, c := range [][2]string{{"operator =", f.Operator}, {"action =", f.Action}, {"target =", f.Target}, {"id <", f.Before}} {
+	scope, err := records{b}.scope(ctx, f)
+	if err != nil {
+		return nil, false, err
+	}
+
+	where, args := scope.where, scope.args
+	for _, c := range [][2]string{{"operator =", f.Operator}, {"action =", f.Action}, {"id <", f.Before}} {
 		if c[1] != "" {
 			args = append(args, storable(c[1]))
 			where += fmt.Sprintf(" AND %s $%d", c[0], len(args))
@@ -235,10 +248,12 @@ func (b *Backend) Audit(ctx context.Context, f AuditFilter) (all []AuditEntry, m
 		total += size
 	}
 	where += fmt.Sprintf(" AND id <= $%d", len(args)+1)
-	rows, err := b.admin(ctx, reading, fmt.Sprintf(query, auditColumns, where, n), append(args, sizes[0][0])...)
+	columns := auditColumns + ", " + scope.class
+	rows, err := b.admin(ctx, reading, fmt.Sprintf(query, columns, where, n), append(args, sizes[0][0])...)
 	for _, r := range rows {
 		at, _ := asTime(r[1]) // it is only shown
-		all = append(all, AuditEntry{r[0], at, r[2], r[3], r[4], r[5], r[6], r[7], r[8], r[9]})
+		filing := record.Filing{Class: r[10]}
+		all = append(all, AuditEntry{r[0], at, r[2], r[3], r[4], r[5], r[6], r[7], r[8], r[9], filing})
 	}
 	return all, len(all) > 0 && n < len(sizes), err
 }

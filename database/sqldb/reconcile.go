@@ -16,7 +16,7 @@ import (
 var ErrNotLater = errors.New("the replaced database is not a later state of the restored one")
 
 // accessTables are taken over whole from the replaced database.
-var accessTables = []string{"otpd_audit", "otpd_operator", restrictionName}
+var accessTables = []string{"otpd_audit", "otpd_operator", recordName, restrictionName}
 
 const reconcileAction = "db reconcile"
 

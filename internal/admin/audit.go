@@ -17,6 +17,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/accountrow"
 	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/record"
 	"github.com/otpd/otpd/internal/sleep"
 	"github.com/otpd/otpd/wire"
 )
@@ -27,6 +28,14 @@ type Change struct {
 	Target string // an object's id, or an account's or operator's name
 	// Old and New are stored as JSON, and may be nil. They must have no secrets: values of fields come from Show.
 	Old, New any
+
+	filing record.Filing // the player in whose record it belongs
+}
+
+// auditID returns a new id. Such ids are in the order of their times.
+func auditID(now time.Time) do.ID {
+	const random = 40 // bits below the nanoseconds
+	return do.NewID(0, now.UnixMilli(), uint64(now.Nanosecond()%1e6)<<random|rand.Uint64N(1<<random))
 }
 
 // Audit runs apply, which makes a change, and returns its error. The change is logged before that, so that a crash cannot hide it, and
@@ -35,8 +44,7 @@ type Change struct {
 // An operator must be able to act while the database is away, so entries then wait in memory. If they cannot, the change is refused.
 func (r *Request) Audit(c Change, apply func(c *Change) error) error {
 	s, now := r.server, time.Now()
-	const random = 40 // bits below the nanoseconds, so that ids are in the order of time
-	id := do.NewID(0, now.UnixMilli(), uint64(now.Nanosecond()%1e6)<<random|rand.Uint64N(1<<random))
+	id := auditID(now)
 	e := sqldb.AuditEntry{ID: id.String(), Time: now, Operator: r.Operator.Name, Address: r.visit.address, Outcome: string(api.OutcomeUnknown)}
 	c.fill(&e)
 	if err := s.beginAudit(e); err != nil {
@@ -67,6 +75,7 @@ func (c *Change) fill(e *sqldb.AuditEntry) {
 	}
 	// An index has a limit for the length of its values.
 	e.Action, e.Target, e.Old, e.New = c.Action, fmt.Sprintf("%.300s", c.Target), text(c.Old), text(c.New)
+	e.Filing = c.filing
 }
 
 func outcomeOf(err error) api.Outcome {
@@ -192,6 +201,7 @@ func (s *Server) auditLog(r *Request) (any, error) {
 	}
 	rows, more, err := s.Database.Audit(r.Context(), sqldb.AuditFilter{
 		Operator: r.Param("operator"), Action: r.Param("action"), Target: target, Before: r.Param("after"), Limit: limit, Size: maxPageBytes,
+		Player: r.entriesOfTarget(r.Param("target")),
 	})
 	if err != nil {
 		return nil, err

@@ -56,6 +56,7 @@ func describeField(role api.Role, f *do.Field) api.ClassField {
 	out := api.ClassField{
 		Name: f.Name, Kind: f.Kind.String(), Keywords: strings.Fields((fields.Words(f.Keywords) | f.Words).String()),
 		Hidden: Hides(role, f), Type: describeType(f.Type), Reply: describeType(f.Reply),
+		Settable: f.Kind == do.FieldState && maySet(role, f),
 	}
 	if f.Default != nil {
 		out.Default = wire.AppendFieldJSON(nil, f, f.Default)

@@ -101,7 +101,8 @@ func (s *Server) say(r *Request) (any, error) {
 			return nil, errOffline(p, list.Silent)
 		}
 	}
-	return reached, r.Audit(Change{Action: "say", Target: s.target(r, p, list), New: say.Text}, func(*Change) error {
+	change := Change{Action: "say", Target: s.target(r, p, list), New: say.Text}
+	return reached, r.Audit(change.ofPlayer(p, list), func(*Change) error {
 		for _, c := range to {
 			r.Bus().Send(c, &wire.SendFields{DO: dog, Fields: fields.MapOf(fields.Pair{Number: event.Number, Value: text})})
 		}
@@ -132,7 +133,8 @@ func (s *Server) kick(r *Request) (any, error) {
 	if list.Sessions[0].ID == p.id.String() {
 		to = do.Session(p.id)
 	}
-	return api.Reached{Sessions: list.Online, Silent: list.Silent}, r.Audit(Change{Action: "kick", Target: s.target(r, p, list), New: kick.Text}, func(*Change) error {
+	change := Change{Action: "kick", Target: s.target(r, p, list), New: kick.Text}.ofPlayer(p, list)
+	return api.Reached{Sessions: list.Online, Silent: list.Silent}, r.Audit(change, func(*Change) error {
 		ctx, cancel := context.WithTimeout(r.Context(), 5*time.Second)
 		defer cancel()
 		_, err := r.Bus().Ask(ctx, to, func(c uint32) wire.Body { return &wire.Eject{Context: c, Reason: wire.ReasonKicked, Text: kick.Text} })

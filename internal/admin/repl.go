@@ -91,7 +91,7 @@ func (s *Server) replEnd(r *Request) (any, error) {
 }
 
 func (r *Request) describeReplChange(asked *api.ReplChange) (Change, error) {
-	change := Change{Action: "repl " + asked.Verb, Target: asked.Object.String()}
+	change := Change{Action: "repl " + asked.Verb, Target: asked.Object.String(), filing: r.filingByID(asked.Object)}
 	if asked.Verb == "move" {
 		change.New = asked.Location
 		return change, nil

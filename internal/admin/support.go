@@ -36,10 +36,13 @@ func holdsGoods(f *do.Field) bool {
 	return f.Keywords.Any(toClients) || f.Words.Has(fields.Ledger)
 }
 
+func maySet(role api.Role, f *do.Field) bool {
+	return role.Includes(api.RoleDeveloper) || (role.Includes(api.RoleSupport) && holdsGoods(f))
+}
+
 // MaySet returns an error unless the operator may change the value of a field.
 func (r *Request) MaySet(f *do.Field) error {
-	role := r.Operator.Role
-	if role.Includes(api.RoleDeveloper) || (role.Includes(api.RoleSupport) && holdsGoods(f)) {
+	if maySet(r.Operator.Role, f) {
 		return nil
 	}
 

@@ -320,6 +320,8 @@ func (d *Daemon) startAPI() {
 	server := adminapi.New(cfg)
 	d.api.Store(server)
 	server.Go(server.FollowRestrictions)
+	server.Go(server.KeepLastLogins)
+	server.Go(server.SweepRecords)
 	s, ctx := d.begin()
 	d.serve(s, ctx, "admin", func(ctx context.Context) error {
 		<-ctx.Done()

@@ -308,7 +308,8 @@ func (c *Command) Up(ctx context.Context) error {
 		if !c.AllTables {
 			return nil
 		}
-		return errors.Join(s.backend.MakeRestrictionTable(ctx), s.backend.MakeJumpTable(ctx))
+		return errors.Join(s.backend.MakeRestrictionTable(ctx), s.backend.MakeJumpTable(ctx),
+			s.backend.Records().MakeTable(ctx))
 	})
 }
 

@@ -1,0 +1,168 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/otpd/otpd/database/sqldb"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/record"
+)
+
+const maxNote = 2000 // bytes
+
+func recordSubject() Subject {
+	return Subject{Title: "Records", Routes: []Route{
+		{
+			"GET", "/accounts/{account}/record", api.RoleModerator,
+			"The last login, operators' changes and their notes, newest first. Takes `after` and `limit`.",
+			(*Server).playerRecord,
+		},
+		{"POST", "/accounts/{account}/notes", api.RoleModerator, "Adds the note in `text`.", (*Server).addNote},
+	}}
+}
+
+// of returns the change, to be filed under an account.
+func (c Change) of(account do.ID) Change {
+	c.filing.Account = account
+	return c
+}
+
+// ofPlayer is of for a player who may have been named by a session.
+func (c Change) ofPlayer(p player, online api.SessionList) Change {
+	if p.id.IsZero() || len(online.Sessions) == 0 {
+		return c.of(p.id)
+	}
+	return c.of(playerOf(online.Sessions[0]))
+}
+
+// filingOf returns where a change of an object is filed.
+func (r *Request) filingOf(o *Snapshot) record.Filing {
+	c, _ := r.characterIn(o) // after an error it has no player
+	return record.Filing{Account: c.player, Class: o.Class.Name()}
+}
+
+// filingByID is filingOf for an object that has not been read. The change must not wait long for that.
+func (r *Request) filingByID(id do.ID) record.Filing {
+	ctx, cancel := context.WithTimeout(r.Context(), r.server.Patience)
+	defer cancel()
+	brief := *r
+	brief.Request = r.WithContext(ctx)
+
+	o, err := brief.Read(id)
+	if err != nil {
+		return record.Filing{}
+	}
+	return brief.filingOf(o)
+}
+
+// entries selects the account's entries in the audit log.
+func (a account) entries() record.Search {
+	return record.Search{Account: a.id, Name: a.Name, Created: a.Created}
+}
+
+// entriesOfTarget selects the entries of the account with a name or id, if there is one. The id of a deleted account
+// works, too. The audit log must be readable while accounts are not, so errors only narrow the search.
+func (r *Request) entriesOfTarget(target string) record.Search {
+	if target == "" {
+		return record.Search{}
+	}
+
+	ctx, cancel := context.WithTimeout(r.Context(), requestTime/3)
+	defer cancel()
+	if a, err := r.server.findAccount(ctx, target); err == nil {
+		return a.entries()
+	}
+
+	id, _ := do.ParseID(target) // zero for a name
+	return record.Search{Account: id}
+}
+
+func (s *Server) playerRecord(r *Request) (any, error) {
+	limit, err := r.Int("limit", usualPage, 1, maxPage)
+	if err != nil {
+		return nil, err
+	}
+	after := r.Param("after")
+	if _, err := do.ParseID(after); after != "" && err != nil {
+		return nil, Errorf(http.StatusBadRequest, "after: %.60q is not the next of an earlier page", after)
+	}
+	a, err := r.account(r.Param("account"))
+	if err != nil {
+		return nil, err
+	}
+
+	page := api.PlayerRecord{Account: api.AccountRef{ID: a.ID, Name: a.Name}}
+	page.LastLogin, err = s.Database.Records().LastLogin(r.Context(), a.id)
+	if err != nil {
+		return nil, err
+	}
+	page.Entries, page.Next, err = r.recordPage(a, after, limit)
+	return page, err
+}
+
+// recordPage merges an account's changes with its notes.
+func (r *Request) recordPage(a account, after string, limit int) (all []api.RecordEntry, next string, err error) {
+	schema, err := r.server.Schema(r.Context())
+	if err != nil {
+		return nil, "", err
+	}
+
+	filter := sqldb.AuditFilter{Player: a.entries(), Before: after, Limit: limit, Size: maxPageBytes}
+	filter.Player.OnlyChanges = true
+	changes, more, err := r.server.Database.Audit(r.Context(), filter)
+	if err != nil {
+		return nil, "", err
+	}
+	for _, e := range changes {
+		all = append(all, recordEntryOf(r.Operator.Role, schema, e))
+	}
+	if more {
+		next = changes[len(changes)-1].ID
+	}
+
+	notes, err := r.server.Database.Records().Notes(r.Context(), a.id, after, limit+1)
+	if err != nil {
+		return nil, "", err
+	}
+	for _, n := range notes {
+		if n.ID > next { // an older one may come after changes that were not read
+			all = append(all, api.RecordEntry{
+				ID: n.ID, Time: n.Time, Operator: n.Operator, Action: "note", Text: n.Text, Outcome: api.OutcomeDone,
+			})
+		}
+	}
+
+	slices.SortFunc(all, func(a, b api.RecordEntry) int { return strings.Compare(b.ID, a.ID) })
+	if len(all) > limit {
+		return all[:limit], all[limit-1].ID, nil
+	}
+	return all, next, nil
+}
+
+// addNote keeps the text out of the audit log, which outlasts the account.
+func (s *Server) addNote(r *Request) (any, error) {
+	var asked api.NewNote
+	if err := r.Decode(&asked); err != nil {
+		return nil, err
+	}
+	text := strings.TrimSpace(asked.Text)
+	if text == "" || len(text) > maxNote {
+		return nil, Errorf(http.StatusBadRequest, "a note has 1 to %d bytes", maxNote)
+	}
+	a, err := r.account(r.Param("account"))
+	if err != nil {
+		return nil, err
+	}
+
+	err = r.Audit(Change{Action: "account note", Target: a.Name}.of(a.id), func(*Change) error {
+		now := time.Now()
+		note := record.Note{ID: auditID(now).String(), Time: now, Operator: r.Operator.Name, Text: text}
+		return s.Database.Records().AddNote(r.Context(), a.id, note)
+	})
+	return api.AccountRef{ID: a.ID, Name: a.Name}, err
+}
