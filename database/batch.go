@@ -101,6 +101,9 @@ func (s *State) worked(b *wire.DBWorked, out *wire.Outbox) error {
 	case s.traces.work:
 		_ = s.fail(s.traces.finish(), b.Code, b.Text, out)
 		return nil
+	case s.sanctions.work:
+		_ = s.fail(s.sanctions.finish(), b.Code, b.Text, out)
+		return nil
 	case s.grids.work:
 		s.gridWorked(b, out)
 		return nil

@@ -14,6 +14,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/ledger"
+	"github.com/otpd/otpd/internal/sanctions"
 )
 
 // Memory is a Backend that keeps everything in memory, for simulations and tests. It passes the same suite as the others, has no
@@ -42,6 +43,8 @@ type memoryData struct {
 	outcomes map[do.ID]bool
 	grids    memoryGrids
 	entries  []ledger.Entry // in the order of their writes; never changed in place
+
+	sanctions sanctions.Rows // never changed in place
 }
 
 // memoryRow is one object.

@@ -94,8 +94,8 @@ func NewServer(d *messagedirector.Director, b Backend, cfg ServerConfig) (*Serve
 		return nil, err
 	}
 	s := &Server{cfg: cfg.withDefaults(), backend: b, part: d.Join("database"), state: state, changed: make(chan struct{}, 1)}
-	// Besides the batches, a reading of the schema record, a probe, a check and the work for a grid may be running.
-	room := state.cfg.Workers + state.cfg.laneWidth() + 4
+	// Besides the batches, a reading of the schema, a probe, a check and work for a grid and for sanctions may run.
+	room := state.cfg.Workers + state.cfg.laneWidth() + 5
 	s.jobs, s.outcomes = make(chan job, room), make(chan wire.Message, room)
 	s.counters.Store(&Counters{})
 	state.Start(&s.out)

@@ -26,7 +26,8 @@ type State struct {
 	lane  lane
 	grids gridQueue
 
-	traces traceQueue
+	traces    traceQueue
+	sanctions sanctionQueue
 
 	// What the backend works on.
 	works       uint32 // the last number given
@@ -125,6 +126,8 @@ func (s *State) Step(m wire.Message, out *wire.Outbox) error {
 		return s.grid(&m, b, out)
 	case *wire.DBTraces:
 		return s.askTraces(&m, b, out)
+	case *wire.DBSanctions:
+		return s.askSanctions(&m, b, out)
 	case *wire.SchemaGet:
 		return s.schemaGet(&m, out)
 	case *wire.SchemaSet:
@@ -135,12 +138,15 @@ func (s *State) Step(m wire.Message, out *wire.Outbox) error {
 		s.now = max(s.now, b.Unix)
 		s.startGrid()
 		s.startTraces()
+		s.startSanctions()
 		s.makeWork(out)
 	case *wire.DBWorked:
 		s.wentBack(b.Back, out)
 		return s.worked(b, out)
 	case *wire.DBTracesFound:
 		return s.tracesFound(&m, b, out)
+	case *wire.DBSanctionsAre:
+		return s.sanctionsAre(&m, b, out)
 	case *wire.DBSchemaIs:
 		s.wentBack(b.Back, out)
 		return s.schemaIs(b, out)
@@ -170,7 +176,7 @@ func (s *State) numbering() numbering { return numbering{s.log, s.now, s.schema,
 // Idle reports whether every request has its answer.
 func (s *State) Idle() bool {
 	waiting := len(s.queue.waiting) + s.lane.waiting + len(s.grids.waiting) + len(s.traces.waiting)
-	return waiting+len(s.batches)+len(s.offers) == 0
+	return waiting+len(s.sanctions.waiting)+len(s.batches)+len(s.offers) == 0
 }
 
 // Schema returns the cluster's schema, nil if there is none or it has not been read.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/sanctions"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -24,6 +25,7 @@ const (
 	WorkProbe                       // ask whether the database takes writes again
 	workGrid                        // compare and record the geometry of a grid
 	workTraces                      // read or erase what is stored of a player outside of the rows
+	workSanctions                   // read or change mutes and former logins
 )
 
 // Work is something that the backend has to do for a State.
@@ -45,6 +47,8 @@ type Work struct {
 
 	grid   *wire.DBGrid
 	traces *wire.DBTraces
+
+	sanctions *sanctions.Request
 }
 
 // Replacer is a Backend that can change its tables to fit any schema.
@@ -66,6 +70,8 @@ func (w *Work) Run(ctx context.Context, backend Backend) wire.Message {
 		return wire.Message{From: service, Body: w.probe(ctx, b)}
 	case workTraces:
 		return wire.Message{From: service, Body: w.runTraces(ctx, backend)}
+	case workSanctions:
+		return wire.Message{From: service, Body: w.runSanctions(ctx, backend)}
 	case workGrid:
 		return wire.Message{From: service, Body: w.runGrid(ctx, backend)}
 	default:

@@ -259,6 +259,8 @@ var messages = specs[Type, Body]{
 	of[SetBudget](),
 	of[Mute](),
 	of[Maintenance](),
+	of[DBSanctions](),
+	of[DBSanctionsAre](),
 	of[DBTraces](),
 	of[DBTracesFound](),
 	of[LeaveHook](),

@@ -20,7 +20,8 @@ const (
 		reason text NOT NULL)`
 )
 
-// The kinds of its rows. A row's id is its kind, and for some a space and the id of a player.
+// The kinds of its rows. A row's id is its kind, and for some a space and the id of a player. Package
+// internal/sanctions has more kinds.
 const (
 	versionRow     = "version" // its reason is a random text, which each change replaces
 	maintenanceRow = "maintenance"
@@ -67,7 +68,9 @@ func (b *Backend) Restrictions(ctx context.Context, known Restrictions) (Restric
 			return known, err
 		}
 
-		rows, err = tx.query(ctx, statement{sql: all})
+		enforced := fmt.Sprintf(" WHERE id IN ('%s', '%s') OR id LIKE '%s %%' OR id LIKE '%s %%'",
+			versionRow, maintenanceRow, staffRow, muteRow)
+		rows, err = tx.query(ctx, statement{sql: all + enforced})
 		return restrictionsOf(rows), err
 	})
 }
@@ -102,16 +105,24 @@ func restrictionsOf(rows []sqlRow) Restrictions {
 // SetMute, for otpd's own packages, stores the mute of a player, or removes it if terms is nil. It also removes the
 // mutes that have ended by now.
 func (b *Backend) SetMute(ctx context.Context, player do.ID, terms *Terms, now time.Time) error {
+	return b.restrict(ctx, b.removeEndedMutes(now), b.putRestriction(muteRow+" "+player.String(), terms))
+}
+
+func (b *Backend) removeEndedMutes(now time.Time) statement {
 	ended := builder{d: b.d}
 	ended.text("DELETE FROM %s WHERE id LIKE '%s %%' AND ends <> '' AND ends < %s",
 		restrictionName, muteRow, ended.param(timeText(now)))
-
-	return b.restrict(ctx, ended.statement(), b.putRestriction(muteRow+" "+player.String(), terms))
+	return ended.statement()
 }
 
 // EraseMute, for otpd's own packages, removes the mute of an account that is being deleted. It writes nothing if there
 // is none.
+// The notes on the account and its last login go with it.
 func (b *Backend) EraseMute(ctx context.Context, account do.ID) error {
+	if err := (records{b}).erase(ctx, account); err != nil {
+		return err
+	}
+
 	id := muteRow + " " + account.String()
 	rows, err := read(ctx, b, "look for a mute", func(tx transaction) ([]sqlRow, error) {
 		there, err := b.hasRestrictions(ctx, tx)

@@ -15,6 +15,7 @@ import (
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/accountrow"
 	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/sanctions"
 	"github.com/otpd/otpd/internal/when"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
@@ -28,8 +29,17 @@ func accountSubject() Subject {
 		{"GET", "/accounts/{account}/objects", api.RoleModerator, "The stored objects that belong to an account.", (*Server).accountObjects},
 		{"PUT", "/accounts/{account}/ban", api.RoleModerator, "Bans an account, and ends its sessions.", (*Server).ban},
 		{"DELETE", "/accounts/{account}/ban", api.RoleModerator, "Lifts a ban.", (*Server).unban},
+		{
+			"DELETE", "/accounts/{account}/ban/logins", api.RoleModerator,
+			"Frees the former logins of an account, even a deleted one, from its bans.", (*Server).freeLogins,
+		},
+		{"GET", "/bans", api.RoleViewer, "The bans in force. Takes `after` and `limit`.", (*Server).bans},
 		{"PATCH", "/accounts/{account}/roles", api.RoleDeveloper, "Gives and takes roles in the game.", (*Server).changeRoles},
 		{"PUT", "/accounts/{account}/password", api.RoleDeveloper, "Sets a password, and ends the account's tokens and sessions.", (*Server).setAccountPassword},
+		{
+			"PUT", "/accounts/{account}/name", api.RoleSupport,
+			"Renames an account. One with roles needs a developer.", (*Server).renameAccount,
+		},
 		{"GET", "/accounts/{account}/export", api.RoleDeveloper, "An account and its belongings, without secrets.", (*Server).exportAccount},
 		{"DELETE", "/accounts/{account}", api.RoleDeveloper, "Deletes an account and its belongings. With `dry_run=true` it only lists them.", (*Server).deleteAccount},
 		{
@@ -62,6 +72,12 @@ func (r *Request) callAccounts(dog do.ID, class *do.Class, name string, args []b
 	if f.Type.Check(args) != nil { // its text may quote a password
 		return nil, Errorf(http.StatusBadRequest, "the request does not fit %s.%s, which takes %s", class, name, f.Type)
 	}
+	if r.callTime > 0 {
+		longer := *f
+		longer.Timeout = r.callTime
+		f = &longer
+	}
+
 	result, err := r.Bus().Call(r.Context(), do.UberDOG(dog), f, args)
 	refusal, _ := errors.AsType[*wire.Error](err)
 	switch {
@@ -94,7 +110,7 @@ func (a account) shownTo(role api.Role) api.Account {
 }
 
 func (s *Server) showAccount(r *Request) (any, error) {
-	a, err := r.account(r.Param("account"))
+	a, err := r.accountToShow(r.Param("account"))
 	if err != nil {
 		return nil, err
 	}
@@ -166,7 +182,8 @@ func (s *Server) changeAccount(r *Request, action string, asked any, part func(a
 		return nil, err
 	}
 	var unread error // the change is done all the same
-	err = r.Audit(Change{Action: "account " + action, Target: a.Name, Old: part(a.Account), New: asked}, func(c *Change) error {
+	change := Change{Action: "account " + action, Target: a.Name, Old: part(a.Account), New: asked}
+	err = r.Audit(change.of(a.id), func(c *Change) error {
 		if err := apply(a); err != nil {
 			return err
 		}
@@ -217,6 +234,10 @@ func (s *Server) ban(r *Request) (any, error) {
 		return nil, Errorf(http.StatusBadRequest, "a ban needs a reason of 1 to %d bytes, which the player is told", maxReason)
 	}
 	return s.changeAccount(r, "ban", ban, banOf, func(a account) error {
+		if err := r.checkShortening(a.Name, "banned", a.Ban, sanctions.End(s.Director.Now(), term)); err != nil {
+			return err
+		}
+
 		args := fields.AppendString(fields.AppendString(fields.AppendArrayHeader(nil, 3), a.key), ban.Reason)
 		_, err := s.callAuth(r, "Ban", fields.AppendInt(args, int64(term)))
 		return err
@@ -324,8 +345,11 @@ func (s *Server) createAccount(r *Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = r.Audit(Change{Action: "account create", Target: name, New: n.Roles}, func(*Change) error {
+	err = r.Audit(Change{Action: "account create", Target: name, New: n.Roles}, func(c *Change) error {
 		_, err := s.callAuth(r, "CreateAccount", appendStrings(append(fields.AppendArrayHeader(nil, 2), login...), n.Roles))
+		if err == nil {
+			c.filing.Account = r.entriesOfTarget(name).Account
+		}
 		return err
 	})
 	if err != nil {

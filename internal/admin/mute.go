@@ -12,14 +12,6 @@ import (
 	"github.com/otpd/otpd/internal/admin/api"
 )
 
-// muteText returns what a muted player is told.
-func muteText(terms sqldb.Terms) string {
-	if terms.Until.IsZero() {
-		return "you are muted: " + terms.Reason
-	}
-	return "you are muted until " + terms.Until.UTC().Format("2006-01-02 15:04:05 MST") + ": " + terms.Reason
-}
-
 func showMute(terms sqldb.Terms) *api.Mute {
 	mute := &api.Mute{Reason: terms.Reason}
 	if !terms.Until.IsZero() {
@@ -109,10 +101,15 @@ func (s *Server) setMute(r *Request, action string, terms *sqldb.Terms) (any, er
 		muted.Mute = showMute(*terms)
 	}
 
-	change := Change{Action: action, Target: p.name, Old: old, New: muted.Mute}
+	change := Change{Action: action, Target: p.name, Old: old, New: muted.Mute}.of(p.id)
 	muted.Silent, err = r.restrict(change, func(ctx context.Context) error {
 		if terms == nil && old == nil {
 			return Errorf(http.StatusConflict, "%s is not muted", p.name)
+		}
+		if terms != nil {
+			if err := r.checkShortening(p.name, "muted", (*api.Ban)(old), terms.Until); err != nil {
+				return err
+			}
 		}
 		return s.Database.SetMute(ctx, p.id, terms, s.Director.Now())
 	})

@@ -11,12 +11,14 @@ import (
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/sanctions"
 	"github.com/otpd/otpd/internal/sleep"
 	"github.com/otpd/otpd/wire"
 )
 
 // Mutes and maintenance are stored in the database, and enforced by the agents. A daemon reads them before its agents
-// start, when the daemon that has changed them says so, and at intervals, in case that word was lost.
+// start, when the daemon that has changed them says so, and at intervals, in case that word was lost. A game's
+// mutes arrive only by the interval.
 
 // followEvery is that interval.
 const followEvery = 5 * time.Second
@@ -28,6 +30,7 @@ func restrictionSubject() Subject {
 			"Keeps a player from sending `chat` fields. Takes `reason` and `for`.", (*Server).mute,
 		},
 		{"DELETE", "/accounts/{account}/mute", api.RoleModerator, "Lifts a mute.", (*Server).unmute},
+		{"GET", "/mutes", api.RoleViewer, "The mutes in force. Takes `after` and `limit`.", (*Server).mutes},
 		{"GET", "/maintenance", api.RoleViewer, "Whether only staff may play, and why.", (*Server).maintenance},
 		{
 			"PUT", "/maintenance", api.RoleDeveloper,
@@ -50,13 +53,15 @@ func (s *Server) ownRestrictions(ctx context.Context, _ api.Role, _ struct{}) (s
 	return struct{}{}, s.refreshRestrictions(ctx)
 }
 
-// FollowRestrictions keeps the agents up to date until ctx ends.
+// FollowRestrictions keeps the agents up to date, and removes the ended bans of deleted accounts, until ctx ends.
 func (s *Server) FollowRestrictions(ctx context.Context) {
+	var sweep banSweep
 	for {
 		attempt, cancel := context.WithTimeout(ctx, requestTime)
 		if err := s.refreshRestrictions(attempt); err != nil { // other parts report an outage of the database
 			s.Log.Debug("mutes and maintenance stay as they are", "err", err)
 		}
+		sweep.advance(attempt, s)
 		cancel()
 
 		if !sleep.For(ctx, followEvery) {
@@ -118,12 +123,12 @@ func Orders(from, to sqldb.Restrictions, now time.Time) []wire.Body {
 		}
 		changed[player] = &wire.Mute{Player: player}
 		if lasts(old, now) {
-			changed[player].Text = "you are no longer muted"
+			changed[player].Text = sanctions.UnmuteText
 		}
 	}
 	for player, terms := range to.Mutes {
 		if old, had := from.Mutes[player]; !had || old.Reason != terms.Reason || !old.Until.Equal(terms.Until) {
-			changed[player] = &wire.Mute{Player: player, Until: endOf(terms), Text: muteText(terms)}
+			changed[player] = &wire.Mute{Player: player, Until: endOf(terms), Text: sanctions.Terms(terms).MuteText()}
 		}
 	}
 

@@ -158,7 +158,12 @@ func (c *Cluster) addDatabase(partitions uint16) error {
 				if c.cfg.Postpone != nil && c.cfg.Postpone(c.later(w)) {
 					continue
 				}
-				_ = s.Step(w.Run(context.Background(), c.cfg.Backend), out)
+
+				outcome := w.Run(context.Background(), c.cfg.Backend)
+				for _, order := range muteOrders(outcome) {
+					out.Send(order.To, order.From, order.Body)
+				}
+				_ = s.Step(outcome, out)
 			}
 		}
 	})
@@ -172,7 +177,7 @@ func (c *Cluster) later(w database.Work) func() (answer func()) {
 
 		return func() {
 			role := c.Part("database")
-			c.Route(role, role.step(outcome))
+			c.Route(role, append(muteOrders(outcome), role.step(outcome)...))
 		}
 	}
 }

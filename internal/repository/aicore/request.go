@@ -34,6 +34,9 @@ func (a *AI) Request(ctx context.Context, what string, to do.Channel, body func(
 	}
 }
 
+// sanctionsProtocol is the first bus protocol with DBSanctions.
+const sanctionsProtocol = 5
+
 func (a *AI) requestOnce(ctx context.Context, what string, to do.Channel, body func(context uint32) wire.Body) (wire.Body, error) {
 	if a.failure != nil {
 		return nil, a.failure
@@ -42,6 +45,9 @@ func (a *AI) requestOnce(ctx context.Context, what string, to do.Channel, body f
 	h, noHandler := a.Scheduler.Handler() // the request may leave later, while another one runs
 	x, err := a.SendRequest(ctx, what, to, a.Deadline(ctx), func(c uint32) (query bool, _ error) {
 		b := a.forDaemon(body(c))
+		if _, ok := b.(*wire.DBSanctions); ok && !a.Shards.Since(sanctionsProtocol) {
+			return false, &wire.Error{Code: wire.CodeNoField, Text: "the daemon is too old for this: upgrade it"}
+		}
 		if noHandler == nil {
 			h.NoteRequest(b)
 			h.Credit(b)

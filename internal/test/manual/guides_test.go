@@ -93,6 +93,15 @@ var _ = func(ctx context.Context, repo *ai.Repository, name string) error {
 	return err
 }
 
+var _ = func(ctx context.Context, repo *ai.Repository, account do.ID) error {
+	if err := accounts.Mute(ctx, repo, account, "flooding the chat", 10*time.Minute); err != nil {
+		return err
+	}
+	muted, err := accounts.Muted(ctx, repo, account) // or several accounts
+	_ = muted
+	return err
+}
+
 type Cottage struct {
 	do.Object `do:"persistent,onmap"`
 	Account   do.ID `do:"required,db,index"`

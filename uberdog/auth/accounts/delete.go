@@ -13,7 +13,7 @@ import (
 )
 
 func (u *AuthUD) deleteAccount(ctx context.Context, a *account) error {
-	known, _, err := u.newestBelongings(ctx, a)
+	known, recent, err := u.newestBelongings(ctx, a)
 	if err != nil { // before anything changes
 		return err
 	}
@@ -31,7 +31,15 @@ func (u *AuthUD) deleteAccount(ctx context.Context, a *account) error {
 	}
 
 	u.endObjects(ctx, known.listed)
+	if recent { // this can take minutes, during which a list of the belongings would get stale
+		if err := u.world(ctx).EraseTraces(a.id, nil); err != nil {
+			return err
+		}
+	}
 	if err := u.deleteBelongings(ctx, a); err != nil {
+		return err
+	}
+	if err := u.eraseSanctions(ctx, a); err != nil {
 		return err
 	}
 	return u.repo.DeleteDisk(ctx, a.id)
@@ -113,15 +121,30 @@ func removeMessages(w *belongings.World, account do.ID, before []*belongings.Row
 // has filled or bought since the set was read. The caller has to look again.
 func (u *AuthUD) deleteListed(ctx context.Context, set *belongings.Set, ids []do.ID, deleted map[do.ID]bool) error {
 	containers := u.world(ctx).Containers(set)
+	batches := batcher{u.world(ctx), set.Childless()}
+	rows := set.ByID()
 
-	for _, id := range slices.Backward(ids) {
+	for i, id := range slices.Backward(ids) {
+		if !deleted[id] {
+			for _, id := range batches.deleteLast(ids[:i+1]) {
+				deleted[id] = true
+			}
+		}
+		if deleted[id] {
+			continue
+		}
+
 		var err error
 		if containers[id] != nil {
 			err = u.deleteContainer(ctx, id, containers)
-			if belongings.IsStale(err) {
-				return u.sleep(ctx, firstLook)
-			}
 		} else {
+			err = u.world(ctx).CheckOwner(rows[id])
+		}
+		if belongings.IsStale(err) {
+			return u.sleep(ctx, firstLook)
+		}
+
+		if err == nil && containers[id] == nil {
 			err = u.deleteObject(ctx, id)
 		}
 		if err != nil {

@@ -93,6 +93,9 @@ func (u *AuthUD) expireGuest(ctx context.Context, a *account) error {
 	if err != nil || keep {
 		return err
 	}
+	if err := u.keepBan(ctx, a); err != nil {
+		return err
+	}
 
 	// This write fails if anything has happened to the account since it was read, and ends its chance to return.
 	a.roles = distinct(append(a.roles, auth.RoleBanned))

@@ -110,6 +110,10 @@ func (u *loginsUD) OnLink(ctx context.Context, r auth.LinkRequest) (auth.LoginLi
 		if u.cfg.Conflict == nil || other.identity().Has(auth.RoleBanned) { // a move would evade the ban
 			return false, nil
 		}
+		if mute, err := s.muteOf(ctx, other); err != nil || mute != nil {
+			return false, err
+		}
+
 		conflict := Conflict{Login: who, Account: a.identity(), Other: other.identity(), Choice: r.Choice}
 		return u.cfg.Conflict(ctx, conflict)
 	})
@@ -123,6 +127,9 @@ func (u *loginsUD) OnAttach(ctx context.Context, c auth.LoginChange) (auth.Login
 
 	a, err := u.managedAccount(ctx, c)
 	if err != nil {
+		return auth.LoginList{}, err
+	}
+	if err := u.accounts.checkIssuer(ctx, c.Issuer); err != nil {
 		return auth.LoginList{}, err
 	}
 
@@ -152,6 +159,9 @@ func (u *loginsUD) link(ctx context.Context, a *account, who Subject, mayMove mo
 
 		var from do.ID
 		if other == nil {
+			if err := u.accounts.checkFormerOwners(ctx, who, a.id); err != nil {
+				return auth.LoginList{}, err
+			}
 			row.ID, err = u.rows.add(ctx, who, a)
 		} else {
 			move, refusal := mayMove(other)
@@ -210,7 +220,12 @@ func (u *loginsUD) OnUnlink(ctx context.Context, r auth.UnlinkRequest) (auth.Log
 		if last && !hasGuestToken {
 			return refused(wire.CodeDenied, "this is the account's last login: add another one first")
 		}
-		return nil
+
+		mute, err := u.accounts.muteOf(ctx, a)
+		if mute != nil { // the login could begin a new account
+			return refused(wire.CodeDenied, mute.MuteText())
+		}
+		return err
 	})
 	if err != nil {
 		return auth.LoginList{}, err

@@ -10,6 +10,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/accountrow"
+	"github.com/otpd/otpd/internal/sanctions"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
 )
@@ -170,6 +171,11 @@ func (l *loginRows) unlink(ctx context.Context, row loginRow, from *account) err
 
 // release prepares an account for the loss of a login.
 func (l *loginRows) release(ctx context.Context, row loginRow, a *account) error {
+	former := sanctions.Request{Op: sanctions.Remember, Account: a.id, Logins: []string{row.Object.Key}}
+	if _, err := l.accounts.sanctions(ctx, former); err != nil {
+		return err
+	}
+
 	return l.accounts.update(ctx, a, func() error {
 		if a.name == row.Object.Key {
 			a.name = "~" + accountrow.Digest(a.id.String())
@@ -185,33 +191,39 @@ func (l *loginRows) remove(ctx context.Context, row loginRow) error {
 	return l.repo.Transact(ctx, func() error { return ai.Remove(l.repo, row) }, &row.Object.Object)
 }
 
-// ownerOfLogin returns the account of a login whose row has a value in a field, or zero. It goes by the cluster's
+// findLogins returns the rows of logins that have a value in a field, and their class. It goes by the cluster's
 // schema, since another process may link logins although this one does not know their class.
-func (u *AuthUD) ownerOfLogin(ctx context.Context, field string, value []byte) (do.ID, error) {
+func (u *AuthUD) findLogins(ctx context.Context, field string, value []byte) ([]wire.DBObject, *do.Class, error) {
 	schema := u.repo.Schema()
 	class := schema.Class("AccountLogin")
 	if schema.Class("Logins") == nil || class == nil || class.AccountField() == nil || class.FieldByName(field) == nil {
-		return do.ID{}, nil
+		return nil, nil, nil
 	}
 
 	answer, err := u.repo.Request(ctx, do.Control(do.RoleDatabase), func(c uint32) wire.Body {
 		return &wire.DBFind{Context: c, Class: class.Number(), Field: class.FieldByName(field).Number, Value: value}
 	})
 	if err != nil {
-		return do.ID{}, err
+		return nil, nil, err
 	}
 	found, ok := answer.(*wire.DBFound)
 	if !ok {
-		return do.ID{}, fmt.Errorf("find a login: unexpected %s", answer.Type())
+		return nil, nil, fmt.Errorf("find a login: unexpected %s", answer.Type())
 	}
-	if len(found.Objects) == 0 {
-		return do.ID{}, nil
+	return found.Objects, class, nil
+}
+
+// ownerOfLogin returns the account of a login whose row has a value in a field, or zero.
+func (u *AuthUD) ownerOfLogin(ctx context.Context, field string, value []byte) (do.ID, error) {
+	rows, class, err := u.findLogins(ctx, field, value)
+	if len(rows) == 0 {
+		return do.ID{}, err
 	}
 
-	stored, _ := found.Objects[0].Fields.Get(class.AccountField().Number)
+	stored, _ := rows[0].Fields.Get(class.AccountField().Number)
 	id, _, err := fields.ReadBin(stored)
 	if err != nil || len(id) != len(do.ID{}) {
-		return do.ID{}, fmt.Errorf("the login %s has no account", found.Objects[0].DO)
+		return do.ID{}, fmt.Errorf("the login %s has no account", rows[0].DO)
 	}
 	return do.ID(id), nil
 }

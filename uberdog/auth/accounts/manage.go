@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/accountrow"
+	"github.com/otpd/otpd/internal/sanctions"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
 )
@@ -103,6 +104,12 @@ func (s *service) OnBan(ctx context.Context, b auth.BanRequest) (auth.Identity, 
 // impose stores a ban before it ends the sessions. A login that is under way either finds the ban, or has become the holder and is ended.
 func (s *service) impose(ctx context.Context, a *account, ban accountrow.Ban) error {
 	err := s.update(ctx, a, func() error {
+		if ban.Reason == accountrow.BeingDeleted {
+			if err := s.keepBan(ctx, a); err != nil {
+				return err
+			}
+		}
+
 		a.roles, a.ban = distinct(append(slices.Clip(a.roles), auth.RoleBanned)), ban
 		return nil
 	})
@@ -120,6 +127,12 @@ func (s *service) OnUnban(ctx context.Context, name string) (auth.Identity, erro
 	if err != nil {
 		return auth.Identity{}, err
 	}
+
+	// An account has a kept ban if its deletion was not finished, or was undone by a restore.
+	if _, err := s.sanctions(ctx, sanctions.Request{Op: sanctions.Unban, Account: a.id}); err != nil {
+		return auth.Identity{}, fmt.Errorf("accounts: unban %s: %w", a.id, err)
+	}
+
 	err = s.update(ctx, a, func() error {
 		a.roles = slices.DeleteFunc(slices.Clone(a.roles), func(r string) bool { return r == auth.RoleBanned })
 		return nil

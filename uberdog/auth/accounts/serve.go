@@ -14,6 +14,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/sanctions"
 	"github.com/otpd/otpd/uberdog"
 	"github.com/otpd/otpd/uberdog/auth"
 )
@@ -145,6 +146,8 @@ func Serve(r *ai.Repository, cfg Config) (*AuthUD, error) {
 	u := &AuthUD{service: s, repo: r}
 	s.store, s.sessions = &accountRows{r}, &clusterSessions{r}
 	s.linkedTo = u.followLink
+	s.linkedKeys = u.keysOfLogins
+	s.sanctions = u.sanctionsIfStored
 	s.locks.wait = r.Elsewhere
 	s.now, s.caller, s.offload, s.sleep = r.Now, uberdog.CallerOf, r.Offload, r.Sleep
 	s.afterAnswer = func(fn func(context.Context)) {
@@ -198,6 +201,8 @@ func newService(cfg Config) (*service, error) {
 		newGuests:   newLimiter(cfg.AddressBurst, cfg.AddressInterval),
 		afterAnswer: func(fn func(context.Context)) { fn(context.Background()) },
 		linkedTo:    func(context.Context, Subject) (*account, error) { return nil, nil },
+		linkedKeys:  func(context.Context, do.ID) ([]string, error) { return nil, nil },
+		sanctions:   func(context.Context, sanctions.Request) ([]sanctions.Entry, error) { return nil, nil },
 	}, nil
 }
 

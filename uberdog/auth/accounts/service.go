@@ -11,6 +11,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/accountrow"
+	"github.com/otpd/otpd/internal/sanctions"
 	"github.com/otpd/otpd/uberdog"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
@@ -116,6 +117,10 @@ type service struct {
 	afterAnswer func(fn func(ctx context.Context))
 	// linkedTo returns the account that another process has linked a login to, or nil. It is used without logins.
 	linkedTo func(ctx context.Context, who Subject) (*account, error)
+	// linkedKeys returns the keys of the logins that any process has linked to an account.
+	linkedKeys func(ctx context.Context, account do.ID) ([]string, error)
+	// sanctions reads or changes mutes and former logins.
+	sanctions func(ctx context.Context, request sanctions.Request) ([]sanctions.Entry, error)
 }
 
 // refused makes an error whose text the client sees.

@@ -438,6 +438,7 @@ func (s *service) authenticate(ctx context.Context, session do.Channel, t auth.T
 		return Subject{}, refused(wire.CodeAway, "the login provider is unavailable, try again")
 	}
 
+	s.authenticating.noteSubject(who)
 	if who.Issuer == t.Issuer {
 		s.authenticating.learn(t.Issuer)
 	}
@@ -453,6 +454,10 @@ func (s *service) accountNamedBy(ctx context.Context, who Subject) (*account, er
 		if !errors.Is(err, wire.CodeNoObject) {
 			return a, err
 		}
+		if err := s.checkFormerOwners(ctx, who, do.ID{}); err != nil {
+			return nil, err
+		}
+
 		a = &account{name: name, created: s.stamp(), label: cut(who.Issuer+"/"+who.Name, 255)}
 		err = s.store.create(ctx, a)
 		if err == nil {

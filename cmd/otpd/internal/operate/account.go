@@ -21,6 +21,8 @@ type accountCmd struct {
 	List     accountListCmd     `cmd:"" help:"List accounts by name."`
 	Show     accountShowCmd     `cmd:"" help:"Show an account."`
 	Objects  accountObjectsCmd  `cmd:"" help:"List the stored objects that belong to an account, such as its avatar."`
+	Record   accountRecordCmd   `cmd:"" help:"Show a player's last login, sanctions, gifts, restores and notes."`
+	Note     accountNoteCmd     `cmd:"" help:"Add a note to a player's record."`
 	Create   accountCreateCmd   `cmd:"" help:"Create an account, such as the first admin. The password is read from the terminal or from standard input."`
 	Ban      accountBanCmd      `cmd:"" help:"Keep an account from logging in, and end its sessions."`
 	Unban    accountUnbanCmd    `cmd:"" help:"Lift a ban."`
@@ -28,6 +30,7 @@ type accountCmd struct {
 	Unmute   accountUnmuteCmd   `cmd:"" help:"Lift a mute."`
 	Roles    accountRolesCmd    `cmd:"" help:"Give and take roles in the game."`
 	Password accountPasswordCmd `cmd:"" help:"Set a password, and end the account's tokens and sessions. It is read from the terminal or from standard input."`
+	Rename   accountRenameCmd   `cmd:"" help:"Change the name by which a player logs in."`
 	Reset    accountResetCmd    `cmd:"" help:"Print a code with which the player can set a new password, once."`
 	Link     accountLinkCmd     `cmd:"" help:"Add an external login to an account."`
 	Unlink   accountUnlinkCmd   `cmd:"" help:"Remove an external login, and end the account's tokens and sessions."`
@@ -77,9 +80,15 @@ type accountListCmd struct {
 	Search string `arg:"" optional:"" help:"A part of the name of an account or of its character."`
 	Limit  int    `default:"100" help:"List at most so many, up to 1000."`
 	After  string `placeholder:"KEY" help:"Continue where an earlier list ended."`
+	Banned bool   `xor:"sanction" help:"List the bans in force, also those that outlast a deleted account."`
+	Muted  bool   `xor:"sanction" help:"List the mutes in force."`
 }
 
 func (c *accountListCmd) Run() error {
+	if c.Banned || c.Muted {
+		return c.listSanctions()
+	}
+
 	list, err := c.search()
 	if err != nil {
 		return err
@@ -145,22 +154,12 @@ func (c *accountCreateCmd) Run() error {
 	return show(&c.Flags, request{http.MethodPost, "/accounts", body}, func(p *Printer, a api.Account) { p.Linef("created %s with the id %s", a.Name, a.ID) })
 }
 
-type accountBanCmd struct {
-	oneAccount
-	Reason string `arg:"" help:"Why. The player is told."`
-	For    string `required:"" placeholder:"DURATION" help:"How long: 30m, 12h, 7d or forever."`
-}
+type accountBanCmd struct{ sanctionCmd }
 
 func (c *accountBanCmd) Run() error {
-	return show(&c.Flags, c.request(http.MethodPut, api.NewBan{Reason: c.Reason, For: c.For}, "ban"), func(p *Printer, a api.Account) {
+	return show(&c.Flags, c.impose("ban", api.NewBan{Reason: c.Reason, For: c.For}), func(p *Printer, a api.Account) {
 		p.Linef("banned %s %s", a.Name, banText(a.Ban))
 	})
-}
-
-type accountUnbanCmd struct{ oneAccount }
-
-func (c *accountUnbanCmd) Run() error {
-	return show(&c.Flags, c.request(http.MethodDelete, nil, "ban"), func(p *Printer, a api.Account) { p.Linef("%s may log in again", a.Name) })
 }
 
 type accountRolesCmd struct {

@@ -6,7 +6,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 	"strconv"
 
 	"github.com/otpd/otpd/internal/accountrow"
@@ -41,7 +43,16 @@ type accountExportCmd struct {
 }
 
 func (c *accountExportCmd) Run() error {
-	export, err := c.export()
+	if c.From == "" {
+		if len(c.Links) > 0 {
+			return usageError("--include needs --from: a running game says itself what belongs to a player")
+		}
+		r := c.request(http.MethodGet, nil, "export")
+		r.path += "?stored=true"
+		return c.With(func(ctx context.Context, d *Client) error { return d.printExport(ctx, r, !c.JSON) })
+	}
+
+	export, err := c.fromBackup()
 	if err != nil {
 		return err
 	}
@@ -56,16 +67,7 @@ func (c *accountExportCmd) Run() error {
 	return err
 }
 
-func (c *accountExportCmd) export() (any, error) {
-	if c.From == "" {
-		if len(c.Links) > 0 {
-			return nil, usageError("--include needs --from: a running game says itself what belongs to a player")
-		}
-		r := c.request(http.MethodGet, nil, "export")
-		r.path += "?stored=true"
-		return ask[json.RawMessage](&c.Flags, patient(r))
-	}
-
+func (c *accountExportCmd) fromBackup() (any, error) {
 	address, err := backupAddress(c.From)
 	if err != nil {
 		return nil, err
@@ -83,8 +85,13 @@ type accountDeleteCmd struct {
 
 func (c *accountDeleteCmd) Run() error {
 	r := c.request(http.MethodDelete, nil)
-	r.path += "?dry_run=" + strconv.FormatBool(!c.Yes)
-	if err := show(&c.Flags, patient(r), printDeletion); err != nil || c.Yes {
+	r.path += "?progress=true&dry_run=" + strconv.FormatBool(!c.Yes)
+	deletion, err := requestDeletion(&c.Flags, patient(r))
+	if err != nil {
+		return err
+	}
+
+	if err := c.Print(deletion, func(p *Printer) { printDeletion(p, deletion) }); err != nil || c.Yes {
 		return err
 	}
 	return errors.New("nothing was deleted: add --yes, and only a backup or an export can bring it back")
@@ -97,7 +104,8 @@ func printDeletion(p *Printer, d api.AccountDeletion) {
 		p.Linef("  %s", seenText(o))
 	}
 	if ban := d.Account.Ban; ban != nil && ban.Reason != accountrow.BeingDeleted {
-		p.Linef("the account is banned, and its ban ends with it: the player can make a new one")
+		p.Linef("the account is banned, and its ban ends with it, except for the external logins that it has " +
+			"or had: see otpd account list --banned")
 	}
 
 	spared := p.Section("MOVED OUT AND KEPT", "BELONGS TO", "GOES TO")
@@ -123,6 +131,7 @@ func printDeletion(p *Printer, d api.AccountDeletion) {
 	for _, why := range d.Unsearched {
 		p.Linef("more rows may point to the player in %s", why)
 	}
+	printKeptTexts(p, d.KeptTexts)
 }
 
 type accountRestoreCmd struct {
@@ -150,17 +159,22 @@ func (c *accountRestoreCmd) Run() error {
 		}}, err
 	})
 
-	r, err := ask[api.Restoration](&c.Flags, patient(c.request(http.MethodPost, body, "restore")))
+	return runRestore(&c.Flags, c.request(http.MethodPost, body, "restore"), c.Force)
+}
+
+// runRestore prints the answer to a restore, and fails after a preview.
+func runRestore(f *Flags, asked request, force bool) error {
+	r, err := ask[api.Restoration](f, patient(asked))
 	if err != nil {
 		return err
 	}
 
-	switch err := c.Print(r, func(p *Printer) { printRestoration(p, &r) }); {
+	switch err := f.Print(r, func(p *Printer) { printRestoration(p, &r) }); {
 	case err != nil || r.Restored:
 		return err
 	case len(r.Obstacles) > 0:
 		return errors.New("nothing was restored: deal with the obstacles, and add --yes")
-	case len(r.Warnings) > 0 && !c.Force:
+	case len(r.Warnings) > 0 && !force:
 		return errors.New("nothing was restored: read the warnings, and add --force --yes")
 	}
 	return errors.New("nothing was restored: add --yes")
@@ -178,7 +192,7 @@ func (c *accountRestoreCmd) source(ctx context.Context, d *Client) (export api.A
 		return readExport(c.From)
 	}
 
-	export, err = exportFromBackup(ctx, address, c.Account, (*belongings.World).FindAccount, c.Links, true)
+	export, err = exportFromBackup(ctx, address, c.Account, (*belongings.World).FindSoleAccount, c.Links, true)
 	if !errors.Is(err, errNotInBackup) {
 		return export, err
 	}
@@ -205,13 +219,17 @@ var fateHints = []struct {
 	text string
 }{
 	{api.FateElsewhere, "what is elsewhere stays there: --reclaim takes it back"},
-	{api.FateNewer, "the player keeps what is newer than the source: --remove-newer deletes it"},
+	{api.FateNewer, "what is newer than the source stays: --remove-newer deletes it"},
 }
 
 func printRestoration(p *Printer, r *api.Restoration) {
 	verb := map[bool]string{true: "restored", false: "would restore"}[r.Restored]
 	which := map[bool]string{true: "deleted account", false: "account"}[r.Deleted]
-	p.Linef("%s the %s %s (%s), with %s unchanged", verb, which, r.Name, r.ID, counted(r.Same, "object"))
+	if r.ID == "" {
+		p.Linef("%s things: %s", verb, countFates(r))
+	} else {
+		p.Linef("%s the %s %s (%s), with %s unchanged", verb, which, r.Name, r.ID, counted(r.Same, "object"))
+	}
 
 	fates := map[api.Fate]bool{}
 	for _, o := range r.Objects {
@@ -223,11 +241,7 @@ func printRestoration(p *Printer, r *api.Restoration) {
 		p.Linef("  %-9s  %s", o.Fate, line)
 
 		for _, change := range o.Changes {
-			value := shorten(cmp.Or(string(change.New), "null"))
-			if o.Fate != api.FateCreated {
-				value = shorten(cmp.Or(string(change.Old), "null")) + " -> " + value
-			}
-			p.Linef("%15s%s: %s", "", change.Field, value)
+			printRestoredValue(p, o.Fate, change)
 		}
 	}
 
@@ -247,7 +261,9 @@ func printRestoration(p *Printer, r *api.Restoration) {
 	}
 
 	p.Linef("")
-	p.Linef("logins: %s", r.Logins)
+	if r.Logins != "" {
+		p.Linef("logins: %s", r.Logins)
+	}
 	for _, hint := range fateHints {
 		if fates[hint.fate] {
 			p.Linef("note: %s", hint.text)
@@ -257,5 +273,33 @@ func printRestoration(p *Printer, r *api.Restoration) {
 		for _, text := range texts {
 			p.Linef("%s: %s", []string{"note", "warning", "obstacle"}[i], text)
 		}
+	}
+}
+
+// countFates says how many objects have each fate.
+func countFates(r *api.Restoration) (text string) {
+	counts := map[api.Fate]int{}
+	for _, o := range r.Objects {
+		counts[o.Fate]++
+	}
+	for _, fate := range slices.Sorted(maps.Keys(counts)) {
+		text += fmt.Sprintf("%d %s, ", counts[fate], fate)
+	}
+	return fmt.Sprintf("%s%d unchanged", text, r.Same)
+}
+
+// printRestoredValue prints a line for each entry. It shortens nothing, since the operator decides by what it shows.
+func printRestoredValue(p *Printer, fate api.Fate, change api.RestoredValue) {
+	entries := change.Entries
+	if len(entries) == 0 {
+		entries = []api.RestoredEntry{{Path: change.Field, Old: change.Old, New: change.New}}
+	}
+
+	for _, e := range entries {
+		value := cmp.Or(string(e.New), "null")
+		if fate != api.FateCreated {
+			value = cmp.Or(string(e.Old), "null") + " -> " + value
+		}
+		p.Linef("%15s%s: %s", "", e.Path, value)
 	}
 }

@@ -12,14 +12,10 @@ import (
 // muteText returns the end and the reason of a mute, which may be nil.
 func muteText(m *api.Mute) string { return banText((*api.Ban)(m)) }
 
-type accountMuteCmd struct {
-	oneAccount
-	Reason string `arg:"" help:"Why. The player is told."`
-	For    string `required:"" placeholder:"DURATION" help:"How long: 30m, 12h, 7d or forever."`
-}
+type accountMuteCmd struct{ sanctionCmd }
 
 func (c *accountMuteCmd) Run() error {
-	r := c.request(http.MethodPut, api.NewMute{Reason: c.Reason, For: c.For}, "mute")
+	r := c.impose("mute", api.NewMute{Reason: c.Reason, For: c.For})
 	return show(&c.Flags, r, func(p *Printer, m api.Muted) { p.Linef("muted %s %s", m.Name, muteText(m.Mute)) })
 }
 

@@ -58,16 +58,21 @@ async function request(method, path, query, body, patience = timeout) {
     throw new Refusal(0, method === 'GET' ? 'The daemon does not answer.' : 'The daemon did not answer, so the outcome is unknown. The audit log will show it.')
   }
   awaySince.set(0)
+  answeredAt = Date.parse(answer.headers.get('Date') ?? '') || answeredAt
   if (answer.ok) return text ? JSON.parse(text) : undefined
   if (answer.status === 401 && token === localStorage.getItem(tokenKey)) operator.set(null)
   throw new Refusal(answer.status, fromDaemon ? JSON.parse(text).error : `${answer.status}: ${text.slice(0, 200)}`)
 }
 
+/** The time of the last answer by the daemon's clock, in ms. */
+export let answeredAt = 0
+
 /** @type {(path: string, query?: Query) => Promise<any>} */
 const get = (path, query = {}) => request('GET', path, query)
 
-/** @type {(method: string, path: string, body?: unknown) => Promise<any>} */
-const change = (method, path, body) => request(method, path, {}, body).finally(() => changes.set(changes.value + 1))
+/** @type {(method: string, path: string, body?: unknown, query?: Query) => Promise<any>} */
+const change = (method, path, body, query = {}) =>
+  request(method, path, query, body).finally(() => changes.set(changes.value + 1))
 
 const part = encodeURIComponent
 
@@ -155,9 +160,13 @@ export const kick = body => change('POST', 'kick', body)
 /** @type {(query: Query) => Promise<T.AccountList>} */
 export const accounts = query => get('accounts', query)
 /** @type {(id: string) => Promise<T.Account>} */
-export const account = id => get(`accounts/${part(id)}`)
+export const account = id => get(`accounts/${part(id)}`, { unambiguous: 'true' })
 /** @type {(id: string) => Promise<T.AccountObjects>} */
 export const accountObjects = id => get(`accounts/${part(id)}/objects`)
+/** @type {(id: string, query: Query) => Promise<T.PlayerRecord>} */
+export const record = (id, query) => get(`accounts/${part(id)}/record`, query)
+/** @type {(id: string, body: T.NewNote) => Promise<T.AccountRef>} */
+export const addNote = (id, body) => change('POST', `accounts/${part(id)}/notes`, body)
 /** @type {(id: string, body: T.NewResetCode) => Promise<T.ResetCode>} */
 export const resetCode = (id, body) => change('POST', `accounts/${part(id)}/reset`, body)
 /** @type {(id: string, login: T.ExternalLogin) => Promise<T.Account>} */
@@ -165,12 +174,14 @@ export const linkLogin = (id, login) => change('POST', `accounts/${part(id)}/log
 /** @type {(id: string, login: T.ExternalLogin) => Promise<T.Account>} */
 export const unlinkLogin = (id, { issuer, subject }) =>
   change('DELETE', `accounts/${part(id)}/logins?${new URLSearchParams({ issuer, subject })}`)
-/** @type {(id: string, body: T.NewBan) => Promise<T.Account>} */
-export const ban = (id, body) => change('PUT', `accounts/${part(id)}/ban`, body)
+/** @type {(id: string, body: T.NewBan, shorten: boolean) => Promise<T.Account>} */
+export const ban = (id, body, shorten) =>
+  change('PUT', `accounts/${part(id)}/ban`, body, { keep_longer: String(!shorten) })
 /** @type {(id: string) => Promise<T.Account>} */
 export const unban = id => change('DELETE', `accounts/${part(id)}/ban`)
-/** @type {(id: string, body: T.NewMute) => Promise<T.Muted>} */
-export const mute = (id, body) => change('PUT', `accounts/${part(id)}/mute`, body)
+/** @type {(id: string, body: T.NewMute, shorten: boolean) => Promise<T.Muted>} */
+export const mute = (id, body, shorten) =>
+  change('PUT', `accounts/${part(id)}/mute`, body, { keep_longer: String(!shorten) })
 /** @type {(id: string) => Promise<T.Muted>} */
 export const unmute = id => change('DELETE', `accounts/${part(id)}/mute`)
 
@@ -189,7 +200,17 @@ export const exportAccount = id => slow('GET', `${part(id)}/export`, { stored: t
 /** @type {(id: string) => Promise<T.AccountDeletion>} */
 export const previewDeletion = id => slow('DELETE', part(id), { dry_run: true })
 /** @type {(id: string) => Promise<T.AccountDeletion>} */
-export const deleteAccount = id => slow('DELETE', part(id), {}).finally(countChange)
+export async function deleteAccount(id) {
+  try {
+    /** @type {T.AccountDeletion} */
+    const first = await slow('DELETE', part(id), { progress: true })
+    let last = first
+    while (last.progress) last = await slow('DELETE', part(id), { after: last.progress.next })
+    return first
+  } finally {
+    countChange()
+  }
+}
 /** @type {(id: string, body: T.RestoreRequest) => Promise<T.Restoration>} */
 export const previewRestore = (id, body) => slow('POST', `${part(id)}/restore`, {}, { ...body, dry_run: true })
 /** @type {(id: string, body: T.RestoreRequest) => Promise<T.Restoration>} */
@@ -212,7 +233,14 @@ export const undo = (id, body) => change('POST', `history/changes/${part(id)}/un
 /** @type {(query: Query) => Promise<T.Sums>} */
 export const sums = query => get('sums', query)
 /** @type {(name: string) => Promise<T.Gains>} */
-export const gains = name => get(`sums/${part(name)}/gains`, { limit: 5 })
+export const gains = async name => {
+  for (let after = ''; ;) {
+    /** @type {T.Gains} */
+    const answer = await get(`sums/${part(name)}/gains`, { limit: 5, wait: '2s', after })
+    if (!answer.next) return answer
+    after = answer.next
+  }
+}
 /** @type {(query: Query) => Promise<T.Ledger>} */
 export const ledger = query => request('POST', 'ledger/search', query)
 /** @type {() => Promise<T.Costs>} */

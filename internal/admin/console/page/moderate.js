@@ -39,6 +39,10 @@ const timeInput = () => html`<label class="stack"><span>For</span><select name="
   ${Object.entries(banTimes).map(([value, text]) => html`<option value=${value}>${text}</option>`)}
 </select></label>`
 
+/** @param {string} sanction */
+const shortenInput = sanction => html`<label class="row">
+  <input type="checkbox" name="shorten" />Shorten a longer ${sanction}, if there is one</label>`
+
 /** Returns a sentence for each part of the cluster that has not confirmed a change. @param {Silent[]} silent */
 export const late = silent => silent.map(s => ` No answer from ${s.name}: ${s.reason}.`).join('')
 
@@ -49,10 +53,11 @@ export const muteButton = (player, name) => button('moderator', 'Mute', ask({
     html`<p class="dim">The player can go on playing, but cannot chat until the mute ends.</p>`,
     textInput('Reason, which the player is told', true),
     timeInput(),
+    shortenInput('mute'),
   ],
   verb: 'Mute',
   async action(value) {
-    const { silent } = await api.mute(player, { reason: value('text'), for: value('for') })
+    const { silent } = await api.mute(player, { reason: value('text'), for: value('for') }, !!value('shorten'))
     return `Muted ${name}.${late(silent)}`
   },
 }))
@@ -72,11 +77,12 @@ export const banButton = (account, name) => button('moderator', 'Ban', ask({
     html`<p class="dim">This ends the account's sessions, and refuses its logins until the ban ends.</p>`,
     textInput('Reason, which the player is told', true),
     timeInput(),
+    shortenInput('ban'),
   ],
   verb: 'Ban',
   danger: true,
   async action(value) {
-    await api.ban(account, { reason: value('text'), for: value('for') })
+    await api.ban(account, { reason: value('text'), for: value('for') }, !!value('shorten'))
     return `Banned ${name}.`
   },
 }), 'danger')

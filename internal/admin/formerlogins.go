@@ -1,0 +1,95 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/accountrow"
+	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/sanctions"
+)
+
+// The logins of a deleted account are forgotten when its ban has ended.
+const (
+	banSweepEvery = time.Hour
+	banSweepPage  = 100
+)
+
+func (s *Server) sanctions(ctx context.Context, request sanctions.Request) (sanctions.Answer, error) {
+	request.Now = s.Director.Now()
+	return s.Database.Sanctions(ctx, request)
+}
+
+// banSweep is the progress of the search for kept bans that have ended.
+type banSweep struct {
+	due   time.Time
+	after do.ID
+}
+
+// advance sweeps the next page, if that is due.
+func (w *banSweep) advance(ctx context.Context, s *Server) {
+	if time.Now().Before(w.due) {
+		return
+	}
+
+	swept, err := s.sanctions(ctx, sanctions.Request{Op: sanctions.Sweep, Account: w.after, Limit: banSweepPage})
+	if err != nil {
+		s.Log.Debug("the ended bans of deleted accounts stay for now", "err", err)
+	}
+
+	w.after = swept.Next
+	if w.after.IsZero() {
+		w.due = time.Now().Add(banSweepEvery)
+	}
+}
+
+// freeLogins forgets the former logins of an account, or one former login, so that no ban holds for them.
+func (s *Server) freeLogins(r *Request) (any, error) {
+	request, owner, err := r.formerLogins(r.Param("account"))
+	if err != nil {
+		return nil, err
+	}
+
+	// The log must not have the login, of which only a digest was kept.
+	change := Change{Action: "account unban", Target: owner.String(), New: map[string]string{"former_logins": "freed"}}
+	var freed api.FreedLogins
+	err = r.Audit(change, func(*Change) error {
+		answer, err := s.sanctions(r.Context(), request)
+		if err != nil {
+			return err
+		}
+		if len(answer.Entries) == 0 {
+			return Errorf(http.StatusConflict, "no former logins of %s are remembered", owner)
+		}
+
+		for _, e := range answer.Entries {
+			freed.Accounts = append(freed.Accounts, e.Account.String())
+		}
+		return nil
+	})
+	return freed, err
+}
+
+// formerLogins returns the request that frees the logins which a text means, and the account that had them last.
+func (r *Request) formerLogins(text string) (sanctions.Request, do.ID, error) {
+	var keys []string
+	for parts, i := strings.Split(text, "/"), 1; i < min(len(parts), 8); i++ { // an issuer may be a URL
+		keys = append(keys, accountrow.SubjectKey(strings.Join(parts[:i], "/"), strings.Join(parts[i:], "/")))
+	}
+	owners, err := r.server.sanctions(r.Context(), sanctions.Request{Op: sanctions.Owners, Logins: keys})
+	if err != nil {
+		return sanctions.Request{}, do.ID{}, err
+	}
+	if n := len(owners.Entries); n > 0 {
+		return sanctions.Request{Op: sanctions.Free, Logins: keys}, owners.Entries[n-1].Account, nil
+	}
+
+	a, err := r.account(text)
+	if id, notID := do.ParseID(text); notID == nil && !id.IsZero() && isNotFound(err) { // it may be deleted
+		return sanctions.Request{Op: sanctions.Free, Account: id}, id, nil
+	}
+	return sanctions.Request{Op: sanctions.Free, Account: a.id}, a.id, err
+}

@@ -1,0 +1,171 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"maps"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/otpd/otpd/database/sqldb"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/accountrow"
+	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/sanctions"
+)
+
+// keptMark begins the cursor of a list of bans that is done with the accounts, and reads the bans of deleted ones.
+const keptMark = "deleted:"
+
+// checkShortening refuses to replace a ban or a mute by one that ends earlier, if the request has keep_longer. old may
+// be nil, and state is "banned" or "muted".
+func (r *Request) checkShortening(name, state string, old *api.Ban, until time.Time) error {
+	keep, err := strconv.ParseBool(cmp.Or(r.Param("keep_longer"), "false"))
+	if err != nil {
+		return Errorf(http.StatusBadRequest, "keep_longer is true or false")
+	}
+	if !keep || old == nil || until.IsZero() || (old.Until != nil && !old.Until.After(until)) {
+		return nil
+	}
+
+	end := "forever"
+	if old.Until != nil {
+		end = "until " + old.Until.UTC().Format("2006-01-02 15:04:05 MST")
+	}
+	return Errorf(http.StatusConflict,
+		"%s is already %s %s, for %q: to end that earlier, add --shorten, or check Shorten in the console",
+		name, state, end, old.Reason)
+}
+
+func showSanction(id do.ID, terms sanctions.Terms) api.Sanction {
+	shown := api.Sanction{ID: id.String(), Reason: terms.Reason}
+	if !terms.Until.IsZero() {
+		shown.Until = &terms.Until
+	}
+	return shown
+}
+
+// sanctionPage is one request for a page of bans or mutes.
+type sanctionPage struct {
+	api.SanctionList
+	r     *Request
+	after do.ID
+	limit int
+}
+
+func newSanctionPage(r *Request, cursor string) (*sanctionPage, error) {
+	limit, err := r.Int("limit", 100, 1, 1000)
+	if err != nil {
+		return nil, err
+	}
+	after, err := do.ParseID(cmp.Or(cursor, do.ID{}.String()))
+	if err != nil {
+		return nil, errCursor()
+	}
+	return &sanctionPage{r: r, after: after, limit: limit}, nil
+}
+
+func (s *Server) bans(r *Request) (any, error) {
+	cursor, onlyKept := strings.CutPrefix(r.Param("after"), keptMark)
+	p, err := newSanctionPage(r, cursor)
+	if err != nil {
+		return nil, err
+	}
+
+	if !onlyKept {
+		if err := p.addBannedAccounts(r.Context()); err != nil {
+			return nil, err
+		}
+		p.after = do.ID{}
+	}
+	if p.Next == "" {
+		if err := p.addKeptBans(r.Context()); err != nil {
+			return nil, err
+		}
+	}
+	return p.withNames(r.Context())
+}
+
+// addBannedAccounts reads the roles of all accounts, because no index has them.
+func (p *sanctionPage) addBannedAccounts(ctx context.Context) error {
+	s := p.r.server
+	class, err := s.accountClass(ctx)
+	if err != nil {
+		return err
+	}
+
+	scan := sqldb.TextScan{
+		Class: class, Fields: []fields.Number{class.FieldByName("Roles").Number},
+		Parts: []string{strconv.Quote(accountrow.Banned)}, After: p.after,
+	}
+	rest, err := s.scanText(ctx, scan, time.Now().Add(scanTime), func(row sqldb.TextRow) bool {
+		var column []string
+		_ = json.Unmarshal([]byte(row.Texts[0]), &column) // what is no list has no ban
+		if roles, ban := accountrow.ReadRoles(column, s.Director.Now()); slices.Contains(roles, accountrow.Banned) {
+			p.Sanctions = append(p.Sanctions, showSanction(row.ID, sanctions.Terms(ban)))
+		}
+		return len(p.Sanctions) < p.limit
+	})
+	p.Next = unlessZero(rest)
+	return err
+}
+
+func (p *sanctionPage) addKeptBans(ctx context.Context) error {
+	request := sanctions.Request{Op: sanctions.Bans, Account: p.after, Limit: p.limit - len(p.Sanctions)}
+	kept, err := p.r.server.sanctions(ctx, request)
+	if err != nil {
+		return err
+	}
+
+	for _, e := range kept.Entries {
+		shown := showSanction(e.Account, *e.Terms)
+		shown.Deleted = true
+		p.Sanctions = append(p.Sanctions, shown)
+	}
+	if !kept.Next.IsZero() {
+		p.Next = keptMark + kept.Next.String()
+	}
+	return nil
+}
+
+func (s *Server) mutes(r *Request) (any, error) {
+	p, err := newSanctionPage(r, r.Param("after"))
+	if err != nil {
+		return nil, err
+	}
+	if err := s.refreshRestrictions(r.Context()); err != nil {
+		return nil, err
+	}
+
+	mutes := s.enforced.Load().Mutes
+	for _, id := range slices.SortedFunc(maps.Keys(mutes), do.ID.Compare) {
+		if id.Compare(p.after) <= 0 || !lasts(mutes[id], s.Director.Now()) {
+			continue
+		}
+		if len(p.Sanctions) == p.limit {
+			p.Next = p.Sanctions[p.limit-1].ID
+			break
+		}
+		p.Sanctions = append(p.Sanctions, showSanction(id, sanctions.Terms(mutes[id])))
+	}
+	return p.withNames(r.Context())
+}
+
+// withNames returns the page with the names of the accounts that exist.
+func (p *sanctionPage) withNames(ctx context.Context) (api.SanctionList, error) {
+	errs := make([]error, len(p.Sanctions))
+	inLanes(ctx, len(p.Sanctions), func(i int) {
+		id, _ := do.ParseID(p.Sanctions[i].ID) // showSanction has written it
+		a, err := p.r.server.loadAccount(ctx, id)
+		p.Sanctions[i].Name = a.Name
+		if err != nil && !isNotFound(err) && !lacksAccounts(err) {
+			errs[i] = err
+		}
+	})
+	return p.SanctionList, cmp.Or(append(errs, ctx.Err())...)
+}
