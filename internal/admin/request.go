@@ -34,6 +34,8 @@ type Request struct {
 	Operator api.Operator
 	server   *Server
 	visit    visit
+	response http.ResponseWriter // for a handler that answers with sent
+	callTime time.Duration       // if not 0, it replaces the timeouts of Auth's calls
 }
 
 func (s *Server) serve(route Route, w http.ResponseWriter, r *http.Request) {
@@ -42,12 +44,16 @@ func (s *Server) serve(route Route, w http.ResponseWriter, r *http.Request) {
 	deadlines := http.NewResponseController(w) // its errors say that a test's recorder has no deadlines
 	_ = deadlines.SetReadDeadline(time.Now().Add(requestTime + writeTime))
 	limit := int64(maxBody)
-	if route.Path == restorePath {
+	if route.Path == restorePath || route.Path == restoreThingsPath {
 		limit = maxRestoreBody
 	}
 	r.Body = http.MaxBytesReader(w, r.Body, limit)
 	from, _ := ctx.Value(visitKey{}).(visit)
-	answer, err := s.handle(route, &Request{Request: r.WithContext(ctx), server: s, visit: from})
+	answer, err := s.handle(route, &Request{Request: r.WithContext(ctx), server: s, visit: from, response: w})
+	if _, ok := answer.(sent); ok {
+		return
+	}
+
 	_ = deadlines.SetWriteDeadline(time.Now().Add(writeTime))
 	switch {
 	case err != nil:

@@ -1,8 +1,8 @@
 package admin
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/accountrow"
@@ -34,19 +33,21 @@ const (
 	restorePause = 50 * time.Millisecond
 )
 
-// restore is one request to restore an account.
+// restore is one request to restore an account, or some things.
 type restore struct {
 	*Request
 	api.RestoreOptions
 	w      *belongings.World
-	id     do.ID
+	id     do.ID // of the account; zero for things
 	source *belongings.Source
 	digest string // stands for the source in the audit log
+
+	earlier []earlierRestore
 }
 
 // restoreEntry is what the audit log keeps of a restore. It has no values, which a later deletion could not erase.
 type restoreEntry struct {
-	Account string               `json:"account"` // comes first: see earlierRestores
+	Account string               `json:"account,omitempty"`
 	Source  string               `json:"source"`
 	Sums    map[string]float64   `json:"sums,omitempty"`
 	Objects map[api.Fate][]do.ID `json:"objects,omitempty"`
@@ -65,24 +66,18 @@ func (*Server) restoreAccount(r *Request) (any, error) {
 		return nil, err
 	}
 
-	var plan *belongings.Plan
-	err = x.untilFresh(func() (err error) {
-		plan, err = x.plan()
-		return err
-	})
+	plan, err := x.firstPlan()
 	if err != nil {
 		return nil, err
 	}
 
 	report := x.report(plan)
-	if err := x.warnOfRepetition(&report, plan.Account.Old); err != nil {
-		return nil, err
-	}
 	if asked.DryRun {
 		return report, nil
 	}
 
-	err = r.Audit(Change{Action: restoreAction, Target: report.Name, New: x.logged(&report)}, func(c *Change) error {
+	change := Change{Action: restoreAction, Target: report.Name, New: x.logged(&report)}
+	err = r.Audit(change.of(x.id), func(c *Change) error {
 		if err := x.check(&report); err != nil {
 			return err
 		}
@@ -109,29 +104,34 @@ func (r *Request) newRestore(asked *api.RestoreRequest) (*restore, error) {
 	}
 
 	x := &restore{Request: r, RestoreOptions: asked.RestoreOptions, w: w, id: source.Account.ID, source: source}
-	x.digest = source.Digest()
-	for _, id := range source.Mentioned() {
-		if uint16(id.Partition()) > r.server.Partitions { // no State would answer
-			return nil, Errorf(http.StatusBadRequest, "the source is of another world: this one cannot have %s", id)
-		}
-	}
-
 	if err := x.checkPlayer(asked.From.Account.Name); err != nil {
 		return nil, err
 	}
-	if err := x.readSkips(); err != nil {
-		return nil, err
+	return x, x.prepare()
+}
+
+// prepare checks the source and the options.
+func (x *restore) prepare() error {
+	x.digest = x.source.Digest()
+	for _, id := range x.source.Mentioned() {
+		if uint16(id.Partition()) > x.server.Partitions { // no State would answer
+			return Errorf(http.StatusBadRequest, "the source is of another world: this one cannot have %s", id)
+		}
 	}
-	return x, x.readSets()
+
+	if err := x.readSkips(); err != nil {
+		return err
+	}
+	return x.readSets()
 }
 
 // checkPlayer guards against the file of another player than the path names.
 func (x *restore) checkPlayer(saved string) error {
-	typed := x.Param("account")
+	typed := strings.TrimSpace(x.Param("account"))
 	typedKey, _ := accountrow.Find(typed)
 	savedKey, _ := accountrow.Find(saved)
 	if typedKey == savedKey || typed == x.id.String() || x.source.HasCharacter(typed) {
-		return nil
+		return x.checkSavedName(typed, x.id)
 	}
 
 	a, err := x.account(typed)
@@ -190,7 +190,7 @@ func (x *restore) untilFresh(attempt func() error) error {
 			return err
 		}
 		if n == attempts {
-			return Errorf(http.StatusConflict, "the player's objects keep changing: try again, "+
+			return Errorf(http.StatusConflict, "the objects keep changing: try again, "+
 				"or leave out the one that the game is busy with by --skip (%v)", err)
 		}
 		sleep.For(x.Context(), time.Duration(n)*restorePause)
@@ -213,7 +213,26 @@ func (x *restore) present() (*belongings.Set, error) {
 	return x.belongings(x.w, a)
 }
 
+// firstPlan makes the plan of the preview, and reads what its report needs.
+func (x *restore) firstPlan() (plan *belongings.Plan, err error) {
+	err = x.untilFresh(func() (err error) {
+		plan, err = x.plan()
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return plan, x.readEarlier(plan.Account.Old)
+}
+
 func (x *restore) plan() (*belongings.Plan, error) {
+	if x.id.IsZero() {
+		if err := x.server.flushRows(x.w); err != nil {
+			return nil, err
+		}
+		return x.w.PlanThings(x.source, x.RestoreOptions)
+	}
+
 	present, err := x.present()
 	if err != nil {
 		return nil, err
@@ -348,11 +367,15 @@ func (x *restore) giveUp(cause error) error {
 // report describes a plan.
 func (x *restore) report(plan *belongings.Plan) api.Restoration {
 	report := api.Restoration{
-		ID: x.id.String(), Name: belongings.NameOf(plan.Account.New), Deleted: plan.Account.Old == nil,
 		Logins: plan.Logins, Notes: plan.Notes, Warnings: plan.Losses, Obstacles: plan.Obstacles,
 		Sums: x.sums(append([]belongings.Change{plan.Account}, plan.Changes...)),
 
 		Messages: plan.Messages,
+	}
+	if !x.id.IsZero() {
+		report.ID = x.id.String()
+		report.Name = belongings.NameOf(plan.Account.New)
+		report.Deleted = plan.Account.Old == nil
 	}
 
 	for _, it := range plan.Items {
@@ -363,31 +386,40 @@ func (x *restore) report(plan *belongings.Plan) api.Restoration {
 		o := api.RestoredObject{Object: x.refOf(it.Shown()), Fate: it.Fate, Why: it.Why, Changes: x.changesOf(it)}
 		report.Objects = append(report.Objects, o)
 	}
+
+	x.warnOfRepetition(&report)
 	return report
 }
 
-// changesOf lists the values that an object gets.
+// changesOf lists the values that an object gets, or that are deleted with it.
 func (x *restore) changesOf(it *belongings.Item) (changes []api.RestoredValue) {
-	if it.New == nil || it.New == it.Old {
+	if it.New == it.Old || (it.New == nil && it.Old.Class.Name() == belongings.LoginClass) {
 		return nil
 	}
-	old := it.Old
-	if old == nil {
-		old = &belongings.Row{Class: it.New.Class}
-	}
+	blank := &belongings.Row{Class: it.Row().Class}
+	old, next := cmp.Or(it.Old, blank), cmp.Or(it.New, blank)
 
-	for _, f := range slices.DeleteFunc(belongings.Differing(old, it.New), secret.Is) {
-		change := api.RestoredValue{Field: f.Name, New: Show(x.Operator.Role, f, it.New.Value(f)).Value}
+	for _, f := range slices.DeleteFunc(belongings.Differing(old, next), secret.Is) {
+		change := api.RestoredValue{Field: f.Name}
 		if it.Old != nil {
 			change.Old = Show(x.Operator.Role, f, old.Value(f)).Value
+		}
+		if it.New != nil {
+			change.New = Show(x.Operator.Role, f, next.Value(f)).Value
+		}
+		if !f.Keywords.Has(fields.Position) {
+			change.Entries = differingEntries(f.Name, change.Old, change.New)
 		}
 		changes = append(changes, change)
 	}
 
-	if from, to := old.Location(), it.New.Location(); from != to {
-		change := api.RestoredValue{Field: "(location)", New: api.JSONOf(to.String(), true)}
+	if from, to := old.Location(), next.Location(); from != to {
+		change := api.RestoredValue{Field: "(location)"}
 		if it.Old != nil {
 			change.Old = api.JSONOf(from.String(), true)
+		}
+		if it.New != nil {
+			change.New = api.JSONOf(to.String(), true)
 		}
 		changes = append(changes, change)
 	}
@@ -422,7 +454,7 @@ func (x *restore) sums(changes []belongings.Change) (all []api.SumChange) {
 
 func (x *restore) logged(report *api.Restoration) restoreEntry {
 	e := restoreEntry{
-		Account: x.id.String(), Source: x.digest, Sums: map[string]float64{}, Objects: map[api.Fate][]do.ID{},
+		Account: unlessZero(x.id), Source: x.digest, Sums: map[string]float64{}, Objects: map[api.Fate][]do.ID{},
 	}
 	for _, sum := range report.Sums {
 		e.Sums[sum.Name] = sum.Adds
@@ -433,64 +465,6 @@ func (x *restore) logged(report *api.Restoration) restoreEntry {
 		}
 	}
 	return e
-}
-
-// earlierRestores returns the audit entries of the account's restores, the newest first. It finds them by the id in
-// their values, because their target is a name that may have changed.
-func (x *restore) earlierRestores() (all []sqldb.AuditEntry, err error) {
-	filter := sqldb.AuditFilter{
-		Action: restoreAction, NewPrefix: fmt.Sprintf(`{"account":%q`, x.id), Limit: usualPage, Size: maxPageBytes,
-	}
-	for {
-		page, more, err := x.server.Database.Audit(x.Context(), filter)
-		all = append(all, page...)
-		if err != nil || !more {
-			return all, err
-		}
-		filter.Before = page[len(page)-1].ID
-	}
-}
-
-// warnOfRepetition keeps a ticket that is answered twice from paying twice. Only an object that an earlier restore from
-// the same source has changed counts, so a second run may take what the first one has left out.
-func (x *restore) warnOfRepetition(report *api.Restoration, account *belongings.Row) error {
-	entries, err := x.earlierRestores()
-	if err != nil {
-		return err
-	}
-
-	changing := map[do.ID]bool{}
-	for _, id := range x.logged(report).ids() {
-		changing[id] = true
-	}
-
-	// A restore lifts its ban as it commits. If that is still there, the last attempts have changed nothing.
-	unfinished := account != nil && belongings.HasLock(account)
-	for _, e := range entries {
-		var earlier restoreEntry
-		if err := json.Unmarshal([]byte(e.New), &earlier); err != nil || e.Outcome == string(api.OutcomeRefused) {
-			continue
-		}
-
-		done := e.Outcome == string(api.OutcomeDone)
-		unfinished = unfinished && !done && earlier.Source == x.digest
-		if unfinished {
-			continue
-		}
-		verb := "may have"
-		if done {
-			verb = "has"
-		}
-
-		overlaps := slices.ContainsFunc(earlier.ids(), func(id do.ID) bool { return changing[id] })
-		if earlier.Source == x.digest && overlaps {
-			report.Warnings = append(report.Warnings, fmt.Sprintf("%s %s restored this already, at %s: "+
-				"another restore doubles what the player has given away since",
-				e.Operator, verb, e.Time.Format(time.RFC3339)))
-			break
-		}
-	}
-	return nil
 }
 
 func (e restoreEntry) ids() (all []do.ID) {

@@ -30,6 +30,11 @@ func zoneSubject() Subject {
 			"Remove the things in some zones, which are then generated anew.",
 			func(_ *Server, r *Request) (any, error) { return r.tendZones("zones reset", tending.Reset) },
 		},
+		{
+			"POST", restoreThingsPath, api.RoleDeveloper,
+			"Put things back `from` a backup, by zone or id. With `dry_run` it only shows what would change.",
+			(*Server).restoreThings,
+		},
 	}}
 }
 

@@ -93,6 +93,9 @@ func (w *World) Commit(changes []Change) error {
 	for _, c := range changes {
 		addChange(&b, c)
 	}
+	if len(b.Ops) > 0 && b.Ops[0].Kind == wire.OpReset && w.Schema.HasLedger() { // or the ledger would call it a reset
+		b.By = []wire.Cause{{Handler: "zone restore"}}
+	}
 	if err := w.holdParents(&b, changes); err != nil {
 		return err
 	}
@@ -119,6 +122,10 @@ func addChange(b *wire.Bundle, c Change) {
 	case c.Old == nil:
 		write.Kind = wire.DBWriteCreate
 		write.Fields = c.New.Fields
+		if at := c.New.Location(); c.New.ticket != 0 {
+			zone := wire.MarkID(at.Parent, at.String())
+			b.Ops = append(b.Ops, wire.Op{Kind: wire.OpReset, DO: zone, Location: at, Had: c.New.ticket})
+		}
 	case c.New == nil && c.Old.live:
 		b.Ops = append(b.Ops, wire.Op{Kind: wire.OpDelete, DO: write.DO})
 		if c.Old.Class.Traits().Persistent {

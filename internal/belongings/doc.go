@@ -8,6 +8,7 @@
 //   - A restore keeps the ids. So it never makes a second copy of an object, and repeating it changes nothing.
 //   - Messages to these objects are exported and deleted with them, and never restored.
 //   - A restore is one bundle: steps for the objects in memory, and writes with versions for the other rows.
+//   - The things on a map are restored in the same way, by zone or id. Many of them take several bundles.
 //
 // The package only sends requests and waits for their answers, so nothing is left to clean up if its process dies.
 package belongings

@@ -15,6 +15,21 @@ import (
 
 // ExportAll returns all that a running world has of an account, without secrets.
 func (w *World) ExportAll(account do.ID, set *Set, now time.Time) (api.AccountExport, error) {
+	export, err := w.ExportRows(account, set, now)
+	if err != nil {
+		return export, err
+	}
+
+	err = w.ExportTraces(account, set.Rows, func(page *api.AccountExport) error {
+		export.SetAside = append(export.SetAside, page.SetAside...)
+		export.Ledger = append(export.Ledger, page.Ledger...)
+		return nil
+	})
+	return export, err
+}
+
+// ExportRows is ExportAll without what ExportTraces visits.
+func (w *World) ExportRows(account do.ID, set *Set, now time.Time) (api.AccountExport, error) {
 	row, err := w.Get(account)
 	if row == nil {
 		return api.AccountExport{}, cmp.Or[error](err, wire.CodeNoObject)
@@ -22,42 +37,40 @@ func (w *World) ExportAll(account do.ID, set *Set, now time.Time) (api.AccountEx
 
 	export := w.Export(row, set, now, false)
 	export.Messages, err = w.MessagesOf(account, IDs(set.Rows))
-	if err != nil {
-		return api.AccountExport{}, err
-	}
-
-	err = w.addTraces(&export, account, set.Rows)
 	return export, err
 }
 
 // Export returns the row of an account and its belongings as a document. Secrets are only for one that nobody is shown.
 func (w *World) Export(account *Row, set *Set, now time.Time, secrets bool) api.AccountExport {
 	e := exporter{secrets, map[string]api.ExportedClass{}}
-	export := api.AccountExport{
+	return api.AccountExport{
 		Exported: now,
 		Account:  summary(account, now),
-		Objects:  []api.ExportedObject{},
+		Objects:  e.objects(set),
 		Stored:   &api.StoredForm{Step: w.Schema.Step(), Account: e.object(account), Classes: e.classes},
 	}
-
-	generated := map[do.ID][]do.Zone{}
-	for _, mark := range set.Marks {
-		at := mark.Location()
-		generated[at.Parent] = append(generated[at.Parent], at.Zone)
-	}
-
-	for _, row := range set.Rows {
-		o := e.object(row)
-		o.Generated = slices.Compact(slices.Sorted(slices.Values(generated[row.ID])))
-		export.Objects = append(export.Objects, o)
-	}
-	return export
 }
 
 // exporter collects the classes of the objects that it has exported.
 type exporter struct {
 	secrets bool
 	classes map[string]api.ExportedClass
+}
+
+func (e *exporter) objects(set *Set) []api.ExportedObject {
+	generated := map[do.ID][]do.Zone{}
+	for _, mark := range set.Marks {
+		at := mark.Location()
+		generated[at.Parent] = append(generated[at.Parent], at.Zone)
+	}
+
+	objects := []api.ExportedObject{}
+	for _, row := range set.Rows {
+		o := e.object(row)
+		o.Generated = slices.Compact(slices.Sorted(slices.Values(generated[row.ID])))
+		objects = append(objects, o)
+	}
+	return objects
 }
 
 func (e *exporter) object(row *Row) api.ExportedObject {

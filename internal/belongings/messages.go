@@ -54,7 +54,7 @@ func (w *World) MessagesTo(targets []do.ID) (all []messagerow.Row, err error) {
 }
 
 // MessagesOf returns the messages to some objects of an account, and those that its player has caused, as an export has
-// them. They do not name the accounts of other players.
+// them. They do not name the accounts of other players. account is zero for objects that have none.
 func (w *World) MessagesOf(account do.ID, objects []do.ID) (list []api.Message, err error) {
 	class := messagerow.ClassIn(w.Schema)
 	if class == nil {
@@ -65,12 +65,14 @@ func (w *World) MessagesOf(account do.ID, objects []do.ID) (list []api.Message, 
 	if err != nil {
 		return nil, err
 	}
-	sent, err := w.PointingTo(class, class.Field(messagerow.FieldSenderAccount), account)
-	if err != nil {
-		return nil, fmt.Errorf("look for sent messages: %w", err)
-	}
-	for _, row := range sent {
-		all = append(all, row.Message())
+	if !account.IsZero() {
+		sent, err := w.PointingTo(class, class.Field(messagerow.FieldSenderAccount), account)
+		if err != nil {
+			return nil, fmt.Errorf("look for sent messages: %w", err)
+		}
+		for _, row := range sent {
+			all = append(all, row.Message())
+		}
 	}
 
 	slices.SortFunc(all, func(a, b messagerow.Row) int { return a.ID.Compare(b.ID) })

@@ -17,7 +17,7 @@ import (
 // MaxRestored is the most rows that a restore changes. They are one transaction, which holds their objects.
 const MaxRestored = 10_000
 
-// Plan is what a restore does to an account and its belongings.
+// Plan is what a restore does to an account and its belongings, or to some things.
 type Plan struct {
 	Account   Change
 	Logins    string   // what becomes of the password and the tokens
@@ -28,6 +28,7 @@ type Plan struct {
 	Obstacles []string // why it cannot be committed
 
 	Messages []api.RestoredMessage
+	Batch    int // for things: how many of Changes go into one transaction
 }
 
 // Item is what a restore does to one object. If it leaves the object alone, Old and New are the same, and may be nil.
@@ -67,26 +68,42 @@ type planner struct {
 	others  map[do.ID]*Row // the parents that have been read besides; nil for one without a row
 }
 
-// PlanRestore compares a source with what belongs to its account at present.
-func (w *World) PlanRestore(source *Source, present *Set, options api.RestoreOptions, now time.Time) (*Plan, error) {
-	p := &planner{
-		World: w, RestoreOptions: options, account: source.Account.ID, source: source, present: present,
+func (w *World) newPlanner(source *Source, present *Set, options api.RestoreOptions) *planner {
+	return &planner{
+		World: w, RestoreOptions: options, source: source, present: present,
 		own: byID(present.Rows), items: map[do.ID]*Item{}, others: map[do.ID]*Row{},
 		Plan: Plan{Notes: slices.Clone(source.Notes), Losses: slices.Clone(source.Losses)},
 	}
+}
+
+// PlanRestore compares a source with what belongs to its account at present.
+func (w *World) PlanRestore(source *Source, present *Set, options api.RestoreOptions, now time.Time) (*Plan, error) {
+	p := w.newPlanner(source, present, options)
+	p.account = source.Account.ID
 
 	if err := p.planAccount(now); err != nil {
 		return nil, err
 	}
 
-	savedParent := func(s *Saved) (id, parent do.ID) { return s.ID, cmp.Or(s.at, new(do.Location)).Parent }
-	for _, saved := range parentsFirst(source.Objects, savedParent) {
+	for _, saved := range parentsFirst(source.Objects, savedAndParent) {
 		if err := p.planSaved(saved); err != nil {
 			return nil, err
 		}
 	}
-	if err := p.planNewer(); err != nil {
+	if err := p.finish(); err != nil {
 		return nil, err
+	}
+
+	p.checkSize()
+	return &p.Plan, nil
+}
+
+func savedAndParent(s *Saved) (id, parent do.ID) { return s.ID, cmp.Or(s.at, new(do.Location)).Parent }
+
+// finish completes a plan in which the objects of the source have been decided.
+func (p *planner) finish() error {
+	if err := p.planNewer(); err != nil {
+		return err
 	}
 
 	for _, it := range p.Items {
@@ -94,24 +111,23 @@ func (w *World) PlanRestore(source *Source, present *Set, options api.RestoreOpt
 			continue
 		}
 		if err := p.checkUnique(it); err != nil {
-			return nil, err
+			return err
 		}
 		if it.Old != it.New && !it.isEmpty() {
 			p.Changes = append(p.Changes, it.Change)
 		}
 	}
 	if err := p.planMarks(); err != nil {
-		return nil, err
+		return err
 	}
-	if err := p.planMessages(); err != nil {
-		return nil, err
-	}
+	return p.planMessages()
+}
 
+func (p *planner) checkSize() {
 	if len(p.Changes) > MaxRestored {
 		p.Obstacles = append(p.Obstacles, fmt.Sprintf("%d rows would change, and the limit is %d: "+
 			"leave out some classes with --skip, and restore them in a second run", len(p.Changes), MaxRestored))
 	}
-	return &p.Plan, nil
 }
 
 // parentsFirst orders objects so that each follows its parent, and otherwise keeps their order.
@@ -199,6 +215,8 @@ func (p *planner) whereIs(row *Row) string {
 		return "it belongs to the account " + owner.String() + " now"
 	case owner.IsZero() && !row.Location().IsZero():
 		return "it is at " + row.Location().String() + " now"
+	case p.account.IsZero():
+		return "it has no location"
 	}
 	return "the game does not count it among the player's belongings"
 }

@@ -20,7 +20,8 @@ type Row struct {
 	Version uint64
 	Fields  fields.Map // with secrets, and with do.PlaceField
 
-	live bool // set by World.refresh
+	live   bool   // set by World.refresh
+	ticket uint32 // of a mark to create: the ticket of its zone, which must not have woken since
 }
 
 // Location returns where a persistent object is.

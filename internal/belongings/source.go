@@ -20,7 +20,7 @@ import (
 
 // Source is an export, converted to the present schema.
 type Source struct {
-	Account *Saved
+	Account *Saved // nil in a source of things
 	Objects []*Saved
 	Notes   []string
 	Losses  []string // what cannot be restored as it was, apart from those of each object
@@ -30,6 +30,10 @@ type Source struct {
 	partial  []*do.Class // some of the account's rows of these classes may be missing
 
 	messages []api.Message // they are only listed
+
+	// Of a source of things, as in api.SavedThings.
+	zones      map[do.Location]do.ID
+	wholeZones bool
 }
 
 // Saved is an object in a Source.
@@ -75,11 +79,6 @@ func ReadSource(schema *do.Schema, e *api.AccountExport) (*Source, error) {
 		s.Notes = append(s.Notes, "the export does not describe its classes, like those of release 0.4.0: "+
 			"it may lack nested objects, and its values are taken to have today's meaning")
 	}
-	if stored.Step < schema.Step() {
-		s.Losses = append(s.Losses, fmt.Sprintf("the source has been through the game's migration steps up to %d, "+
-			"and the world up to %d: run the game's migrate up --replace on a copy of the backup, and use that",
-			stored.Step, schema.Step()))
-	}
 
 	classes, err := s.readClasses(schema, stored)
 	if err != nil {
@@ -93,23 +92,8 @@ func ReadSource(schema *do.Schema, e *api.AccountExport) (*Source, error) {
 		return nil, errors.New("the account lacks its name, has a value that does not fit, or has two ids")
 	}
 
-	seen := map[do.ID]bool{s.Account.ID: true}
-	for i := range e.Objects {
-		saved, err := readObject(classes, &e.Objects[i])
-		switch {
-		case err != nil:
-			return nil, fmt.Errorf("object %d: %w", i+1, err)
-		case seen[saved.ID]:
-			return nil, fmt.Errorf("object %d: %s is listed twice", i+1, saved.ID)
-		case saved.Class == nil:
-		case messagerow.Is(saved.Class): // a game has listed it among the belongings. It would take effect again
-			s.Notes = append(s.Notes, "the message "+saved.ID.String()+" is left out: no message is ever restored")
-		case saved.Class.Name() == "Account" || isMark(saved.Class):
-			return nil, fmt.Errorf("object %d: no %s can belong to an account", i+1, saved.Class)
-		default:
-			s.Objects = append(s.Objects, saved)
-		}
-		seen[saved.ID] = true
+	if err := s.readObjects(classes, e.Objects, map[do.ID]bool{s.Account.ID: true}); err != nil {
+		return nil, err
 	}
 
 	for _, o := range stored.Omitted {
@@ -120,13 +104,41 @@ func ReadSource(schema *do.Schema, e *api.AccountExport) (*Source, error) {
 	return s, nil
 }
 
+// readObjects fills s.Objects. seen has the ids that are taken.
+func (s *Source) readObjects(classes map[string]*sourceClass, objects []api.ExportedObject, seen map[do.ID]bool) error {
+	for i := range objects {
+		saved, err := readObject(classes, &objects[i])
+		switch {
+		case err != nil:
+			return fmt.Errorf("object %d: %w", i+1, err)
+		case seen[saved.ID]:
+			return fmt.Errorf("object %d: %s is listed twice", i+1, saved.ID)
+		case saved.Class == nil:
+		case messagerow.Is(saved.Class): // a game has listed it among the belongings. It would take effect again
+			s.Notes = append(s.Notes, "the message "+saved.ID.String()+" is left out: no message is ever restored")
+		case saved.Class.Name() == "Account" || isMark(saved.Class):
+			return fmt.Errorf("object %d: no %s can belong to an account", i+1, saved.Class)
+		default:
+			s.Objects = append(s.Objects, saved)
+		}
+		seen[saved.ID] = true
+	}
+	return nil
+}
+
 func isAccount(s *Saved) bool {
 	return s.Class != nil && s.Class.Name() == "Account" && len(s.losses) == 0 && s.row().Text("Name") != ""
 }
 
 // Mentioned returns the ids of all objects, and of their parents.
 func (s *Source) Mentioned() []do.ID {
-	ids := []do.ID{s.Account.ID}
+	var ids []do.ID
+	if s.Account != nil {
+		ids = append(ids, s.Account.ID)
+	}
+	for at := range s.zones {
+		ids = append(ids, at.Parent)
+	}
 	for _, o := range s.Objects {
 		ids = append(ids, o.ID)
 		if o.at != nil {
@@ -173,6 +185,12 @@ func guessForm(schema *do.Schema, e *api.AccountExport) *api.StoredForm {
 }
 
 func (s *Source) readClasses(schema *do.Schema, stored *api.StoredForm) (map[string]*sourceClass, error) {
+	if stored.Step < schema.Step() {
+		s.Losses = append(s.Losses, fmt.Sprintf("the source has been through the game's migration steps up to %d, "+
+			"and the world up to %d: run the game's migrate up --replace on a copy of the backup, and use that",
+			stored.Step, schema.Step()))
+	}
+
 	was := map[string]string{}
 	for name, form := range stored.Classes {
 		was[name] = form.Was

@@ -101,6 +101,15 @@ type RestoredValue struct {
 	Field string          `json:"field"`
 	Old   json.RawMessage `json:"old,omitempty"`
 	New   json.RawMessage `json:"new,omitempty"`
+
+	Entries []RestoredEntry `json:"entries,omitempty"` // in which Old and New differ, if they have any
+}
+
+// RestoredEntry is a change inside of a map, a list or a struct.
+type RestoredEntry struct {
+	Path string          `json:"path"` // begins with the field: Bag.sword, Slots[3]
+	Old  json.RawMessage `json:"old,omitempty"`
+	New  json.RawMessage `json:"new,omitempty"`
 }
 
 // SumChange is what a restore adds to one of the setting sums.

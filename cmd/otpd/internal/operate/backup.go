@@ -109,7 +109,7 @@ type accountFinder func(w *belongings.World, player string) (*belongings.Row, er
 
 // byAnyName is the accountFinder that also takes the name of a character.
 func byAnyName(w *belongings.World, player string) (*belongings.Row, error) {
-	account, err := w.FindAccount(player)
+	account, err := w.FindSoleAccount(player)
 	if account != nil || err != nil {
 		return account, err
 	}
@@ -132,9 +132,7 @@ func exportFromBackup(
 	}
 	defer func() { _ = db.Close() }() // it has written nothing
 
-	w := &belongings.World{Schema: schema, Ask: func(_ do.Channel, build func(uint32) wire.Body) (wire.Body, error) {
-		return answerFromBackup(ctx, db, schema, build(0))
-	}}
+	w := backupWorld(ctx, db, schema)
 	account, err := find(w, player)
 	if err != nil {
 		return export, err
@@ -154,6 +152,12 @@ func exportFromBackup(
 	}
 	export.Stored.Omitted, err = w.Omitted(account.ID, set)
 	return export, err
+}
+
+func backupWorld(ctx context.Context, db *sqldb.Backend, schema *do.Schema) *belongings.World {
+	return &belongings.World{Schema: schema, Ask: func(_ do.Channel, build func(uint32) wire.Body) (wire.Body, error) {
+		return answerFromBackup(ctx, db, schema, build(0))
+	}}
 }
 
 // answerFromBackup stands in for the database role, for the questions of package belongings.

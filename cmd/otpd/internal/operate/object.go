@@ -27,6 +27,8 @@ type objectCmd struct {
 	Delete objectDeleteCmd `cmd:"" help:"Delete a live or stored object, and what is in it, for good."`
 	Find   objectFindCmd   `cmd:"" help:"Search objects in memory and in the database."`
 	Tree   objectTreeCmd   `cmd:"" help:"Show the objects in memory below their parents."`
+
+	Restore objectRestoreCmd `cmd:"" help:"Put things on a map, and what was in them, back as they are in a backup."`
 }
 
 type objectGetCmd struct {

@@ -18,6 +18,8 @@ type zonesCmd struct {
 	List  zonesListCmd  `cmd:"" help:"List the stored zones of a paged parent, and whether they have changed."`
 	Prune zonesPruneCmd `cmd:"" help:"Remove the zones that have not changed since they were generated."`
 	Reset zonesResetCmd `cmd:"" help:"Remove the things in some zones, also what players have built. They are generated anew."`
+
+	Restore zonesRestoreCmd `cmd:"" help:"Put the things in some zones back as they are in a backup."`
 }
 
 type zonesListCmd struct {

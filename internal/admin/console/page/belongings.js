@@ -70,6 +70,9 @@ function deletion(d) {
   const references = d.references.map(r => [
     `${r.class}.${r.field || '(location)'}`, r.by, count(r.rows), r.objects.slice(0, 3).map(o => [named(o), ' ']),
   ])
+  const kept = (d.kept_texts ?? []).map(k => [
+    `${k.class}.${k.field}`, k.examples.slice(0, 3).map(e => html`<div><bdi>${e.value.slice(0, 60)}</bdi></div>`),
+  ])
 
   return [
     section('Deleted with the account', grid(['Class', '#Objects'], classes)),
@@ -77,6 +80,7 @@ function deletion(d) {
     removed.length > 0 && section('Messages that are removed', grid(['Message', 'To', 'Argument'], removed)),
     section('Still points to the player', grid(['In', 'By', '#Rows', 'Such as'], references, 'Nothing was found.')),
     d.unsearched.map(why => note('warn', `More rows may point to the player in ${why}.`)),
+    kept.length > 0 && section('Text that stays in the ledger of other objects', grid(['In', 'Such as'], kept)),
   ]
 }
 
@@ -167,11 +171,17 @@ function Restore({ account, name }) {
 /** @param {unknown} value */
 const brief = value => JSON.stringify(value ?? null).replace(/^(.{40}).+$/su, '$1…')
 
+/** @type {(value: unknown) => Content} */
+const whole = value => html`<bdi>${JSON.stringify(value ?? null)}</bdi>`
+
+/** @type {(o: T.RestoredObject, c: T.RestoredValue) => T.RestoredEntry[]} */
+const entriesOf = (o, c) => (o.fate !== 'created' && c.entries) || [{ ...c, path: c.field }]
+
 /** @type {(o: T.RestoredObject) => Content[]} */
 const restoredRow = o => [named(o.object), o.fate, [
   o.why && html`<div class="text">${o.why}</div>`,
-  o.changes?.map(c => html`<div class="text">
-    ${c.field}: ${o.fate !== 'created' && html`<bdi>${brief(c.old)}</bdi> → `}<bdi>${brief(c.new)}</bdi></div>`),
+  o.changes?.flatMap(c => entriesOf(o, c)).map(e => html`<div class="text"><bdi>${e.path}</bdi>${': '}
+    ${o.fate !== 'created' && [whole(e.old), ' → ']}${whole(e.new)}</div>`),
 ]]
 
 /** @type {(r: T.Restoration) => Content} */
