@@ -30,7 +30,15 @@ func (b *Backend) Ledger(ctx context.Context, f ledger.Filter) ([]ledger.Entry, 
 	}
 
 	return read(ctx, b, "search the ledger", func(tx transaction) (found []ledger.Entry, _ error) {
-		for _, query := range b.ledgerQueries(&f) {
+		byPlace, err := b.placeIndexHelps(ctx, tx, &f)
+		if err != nil {
+			return nil, err
+		}
+		if err := b.planAfresh(ctx, tx); err != nil {
+			return nil, err
+		}
+
+		for _, query := range b.ledgerQueries(&f, byPlace) {
 			rows, err := tx.query(ctx, query)
 			if err != nil {
 				return nil, err
@@ -47,15 +55,19 @@ func (b *Backend) Ledger(ctx context.Context, f ledger.Filter) ([]ledger.Entry, 
 
 // ledgerQueries returns a query for each alternative of a filter. Each can follow an index and stop at the limit, where
 // a single query would sort all entries of a player.
-func (b *Backend) ledgerQueries(f *ledger.Filter) (queries []statement) {
+func (b *Backend) ledgerQueries(f *ledger.Filter, byPlace bool) (queries []statement) {
 	add := func(condition func(q *builder)) {
 		q := &builder{d: b.d}
 		q.text("SELECT %s FROM otpd_ledger WHERE ", ledgerColumns)
 		condition(q)
-		q.narrow(f)
-		q.text(" ORDER BY id DESC")
+		q.narrow(f, byPlace)
+		if f.Span != nil {
+			q.text(" ORDER BY object")
+		} else {
+			q.text(" ORDER BY id DESC")
+		}
 		if f.Limit > 0 {
-			q.text(" LIMIT %s", q.param(int64(f.Limit)))
+			q.text(" LIMIT %s OFFSET %s", q.param(int64(f.Limit)), q.param(int64(f.Skip)))
 		}
 		queries = append(queries, q.statement())
 	}
@@ -85,23 +97,32 @@ func (b *Backend) ledgerQueries(f *ledger.Filter) (queries []statement) {
 }
 
 // narrow adds the conditions that all entries of a filter meet.
-func (b *builder) narrow(f *ledger.Filter) {
+func (b *builder) narrow(f *ledger.Filter, byPlace bool) {
 	and := func(wanted bool, comparison string, value any) {
 		if wanted {
 			b.text(" AND %s %s", comparison, b.param(value))
 		}
 	}
 
-	and(!f.Parent.IsZero(), "parent =", b.d.id(f.Parent))
+	and(!f.Parent.IsZero(), b.indexedIf(byPlace, "parent")+" =", b.d.id(f.Parent))
 	if f.Zone != nil {
 		and(true, "zone =", int64(*f.Zone))
 	}
 	and(f.Field != "", "field =", storable(f.Field))
+	if f.Key != nil {
+		and(true, "entry =", storable(*f.Key))
+	}
 	and(f.Kind != "", "kind =", string(f.Kind))
 	and(f.Tx != 0, "tx =", int64(f.Tx))
-	and(!f.Since.IsZero(), "id >=", b.d.id(ledger.FirstID(f.Since)))
-	and(!f.Until.IsZero(), "id <", b.d.id(ledger.FirstID(f.Until.Add(1))))
-	and(!f.Before.IsZero(), "id <", b.d.id(f.Before))
+	if f.Span != nil {
+		and(true, "object >=", b.d.id(f.Span.From))
+		and(!f.Span.Before.IsZero(), "object <", b.d.id(f.Span.Before))
+	}
+
+	id := b.indexedIf(f.Span == nil, "id")
+	from, before := idRange(f)
+	and(!from.IsZero(), id+" >=", b.d.id(from))
+	and(!f.Before.IsZero() || !f.Until.IsZero(), id+" <", b.d.id(before))
 
 	if len(f.Classes) > 0 {
 		names := make([]string, len(f.Classes))
@@ -134,21 +155,25 @@ type LedgerGain struct {
 }
 
 // LedgerGains, for otpd's own packages, returns the objects whose entries have moved the total of some addends most,
-// and what all entries have added. The filter has the period, and the number of objects.
+// and what all entries have added. The filter has the period, the number of objects, and may name one or a span.
 func (b *Backend) LedgerGains(ctx context.Context, addends []Addend, f ledger.Filter) ([]LedgerGain, float64, error) {
 	q := b.aboutAddends("object, sum(amount), count(*), sum(sum(amount)) OVER ()", addends, &f)
 	q.text(" GROUP BY object ORDER BY abs(sum(amount)) DESC, object LIMIT %d", f.Limit)
 
 	var net float64
 	gains, err := read(ctx, b, "add up the ledger", func(tx transaction) (gains []LedgerGain, _ error) {
+		if err := b.planAfresh(ctx, tx); err != nil {
+			return nil, err
+		}
 		rows, err := tx.query(ctx, q.statement())
 		if err != nil {
 			return nil, err
 		}
 
 		for _, row := range rows {
+			f.Objects, f.Span = []do.ID{idOrZero(row[0])}, nil
 			one := b.aboutAddends(ledgerColumns, addends, &f)
-			one.text(" AND object = %s ORDER BY abs(amount) DESC, id LIMIT 1", one.param(b.d.id(idOrZero(row[0]))))
+			one.text(" ORDER BY abs(amount) DESC, id LIMIT 1")
 			largest, err := tx.query(ctx, one.statement())
 			if err != nil {
 				return nil, err
@@ -180,7 +205,10 @@ func (b *Backend) aboutAddends(columns string, addends []Addend, f *ledger.Filte
 	}
 
 	q.text(")")
-	q.narrow(f)
+	if len(f.Objects) == 1 {
+		q.text(" AND object = %s", q.param(b.d.id(f.Objects[0])))
+	}
+	q.narrow(f, false)
 	return q
 }
 
@@ -192,33 +220,39 @@ func (b *Backend) ExpireLedger(ctx context.Context, before time.Time) (expired i
 		return 0, err
 	}
 
-	return b.changeEntries(ctx, deleteEntries, func(q *builder) {
+	return b.changeEntries(ctx, time.Time{}, deleteEntries, func(q *builder) {
 		q.text("id < %s ORDER BY id", q.param(b.d.id(ledger.FirstID(before))))
 	})
 }
 
 // EraseLedger, for otpd's own packages, removes the entries of some objects, and of all that belonged to an account.
 // The entries of other objects no longer name the account as their caller. It does the same to the gainers of jumps.
-// After an error it can be repeated.
+// After an error it can be repeated. Well before the deadline of ctx, it returns ledger.ErrUnfinished.
 func (b *Backend) EraseLedger(ctx context.Context, account do.ID, objects []do.ID) (erased int64, err error) {
+	pause := pauseTime(ctx)
 	if err := b.eraseGainers(ctx, account, objects); err != nil {
 		return 0, err
 	}
 
 	for some := range slices.Chunk(objects, maxIn) {
-		n, err := b.changeEntries(ctx, deleteEntries, func(q *builder) { q.text("object %s", q.among(some)) })
+		n, err := b.changeEntries(ctx, pause, deleteEntries, func(q *builder) { q.text("object %s", q.among(some)) })
+		erased += n
 		if err != nil {
 			return erased, err
 		}
-		erased += n
+	}
+	if account.IsZero() {
+		return erased, nil
 	}
 
-	n, err := b.changeEntries(ctx, deleteEntries, func(q *builder) { q.text("owner = %s", q.param(b.d.id(account))) })
+	n, err := b.changeEntries(ctx, pause, deleteEntries, func(q *builder) {
+		q.text("owner = %s ORDER BY id DESC", q.param(b.d.id(account))) // so the newest entry shows the progress
+	})
 	if err != nil {
-		return erased, err
+		return erased + n, err
 	}
 
-	_, err = b.changeEntries(ctx, "UPDATE otpd_ledger SET account = NULL", func(q *builder) {
+	_, err = b.changeEntries(ctx, pause, "UPDATE otpd_ledger SET account = NULL", func(q *builder) {
 		q.text("account = %s AND %s", q.param(b.d.id(account)), byStranger)
 	})
 	return erased + n, err
@@ -227,8 +261,11 @@ func (b *Backend) EraseLedger(ctx context.Context, account do.ID, objects []do.I
 // changeAtOnce is how many entries one transaction removes or changes. On SQLite, the world's writes wait for it.
 const changeAtOnce = 1000
 
-// changeEntries repeats a change until no entry meets a condition any more, and returns how many did.
-func (b *Backend) changeEntries(ctx context.Context, change string, condition func(*builder)) (n int64, err error) {
+// changeEntries repeats a change until no entry meets a condition any more, and returns how many did. If pause is
+// not zero and has passed after a full transaction, it returns ledger.ErrUnfinished.
+func (b *Backend) changeEntries(
+	ctx context.Context, pause time.Time, change string, condition func(*builder),
+) (n int64, err error) {
 	exists, err := b.hasOwnTable(ctx, ledgerName)
 	if err != nil || !exists {
 		return 0, err
@@ -252,5 +289,8 @@ func (b *Backend) changeEntries(ctx context.Context, change string, condition fu
 
 		n += int64(len(rows))
 		sleep.For(ctx, time.Since(began)) // leaves half of the time to the world. The next transaction notices the end
+		if len(rows) == changeAtOnce && !pause.IsZero() && time.Now().After(pause) {
+			return n, ledger.ErrUnfinished
+		}
 	}
 }

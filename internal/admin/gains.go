@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"context"
 	"math"
 	"net/http"
 	"slices"
@@ -23,6 +24,7 @@ type sources struct {
 	schema   *do.Schema
 	inLedger []sqldb.Addend
 	others   []watch.Term
+	tally    *ledgerTally // of inLedger, if that was added up in steps
 }
 
 func (r *Request) sourcesOf(sum *watch.Sum) (src sources, err error) {
@@ -74,6 +76,21 @@ func (s *Server) gains(r *Request) (any, error) {
 	since, until, err := r.gainsPeriod(name, &src)
 	if err != nil {
 		return nil, err
+	}
+
+	if len(src.inLedger) > 0 && r.Param("wait")+r.Param("after") != "" {
+		t, err := r.tallyLedger(name, src.inLedger, ledger.Filter{Since: since, Until: until, Limit: limit})
+		if err != nil {
+			return nil, err
+		}
+
+		since, until = t.period.Since, t.period.Until
+		if !t.done {
+			progress := api.Gains{Since: since, Until: until, Source: "ledger", Read: t.steps * maxStep}
+			progress.Next = s.tallies.put(t)
+			return progress, nil
+		}
+		src.tally = t
 	}
 
 	all, historySince, err := r.presentGains(&src, since, until, limit)
@@ -130,10 +147,31 @@ func (r *Request) presentGains(src *sources, since, until time.Time, limit int) 
 
 var errUnexplained = Errorf(http.StatusConflict, "%v, or give the fields of the sum the keyword ledger", errNoHistory)
 
+// ledgerGains returns the result of the tally, or without one adds up a period in a single query.
+func (r *Request) ledgerGains(src *sources, period ledger.Filter) ([]sqldb.LedgerGain, float64, error) {
+	if src.tally != nil {
+		return src.tally.leaders, src.tally.net, nil
+	}
+
+	found, net, err := r.server.Database.LedgerGains(r.Context(), src.inLedger, period)
+	if err == nil {
+		return found, net, nil
+	}
+
+	// A query that has run out of time looks like a database that is away.
+	ctx, cancel := context.WithTimeout(r.server.ctx, r.server.Patience)
+	defer cancel()
+	if end, _ := r.server.stepEnd(ctx, &period, shortPeriod); !end.IsZero() {
+		err = Errorf(http.StatusServiceUnavailable,
+			"the period has too many entries for one request: shorten it, or add wait=2s and follow the cursor")
+	}
+	return nil, 0, err
+}
+
 // addLedgerGains adds what the ledger has for the period of some gains.
 func (r *Request) addLedgerGains(all *api.Gains, src *sources, limit int) error {
 	period := ledger.Filter{Since: all.Since, Until: all.Until, Limit: limit}
-	found, net, err := r.server.Database.LedgerGains(r.Context(), src.inLedger, period)
+	found, net, err := r.ledgerGains(src, period)
 	if err != nil {
 		return err
 	}

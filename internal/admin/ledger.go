@@ -23,6 +23,11 @@ func ledgerSubject() Subject {
 }
 
 func (s *Server) searchLedger(r *Request) (any, error) {
+	pause, err := r.pauseTime()
+	if err != nil {
+		return nil, err
+	}
+
 	schema, err := s.Schema(r.Context())
 	if err != nil {
 		return nil, err
@@ -40,10 +45,13 @@ func (s *Server) searchLedger(r *Request) (any, error) {
 	}
 
 	search := func(*Change) error {
-		entries, more, err := s.ledgerPage(r.Context(), f)
-		page.Entries = r.showEntries(schema, entries)
-		if more {
-			page.Next = page.Entries[len(entries)-1].ID
+		found, err := s.ledgerPage(r.Context(), f, pause)
+		page.Entries = r.showEntries(schema, found.entries)
+		if !found.next.IsZero() {
+			page.Next = hex.EncodeToString(found.next[:])
+		}
+		if found.paused {
+			page.Reached = ledger.TimeOf(found.next)
 		}
 		return err
 	}
@@ -67,42 +75,20 @@ func markedFields(schema *do.Schema) []string {
 	return names
 }
 
-// ledgerPage returns a page of entries, and reports whether older ones match. Large values end the page early, so it is
-// read in parts.
-func (s *Server) ledgerPage(ctx context.Context, f ledger.Filter) (page []ledger.Entry, more bool, _ error) {
-	const atOnce = 101
-
-	for limit, size := f.Limit, 0; ; f.Before = page[len(page)-1].ID {
-		f.Limit = min(atOnce, limit+1-len(page))
-		part, err := s.Database.Ledger(ctx, f)
-		if err != nil {
-			return nil, false, err
-		}
-
-		for _, e := range part {
-			if len(page) == limit || size > maxPageBytes {
-				return page, true, nil
-			}
-			page = append(page, e)
-			size += len(e.Old) + len(e.New)
-		}
-		if len(part) < f.Limit {
-			return page, false, nil
-		}
-	}
-}
-
 // ledgerFilter reads the parameters of a search.
 func (r *Request) ledgerFilter(schema *do.Schema) (f ledger.Filter, err error) {
 	if r.Param("player") != "" && r.Param("object") != "" {
 		return f, Errorf(http.StatusBadRequest, "search by a player or by an object, not by both")
 	}
 
-	about, err := r.filter("")
+	if f.Field, f.Key, err = splitLedgerField(r.Param("field")); err != nil {
+		return f, err
+	}
+	about, err := r.filterWithField("", f.Field)
 	if err != nil {
 		return f, err
 	}
-	f.Parent, f.Zone, f.Field = about.Parent, about.Zone, about.Field
+	f.Parent, f.Zone = about.Parent, about.Zone
 	if !about.Object.IsZero() {
 		f.Objects = []do.ID{about.Object}
 	}
@@ -111,6 +97,11 @@ func (r *Request) ledgerFilter(schema *do.Schema) (f ledger.Filter, err error) {
 			if c.IsA(base) {
 				f.Classes = append(f.Classes, c.Name())
 			}
+		}
+	}
+	if f.Key != nil {
+		if f.Classes, err = classesWithKeys(schema, &f); err != nil {
+			return f, err
 		}
 	}
 

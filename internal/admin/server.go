@@ -67,8 +67,12 @@ type Server struct {
 	names     accountNames
 	traffic   traffic
 	enforced  enforced
+	tallies   pausedTallies
 
 	replEntries sync.Map // replEntry by ticket
+
+	erasures       sync.Map // *erasure by the id of its account, while it runs
+	failedErasures sync.Map // error by the id of the account, until the next attempt
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
@@ -127,6 +131,7 @@ func Subjects() []Subject {
 		accountSubject(),
 		restrictionSubject(),
 		loginSubject(),
+		recordSubject(),
 
 		// The world as a whole.
 		watchSubject(),

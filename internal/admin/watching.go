@@ -101,7 +101,11 @@ func (r *Request) playerParam(older string) string {
 }
 
 // filter reads the parameters object, class, field and zone, and the one that names a session, account or AI.
-func (r *Request) filter(party string) (f watch.Filter, err error) {
+func (r *Request) filter(party string) (watch.Filter, error) {
+	return r.filterWithField(party, r.Param("field"))
+}
+
+func (r *Request) filterWithField(party, field string) (f watch.Filter, err error) {
 	if r.Param("object") != "" {
 		if f.Object, err = r.ID("object"); err != nil {
 			return f, err
@@ -115,7 +119,7 @@ func (r *Request) filter(party string) (f watch.Filter, err error) {
 			return f, err
 		}
 	}
-	if f.Class, f.Field = r.Param("class"), r.Param("field"); f.Class+f.Field == "" {
+	if f.Class, f.Field = r.Param("class"), field; f.Class+f.Field == "" {
 		return f, nil
 	}
 	schema, err := r.server.Schema(r.Context())

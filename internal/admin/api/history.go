@@ -136,6 +136,8 @@ type SumPoint struct {
 //
 //	since, until  RFC 3339, or a duration before now. Without both: around the last jump, or all of the history if there was none
 //	limit         default 10, at most 1000
+//	wait          how long to add up the ledger before answering with Next; at most 10s. Without it there is no Next
+//	after         Next of the previous answer. It works once, and at the same daemon
 type Gains struct {
 	Since   time.Time `json:"since"` // later than asked for if the history begins later
 	Until   time.Time `json:"until"`
@@ -147,6 +149,10 @@ type Gains struct {
 	// the history no longer has the last jump of the period, and this is what was stored with that jump.
 	Source  string   `json:"source,omitempty"`
 	Missing []string `json:"missing,omitempty"` // beside the ledger: the terms whose changes are not all known
+
+	// Next says that there is no result yet. Read is about how many entries of the ledger have been read so far.
+	Next string `json:"next,omitempty"`
+	Read int    `json:"read,omitempty"`
 }
 
 // Gain is what the changes of one object have added to a sum.

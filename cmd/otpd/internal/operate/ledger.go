@@ -2,7 +2,6 @@ package operate
 
 import (
 	"fmt"
-	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,7 +16,7 @@ type ledgerCmd struct {
 	Player string `placeholder:"PLAYER" help:"Only the changes of this player's objects, and those that the player has caused."`
 	Zone   string `placeholder:"PARENT[/ZONE]" help:"Only this zone, or the zones of this parent."`
 	Class  string `help:"Only objects of this class, or of one that inherits from it."`
-	Field  string `help:"Only this field."`
+	Field  string `help:"Only this field, or one key of a map, such as Bag.crown."`
 	Kind   string `help:"Only entries of this kind: set, create or delete."`
 	With   string `placeholder:"ENTRY" help:"Only the entries of this one's transaction."`
 	Since  string `placeholder:"TIME" help:"Only changes from this time on. A time is 20:14, 2026-12-25, RFC 3339, or a duration before now such as 7d."`
@@ -34,7 +33,15 @@ func (c *ledgerCmd) Run() error {
 		"with": c.With, "since": moment(c.Since, time.Now()), "until": moment(c.Until, time.Now()),
 		"after": c.After, "limit": strconv.Itoa(c.Limit),
 	}
-	return show(&c.Flags, request{http.MethodPost, "/ledger/search" + params.String(), nil}, printLedger)
+	page, stopped := c.search(params)
+	if stopped != nil && len(page.Entries) == 0 {
+		return stopped
+	}
+
+	if err := c.Print(page, func(p *Printer) { printLedger(p, page) }); err != nil {
+		return err
+	}
+	return stopped
 }
 
 // printLedger prints the oldest entry first, so that the newest ends up above the prompt.

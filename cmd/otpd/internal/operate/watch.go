@@ -133,7 +133,7 @@ func (c *sumsCmd) Run() error {
 
 func (c *sumsCmd) gains() error {
 	params := query{"since": moment(c.Since, time.Now()), "until": moment(c.Until, time.Now()), "limit": strconv.Itoa(c.Limit)}
-	return show(&c.Flags, get(Path("sums", c.Name, "gains"), params), func(p *Printer, all api.Gains) {
+	return c.showGains(params, func(p *Printer, all api.Gains) {
 		p.Head(len(all.Objects), "", "NET", "CHANGES", "OBJECT", "LARGEST", "WHAT", "BY")
 		for _, g := range all.Objects {
 			l := g.Largest

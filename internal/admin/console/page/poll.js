@@ -67,7 +67,7 @@ export function usePoll(key, load, pause, { keep = false, delay = 0 } = {}) {
  * Loads a list page by page. The first page is polled until the user asks for more.
  * @template R
  * @param {unknown[]} key
- * @param {(after: string | undefined) => Promise<{rows: R[], next?: string, silent?: Silent[], skipped?: string[]}>} load
+ * @param {(after: string | undefined) => Promise<{rows: R[], next?: string, silent?: Silent[], skipped?: string[], reached?: string}>} load
  * @param {number} pause
  */
 export function usePages(key, load, pause) {
@@ -82,7 +82,7 @@ export function usePages(key, load, pause) {
     return { ...page, name, skipped, rows: [...before?.rows ?? [], ...page.rows] }
   }, before ? 0 : pause, { keep: true, delay: 150 })
   const more = data?.next && data.name === name ? () => setAsked({ name, before: data }) : undefined
-  return { rows: data?.rows ?? before?.rows, silent: data?.silent, skipped: data?.skipped, error, more }
+  return { rows: data?.rows ?? before?.rows, silent: data?.silent, skipped: data?.skipped, reached: more && data?.reached, error, more }
 }
 
 /** Runs what a button or form asks for, once at a time, and keeps its error. */

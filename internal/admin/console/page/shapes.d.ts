@@ -56,6 +56,7 @@ export type Account = {
   mute?: Mute
   character?: string
   logins?: ExternalLogin[]
+  warning?: string
 }
 
 export type AccountDeletion = {
@@ -66,6 +67,8 @@ export type AccountDeletion = {
   spared: SparedObject[]
   references: Reference[]
   unsearched: string[]
+  kept_texts?: KeptText[]
+  progress?: DeletionProgress
 }
 
 export type AccountExport = {
@@ -228,6 +231,7 @@ export type ClassField = {
   type: Type | null
   reply?: Type
   default?: unknown
+  settable?: boolean
 }
 
 export type ClientSchema = {
@@ -296,6 +300,12 @@ export type DatabaseStatus = {
   reason?: string
   lag_seconds: number
   unwritten: number
+}
+
+export type DeletionProgress = {
+  next: string
+  objects: number
+  ledger?: string
 }
 
 export type Device = {
@@ -372,6 +382,10 @@ export type Found = {
   silent?: Silent[]
 }
 
+export type FreedLogins = {
+  accounts: string[]
+}
+
 export type Gain = {
   net: number
   changes: number
@@ -386,6 +400,8 @@ export type Gains = {
   silent?: Silent[]
   source?: string
   missing?: string[]
+  next?: string
+  read?: number
 }
 
 export type Hidden = string
@@ -415,6 +431,17 @@ export type Interest = {
   text: string
 }
 
+export type KeptSample = {
+  object: string
+  value: string
+}
+
+export type KeptText = {
+  class: string
+  field: string
+  examples: KeptSample[]
+}
+
 export type Kick = {
   player: string
   text?: string
@@ -426,6 +453,7 @@ export type Ledger = {
   oldest?: string
   keep: string
   fields: string[]
+  reached?: string
 }
 
 export type LedgerEntry = Change & {
@@ -576,6 +604,14 @@ export type NewMute = {
   for: string
 }
 
+export type NewName = {
+  name: string
+}
+
+export type NewNote = {
+  text: string
+}
+
 export type NewPassword = {
   password: string
 }
@@ -666,6 +702,13 @@ export type PastObject = {
   silent?: Silent[]
 }
 
+export type PlayerRecord = {
+  account: AccountRef
+  last_login?: string
+  entries: RecordEntry[]
+  next?: string
+}
+
 export type Process = {
   id: string
   name: string
@@ -678,6 +721,16 @@ export type Reached = {
   sessions: number
   event?: string
   silent: Silent[]
+}
+
+export type RecordEntry = {
+  id: string
+  time: string
+  operator: string
+  action: string
+  object?: ObjectRef
+  text: string
+  outcome: Outcome
 }
 
 export type Reference = {
@@ -739,6 +792,17 @@ export type RestoreRequest = RestoreOptions & {
   dry_run?: boolean
 }
 
+export type RestoreThingsRequest = RestoreOptions & {
+  from: SavedThings
+  dry_run?: boolean
+}
+
+export type RestoredEntry = {
+  path: string
+  old?: unknown
+  new?: unknown
+}
+
 export type RestoredMessage = {
   message: Message
   fate: MessageFate
@@ -755,6 +819,7 @@ export type RestoredValue = {
   field: string
   old?: unknown
   new?: unknown
+  entries?: RestoredEntry[]
 }
 
 export type Role = string
@@ -764,7 +829,29 @@ export type RoleChange = {
   remove?: string[]
 }
 
+export type Sanction = {
+  id: string
+  name: string
+  reason: string
+  until?: string
+  deleted?: boolean
+}
+
+export type SanctionList = {
+  sanctions: Sanction[]
+  next: string
+}
+
 export type Saved = string
+
+export type SavedThings = {
+  zones: Record<string, string>
+  whole_zones?: boolean
+  objects: ExportedObject[]
+  step: number
+  classes: Record<string, ExportedClass>
+  messages?: Message[]
+}
 
 export type Say = {
   player?: string

@@ -1,8 +1,8 @@
 import * as api from '../api.js'
 import { whatChanged, who } from '../changes.js'
 import { count, date } from '../format.js'
-import { h, html } from '../lib/preact.js'
-import { bar, chip, choice, more, objectLink, shortIDs, spacer, tag, trouble, typed } from '../parts.js'
+import { h, html, useEffect } from '../lib/preact.js'
+import { bar, chip, choice, more, note, objectLink, shortIDs, spacer, tag, trouble, typed } from '../parts.js'
 import { usePages } from '../poll.js'
 import { adjust, inspect, link, route } from '../route.js'
 import { signal } from '../signal.js'
@@ -31,12 +31,12 @@ const search = (params, hint, text) => html`<a href=${link('ledger', params)} ti
 /** @type {import('../table.js').Column<LedgerEntry>[]} */
 const columns = [
   { title: 'Time', width: 156, cell: e => date(e.time) },
-  { title: 'Object', width: 115, grow: 1, cell: e => objectLink({ ...e, id: e.object }) },
-  { title: 'Change', width: 160, grow: 3, cell: change },
+  { title: 'Object', width: 80, grow: 1, cell: e => objectLink({ ...e, id: e.object }) },
+  { title: 'Change', width: 150, grow: 3, cell: change },
   { title: 'Amount', width: 70, cell: amount },
-  { title: 'By', width: 130, grow: 3, cell: who },
-  { title: 'With', width: 80, grow: 1, cell: e => e.others?.map((o, i) => [i > 0 && ', ', objectLink(o)]) },
-  { title: 'Zone', width: 70, cell: e => e.location && search({ zone: e.location }, 'All entries of this zone', shortIDs(e.location)) },
+  { title: 'By', width: 105, grow: 3, cell: who },
+  { title: 'With', optional: true, width: 80, grow: 1, cell: e => e.others?.map((o, i) => [i > 0 && ', ', objectLink(o)]) },
+  { title: 'Zone', optional: true, width: 70, cell: e => e.location && search({ zone: e.location }, 'All entries of this zone', shortIDs(e.location)) },
   {
     title: 'All of its',
     width: 140,
@@ -86,6 +86,7 @@ function noEntries({ fields, keep, oldest }) {
   return `No entry matches. The ledger keeps the changes of ${fields.join(', ')} for ${keep}${begins}.`
 }
 
+const pageRows = 200
 const emptyText = signal('')
 const timeHint = '2026-12-25, 2026-12-25 20:14, or a duration before now such as 7d'
 
@@ -93,22 +94,31 @@ export function LedgerView() {
   const { player, of, zone, class: inClass, field, kind, with: entry, since, until, run } = route.value.params
   const query = { player, object: of, zone, class: inClass, field, kind, with: entry, since, until }
   const pages = usePages([query, run], async after => {
-    const page = await api.ledger({ ...query, since: localTime(since), until: localTime(until), after, limit: 200 })
-    emptyText.set(noEntries(page))
-    return { rows: page.entries, next: page.next }
+    const period = { since: localTime(since), until: localTime(until) }
+    const page = await api.ledger({ ...query, ...period, after, limit: pageRows, wait: '2s' })
+    emptyText.set(page.reached ? 'Nothing found so far.' : noEntries(page))
+    return { rows: page.entries, next: page.next, reached: page.reached }
   }, 0)
+
+  // A long search goes on by itself until it has a page.
+  const searching = Boolean(pages.reached) && (pages.rows?.length ?? 0) < pageRows
+  useEffect(() => {
+    if (searching) pages.more?.()
+  }, [searching, pages.rows])
 
   return [
     bar('Ledger',
       criterion('player', 'Player', 11), criterion('of', 'Object', 8, 'An id'), criterion('zone', 'Zone', 7, 'PARENT/ZONE'),
-      criterion('field', 'Field', 7), criterion('since', 'Since', 11, timeHint), criterion('until', 'Until', 11, timeHint),
+      criterion('field', 'Field', 7, 'A name, or one key of a map: Bag.crown'),
+      criterion('since', 'Since', 11, timeHint), criterion('until', 'Until', 11, timeHint),
       choice('kind', 'Kind', [['', 'All kinds'], ['set', 'Changes'], ['create', 'Creations'], ['delete', 'Deletions']]),
       chip('class', 'Class'), chip('with', 'Transaction of'),
       spacer(),
-      more(pages.more),
+      !searching && more(pages.more),
       html`<button onClick=${() => adjust({ run: Number(run ?? 0) + 1 })}>Refresh</button>`,
     ),
     trouble(pages.error),
+    pages.reached && note('', `Searched back to ${date(pages.reached)}${searching ? '…' : '.'}`),
     h(/** @type {typeof Table<LedgerEntry>} */ (Table), {
       key: 'table', label: 'Ledger', columns, rows: pages.rows, id: e => e.id, href: e => inspect('object', e.object),
       empty: emptyText.value,
