@@ -14,6 +14,7 @@ import (
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/receipt"
+	"github.com/otpd/otpd/internal/record"
 	"github.com/otpd/otpd/internal/sleep"
 	"github.com/otpd/otpd/internal/when"
 	"github.com/otpd/otpd/wire"
@@ -49,7 +50,12 @@ const (
 	// An object is tried in so many rounds. The pause between them doubles, and the pauses add up to about 3 s.
 	additionRounds = 7
 	additionPause  = 50 * time.Millisecond
+	// maxClockLead is how far the clock that has dated a name may be ahead of this daemon's.
+	maxClockLead = 5 * time.Second
 )
+
+// hadAlready is the result in the audit log of an addition that was repeated.
+const hadAlready = "had it already"
 
 var additionName = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,63}$`)
 
@@ -63,6 +69,8 @@ type addition struct {
 	only    selection
 	toMany  bool
 	began   time.Time // the first use of the name; only for one object
+
+	filing record.Filing // only for one object
 }
 
 func newAddition(r *Request, asked *api.AddRequest, class *do.Class) (*addition, error) {
@@ -85,7 +93,7 @@ func newAddition(r *Request, asked *api.AddRequest, class *do.Class) (*addition,
 		}
 		a.addends = append(a.addends, one)
 	}
-	return a, nil
+	return a, r.checkEditable(class)
 }
 
 // claimName refuses a name that stands for other amounts, or whose receipts may have expired.
@@ -128,7 +136,9 @@ func (a *addition) checkLoss() error {
 	}
 
 	suffix := ".after-" + lost.UTC().Format("0102-1504")
-	madeUpSince := !a.toMany && a.began.After(lost) && receipt.TimeOf(a.name).After(lost)
+	made := receipt.TimeOf(a.name)
+	byFastClock := made.After(a.began.Add(maxClockLead)) // such a name may be of any age
+	madeUpSince := !a.toMany && a.began.After(lost) && made.After(lost) && !byFastClock
 	isNew := strings.HasSuffix(a.name, suffix) || madeUpSince
 	if isNew || a.name == "" || s.Director.Now().Sub(lost) > receipt.Life {
 		return nil
@@ -149,7 +159,8 @@ func (a *addition) audited(target string, asked *api.AddRequest, apply func() (r
 		*api.AddRequest
 		Result any `json:"result,omitempty"`
 	}
-	return a.r.Audit(Change{Action: "object add", Target: target, New: entry{asked, nil}}, func(c *Change) error {
+	change := Change{Action: "object add", Target: target, New: entry{asked, nil}, filing: a.filing}
+	return a.r.Audit(change, func(c *Change) error {
 		result, err := apply()
 		c.New = entry{asked, result}
 		return err
@@ -394,6 +405,7 @@ func (s *Server) addToOne(r *Request) (any, error) {
 	}
 
 	added := api.AddedToOne{Object: Ref(r.Operator.Role, id, o.Class, o.Fields), DryRun: a.dryRun}
+	a.filing = r.filingOf(o)
 	err = a.audited(id.String(), &asked, func() (any, error) {
 		d := &delivery{ObjectRef: added.Object}
 		if err := a.deliver([]*delivery{d}); err != nil {
@@ -406,7 +418,7 @@ func (s *Server) addToOne(r *Request) (any, error) {
 			return d.changes, nil
 		case deliveryHad:
 			added.Had = true
-			return "had it already", nil
+			return hadAlready, nil
 		case deliveryAtLimit:
 			return nil, Errorf(http.StatusUnprocessableEntity, "nothing was added: %v", d.err)
 		}

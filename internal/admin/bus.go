@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"math/rand/v2"
 	"net/http"
 	"sync"
@@ -12,7 +11,9 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/accountrow"
 	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/ledger"
 	"github.com/otpd/otpd/internal/messagedirector"
 	"github.com/otpd/otpd/internal/secret"
 	"github.com/otpd/otpd/wire"
@@ -60,7 +61,7 @@ func newID(p do.Partition) do.ID { return do.NewID(p, time.Now().UnixMilli(), ra
 
 func (b *Bus) route(to do.Channel, body wire.Body) {
 	if b.operator != "" && b.server.hasLedger() {
-		wire.SetCause(body, wire.Cause{Operator: b.operator})
+		ledger.Credit(body, wire.Cause{Operator: b.operator})
 	}
 
 	b.mu.Lock()
@@ -175,7 +176,7 @@ func (b *Bus) Call(ctx context.Context, to do.Channel, f *do.Field, args []byte)
 }
 
 // operatorPartition marks the channels of operators. No object and no AI has it in its id.
-const operatorPartition do.Partition = math.MaxUint16
+const operatorPartition = accountrow.OperatorPartition
 
 // Bus returns the Bus for the changes that the operator makes. Its channel shows whose they are: see OperatorOf.
 func (r *Request) Bus() *Bus {
@@ -241,7 +242,11 @@ func (s *Server) call(r *Request) (any, error) {
 	}
 	var result []byte
 	logged := map[string]api.Value{f.Name: Show(api.RoleDeveloper, f, args)}
-	err = r.Audit(Change{Action: "object call", Target: to.ID.String(), New: logged}, func(*Change) (err error) {
+	change := Change{Action: "object call", Target: to.ID.String(), New: logged}
+	if to == do.ObjectChannel(to.ID) {
+		change.filing = r.filingByID(to.ID)
+	}
+	err = r.Audit(change, func(*Change) (err error) {
 		if f.Kind == do.FieldCall {
 			result, err = r.Bus().Call(r.Context(), to, f, args)
 		} else {

@@ -34,12 +34,18 @@ type character struct {
 	player do.ID // an account, or a session without one; zero if there is none that the operator may know
 }
 
-// account returns the account of the player that an operator has named.
-func (r *Request) account(text string) (account, error) { return r.findPlayer(text, resolveTime) }
+// account returns the account of the player that an operator has named. It refuses a name of several players.
+func (r *Request) account(text string) (account, error) {
+	a, err := r.findPlayer(text, resolveTime)
+	if err != nil {
+		return a, err
+	}
+	return a, r.checkNamesakes(text, a)
+}
 
-// findPlayer is account with a limit on the time for reading tables.
+// findPlayer is account for searches: it stops at an account with the name, and limits the time for reading tables.
 func (r *Request) findPlayer(text string, limit time.Duration) (account, error) {
-	a, noAccount := r.server.findAccount(r.Context(), text)
+	a, noAccount := r.accountNamed(text)
 	if !isNotFound(noAccount) {
 		return a, noAccount
 	}
@@ -70,12 +76,15 @@ func (r *Request) player(text string) (player, error) {
 		return player{}, nil
 	}
 	if id, isID := playerID(text); isID {
-		return player{r.playerWithID(id), text}, nil
+		return player{r.playerWithID(id), strings.TrimSpace(text)}, nil
 	}
 
-	a, noAccount := r.server.findAccount(r.Context(), text)
+	a, noAccount := r.accountNamed(text)
+	if noAccount == nil {
+		return player{a.id, a.Name}, r.checkNamesakes(text, a)
+	}
 	if !isNotFound(noAccount) && !lacksAccounts(noAccount) {
-		return player{a.id, a.Name}, noAccount
+		return player{}, noAccount
 	}
 
 	c, err := r.characterNamed(text, resolveTime)
@@ -98,7 +107,7 @@ func (r *Request) onePlayer(text string) (player, error) {
 }
 
 func playerID(text string) (id do.ID, isID bool) {
-	id, err := do.ParseID(text)
+	id, err := do.ParseID(strings.TrimSpace(text))
 	return id, err == nil && !id.IsZero() // "none" is a name
 }
 
@@ -179,15 +188,19 @@ func playerOf(s api.Session) do.ID {
 // characterOf returns an object with the player in its field Account.
 func (r *Request) characterOf(class *do.Class, id do.ID, values fields.Map) character {
 	c := character{ObjectRef: Ref(r.Operator.Role, id, class, values)}
-	if !r.follows(class) {
-		return c
-	}
-
-	value, _ := values.Get(class.AccountField().Number)
-	if account, _, err := fields.ReadBin(value); err == nil && len(account) == len(c.player) {
-		c.player = do.ID(account)
+	if r.follows(class) {
+		c.player = accountAmong(class, values)
 	}
 	return c
+}
+
+// accountAmong returns the value of the field Account, or zero.
+func accountAmong(class *do.Class, values fields.Map) do.ID {
+	value, _ := values.Get(class.AccountField().Number)
+	if account, _, err := fields.ReadBin(value); err == nil && len(account) == len(do.ID{}) {
+		return do.ID(account)
+	}
+	return do.ID{}
 }
 
 // follows reports whether the operator may learn the accounts of a class's objects. Moderators may although the field
@@ -227,7 +240,7 @@ func (r *Request) characterClasses() (open, closed []*do.Class, err error) {
 // characterNamed returns the character with a whole name, or the zero character. It fails unless it is certain that
 // the name means one player.
 func (r *Request) characterNamed(name string, limit time.Duration) (character, error) {
-	n := namesakes{r: r, name: strings.TrimSpace(name), end: time.Now().Add(limit)}
+	n := newNamesakes(r, name, limit)
 	if n.name == "" {
 		return character{}, nil
 	}
@@ -260,9 +273,11 @@ func (r *Request) characterNamed(name string, limit time.Duration) (character, e
 
 // namesakes collects the characters that have a name.
 type namesakes struct {
-	r    *Request
-	name string
-	end  time.Time
+	r       *Request
+	typed   string
+	name    string // without the spaces around typed
+	besides do.ID  // the account that has the name, if any. Its own characters do not count
+	end     time.Time
 
 	found   []character // one for each player
 	private bool        // there is one whose player the operator may not know
@@ -272,10 +287,12 @@ type namesakes struct {
 
 func (n *namesakes) add(c character) {
 	known := slices.ContainsFunc(n.found, func(other character) bool { return other.player == c.player })
-	if !known && !c.player.IsZero() {
+	if !known && n.isOther(c.player) {
 		n.found = append(n.found, c)
 	}
 }
+
+func (n *namesakes) isOther(player do.ID) bool { return !player.IsZero() && player != n.besides }
 
 func (n *namesakes) list() string {
 	var texts []string
@@ -305,26 +322,28 @@ func (n *namesakes) addOnline() {
 	}
 }
 
-// addStored asks the indexes, and reads the tables without one. It reads the others only if the name is in no index as
-// it was written.
+// addStored asks the indexes, and reads the tables for the spellings that no index finds.
 func (n *namesakes) addStored() error {
 	open, closed, err := n.r.characterClasses()
 	if err != nil {
 		return err
 	}
 
+	if !n.besides.IsZero() && !n.r.Operator.Role.Includes(api.RoleModerator) {
+		closed = nil // the answer would tell a viewer whether the account has the character
+	}
+
 	for _, c := range slices.Concat(open, closed) {
-		if err := n.lookUp(c); err != nil {
-			return err
+		for _, name := range n.spellings() {
+			if err := n.lookUp(c, name); err != nil {
+				return err
+			}
 		}
 	}
 
 	inIndex := len(n.found) > 0
 	for _, c := range open {
-		if inIndex && hasIndex(c.FieldByName("Name")) {
-			continue
-		}
-		if err := n.scan(c); err != nil {
+		if err := n.scan(c, inIndex); err != nil {
 			return err
 		}
 	}
@@ -332,12 +351,12 @@ func (n *namesakes) addStored() error {
 }
 
 // lookUp asks the index of a class's names, if it has one.
-func (n *namesakes) lookUp(c *do.Class) error {
+func (n *namesakes) lookUp(c *do.Class, name string) error {
 	f := NameField(n.r.Operator.Role, c)
 	if f == nil || !hasIndex(f) {
 		return nil
 	}
-	op, ok := findOp(c, f, fields.AppendString(nil, n.name))
+	op, ok := findOp(c, f, fields.AppendString(nil, name))
 	if !ok {
 		return nil
 	}
@@ -349,8 +368,8 @@ func (n *namesakes) lookUp(c *do.Class) error {
 	return err
 }
 
-// scan reads the names in the table of a class.
-func (n *namesakes) scan(c *do.Class) error {
+// scan reads the names in the table of a class. inIndex says that an index has the name as it was written.
+func (n *namesakes) scan(c *do.Class, inIndex bool) error {
 	f := c.FieldByName("Name")
 	name := partOf(n.name)
 	wanted := func(texts []string) bool {
@@ -371,7 +390,7 @@ func (n *namesakes) scan(c *do.Class) error {
 	n.addRows(c, rows)
 
 	switch {
-	case rest.IsZero(), decided:
+	case rest.IsZero(), decided, inIndex && hasIndex(f):
 	case hasIndex(f):
 		n.missed = append(n.missed, c.Name()+" has too many rows to find a name that is written in another case")
 	default:
@@ -382,7 +401,9 @@ func (n *namesakes) scan(c *do.Class) error {
 
 func (n *namesakes) addRows(c *do.Class, rows []database.Row) {
 	if !n.r.follows(c) {
-		n.private = n.private || len(rows) > 0
+		for _, row := range rows {
+			n.private = n.private || n.besides.IsZero() || n.isOther(accountAmong(c, row.Fields))
+		}
 		return
 	}
 

@@ -117,9 +117,12 @@ func (r *Request) setFields(action string, o *Snapshot, values, expect fields.Ma
 			return api.Changed{}, err
 		}
 	}
+	if err := r.checkEditable(o.Class); err != nil {
+		return api.Changed{}, err
+	}
 
 	const role = api.RoleDeveloper // only these read the log
-	err = r.Audit(Change{action, o.DO.String(), w.before(role, o), w.after(role)}, func(c *Change) error {
+	err = r.Audit(Change{action, o.DO.String(), w.before(role, o), w.after(role), r.filingOf(o)}, func(c *Change) error {
 		for attempt := 1; ; attempt++ {
 			c.Old = w.before(role, o)
 			if err := w.check(r.Operator.Role, o); err != nil {
@@ -127,7 +130,7 @@ func (r *Request) setFields(action string, o *Snapshot, values, expect fields.Ma
 			}
 			// Comparing makes the old values in the log exact. A field that changes all the time must still be settable.
 			compare := attempt < attempts || expect.Len() > 0
-			_, err := r.Bus().Ask(r.Context(), do.ObjectChannel(o.DO), func(context uint32) wire.Body { return w.message(context, o, compare) })
+			err := r.sendWrite(w, o, compare)
 			if !errors.Is(err, wire.CodeConflict) || attempt == attempts {
 				return w.refusal(o, err)
 			}

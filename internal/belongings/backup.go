@@ -1,7 +1,6 @@
 package belongings
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -113,34 +112,4 @@ func (w *World) Omitted(account do.ID, set *Set) (omitted []api.OmittedRows, err
 		}
 	}
 	return omitted, nil
-}
-
-// FindByCharacter returns the account that has a character with a name, nil if there is none. It reads whole tables.
-func (w *World) FindByCharacter(name string) (*Row, error) {
-	var found *Row
-	several := false
-	visit := func(r *Row) {
-		if name != "" && strings.EqualFold(r.Text("Name"), name) && !r.Account().IsZero() {
-			several = several || (found != nil && found.Account() != r.Account())
-			found = r
-		}
-	}
-
-	for _, class := range w.Schema.Classes() {
-		f := class.AccountField()
-		if f == nil || secret.Is(f) || class.Traits().OnMap || class.FieldByName("Name") == nil {
-			continue
-		}
-		if err := w.eachRow(class, visit); err != nil {
-			return nil, err
-		}
-	}
-
-	switch {
-	case found == nil:
-		return nil, nil
-	case several:
-		return nil, errors.New("several players have a character of that name: use the account's name, or an id")
-	}
-	return w.FindAccount(found.Account().String())
 }

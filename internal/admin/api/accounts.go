@@ -39,6 +39,8 @@ type Account struct {
 
 	// Logins are its external logins, if the game has the Logins UberDOG. Lists leave them out, and viewers get none.
 	Logins []ExternalLogin `json:"logins,omitempty"`
+
+	Warning string `json:"warning,omitempty"` // the name that was asked for also leads to another player
 }
 
 // Device is the public part of a login token.
@@ -70,6 +72,11 @@ type NewAccount struct {
 type RoleChange struct {
 	Add    []string `json:"add,omitempty"`
 	Remove []string `json:"remove,omitempty"`
+}
+
+// NewName is the body of PUT /api/v1/accounts/{account}/name.
+type NewName struct {
+	Name string `json:"name"`
 }
 
 // NewPassword is the body of PUT /api/v1/accounts/{account}/password, which also revokes the account's tokens and ends its sessions.
@@ -113,6 +120,9 @@ type AccountDeletion struct {
 	Spared     []SparedObject `json:"spared"`
 	References []Reference    `json:"references"` // only in a dry run
 	Unsearched []string       `json:"unsearched"` // the classes that may have more references, and why
+
+	KeptTexts []KeptText        `json:"kept_texts,omitempty"` // only in a dry run
+	Progress  *DeletionProgress `json:"progress,omitempty"`
 }
 
 // AccountObjects answers GET /api/v1/accounts/{account}/objects: the account's belongings, also while its player is offline.

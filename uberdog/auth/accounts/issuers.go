@@ -18,6 +18,7 @@ type issuerQueues struct {
 	known    map[string]*issuerQueue
 	others   *issuerQueue
 	newQueue func() *workQueue
+	accepted map[string]bool // the issuers of the subjects so far
 }
 
 // issuerQueue is where the tickets of an issuer wait.

@@ -127,3 +127,6 @@ func (a *authenticator) checkClaims(token *gooidc.IDToken, nonce string) error {
 	}
 	return nil
 }
+
+// Issuer tells package accounts which logins operators may link.
+func (a *authenticator) Issuer() string { return a.cfg.Name }

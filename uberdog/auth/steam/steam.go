@@ -72,9 +72,14 @@ func New(cfg Config) (accounts.Authenticator, error) {
 		cfg.Allow = func(p Player) bool { return !p.PublisherBanned }
 	}
 
-	// Unlike a struct, a function does not show the key when it is printed.
-	return accounts.AuthenticatorFunc(cfg.authenticate), nil
+	return authenticator{cfg.authenticate}, nil
 }
+
+// authenticator holds a function, which unlike a Config does not show the key when it is printed.
+type authenticator struct{ accounts.AuthenticatorFunc }
+
+// Issuer tells package accounts which logins operators may link.
+func (authenticator) Issuer() string { return Issuer }
 
 // verdict is the answer of AuthenticateUserTicket.
 type verdict struct {

@@ -59,11 +59,16 @@ func (c *objectAddCmd) Run() error {
 }
 
 func (c *objectAddCmd) addToOne(asked api.AddRequest) error {
-	asked.Once = cmp.Or(asked.Once, receipt.NewName(time.Now()))
-
 	var added api.AddedToOne
 	err := c.With(func(ctx context.Context, daemon *Client) error {
 		Notef("world: %s", cmp.Or(c.URL, c.Data))
+		if asked.Once == "" {
+			now, err := daemon.clock(ctx)
+			if err != nil {
+				return err
+			}
+			asked.Once = receipt.NewName(now)
+		}
 		return addStep(ctx, daemon, Path("objects", c.Target, "additions"), &asked, &added)
 	})
 	if err != nil {
@@ -80,6 +85,26 @@ func (c *objectAddCmd) addToOne(asked api.AddRequest) error {
 			p.Linef("  %s", change)
 		}
 	})
+}
+
+// clock returns the daemon's time. A name that was dated by a fast clock on this machine would look newer than a loss
+// of transactions that has taken its receipt.
+func (c *Client) clock(ctx context.Context) (time.Time, error) {
+	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	defer cancel()
+
+	req, err := http.NewRequestWithContext(ctx, http.MethodHead, c.url+"/", nil)
+	if err != nil {
+		return time.Time{}, err
+	}
+	resp, err := c.transport.RoundTrip(req)
+	if err != nil {
+		return time.Time{}, fmt.Errorf("cannot reach the daemon at %s: %w", c.url, err)
+	}
+	defer func() { _ = resp.Body.Close() }()
+
+	now, _ := http.ParseTime(resp.Header.Get("Date")) // without one, the name counts as older than any loss
+	return now, nil
 }
 
 func (c *objectAddCmd) addToMany(asked api.AddRequest) error {

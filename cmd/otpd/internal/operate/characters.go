@@ -3,8 +3,11 @@ package operate
 import (
 	"context"
 	"fmt"
+	"net/http"
+	"path"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/otpd/otpd/internal/admin/api"
 )
@@ -15,6 +18,18 @@ func playerText(a api.Account) string {
 		return a.Name
 	}
 	return fmt.Sprintf("%s (plays %q)", a.Name, a.Character)
+}
+
+// refuseNamesakes makes the look-up of an account as strict as all other routes are. It is applied to every request,
+// because commands go on to act on the id that they have looked up.
+func refuseNamesakes(req *http.Request) {
+	if req.Method != http.MethodGet || !strings.HasSuffix(path.Dir(req.URL.EscapedPath()), api.Prefix+"/accounts") {
+		return
+	}
+
+	params := req.URL.Query()
+	params.Set("unambiguous", "true")
+	req.URL.RawQuery = params.Encode()
 }
 
 // search reads pages until it has enough accounts, or all. The pages of a large database may be short or empty.

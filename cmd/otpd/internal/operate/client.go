@@ -195,31 +195,49 @@ func (c *Client) Do(ctx context.Context, method, path string, body, answer any) 
 			return err
 		}
 	}
-	req, err := http.NewRequestWithContext(ctx, method, c.url+api.Prefix+path, bytes.NewReader(text))
+	resp, err := c.send(ctx, method, path, text)
 	if err != nil {
 		return err
-	}
-	req.Header.Set("Authorization", "Bearer "+c.token)
-	req.Header.Set("Content-Type", "application/json")
-	resp, err := c.transport.RoundTrip(req) // a redirect must not take the credentials elsewhere
-	if err != nil {
-		return fmt.Errorf("cannot reach the daemon at %s: %w", c.url, err)
 	}
 	defer func() { _ = resp.Body.Close() }()
 	if text, err = io.ReadAll(resp.Body); err != nil {
 		return err
 	}
-	if resp.StatusCode/100 != 2 {
-		var e api.Error
-		if json.Unmarshal(text, &e) != nil || e.Error == "" {
-			e.Error = fmt.Sprintf("%s answers with %s: it is no admin port, or that of an older release", c.url, resp.Status)
-		}
-		return &Refusal{resp.StatusCode, e.Error}
-	}
 	if answer == nil || resp.StatusCode == http.StatusNoContent {
 		return nil
 	}
 	return json.Unmarshal(text, answer)
+}
+
+// send makes a request, and returns the response unless that is a Refusal. The caller closes its body.
+func (c *Client) send(ctx context.Context, method, path string, body []byte) (*http.Response, error) {
+	req, err := http.NewRequestWithContext(ctx, method, c.url+api.Prefix+path, bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	refuseNamesakes(req)
+	req.Header.Set("Authorization", "Bearer "+c.token)
+	req.Header.Set("Content-Type", "application/json")
+
+	resp, err := c.transport.RoundTrip(req) // a redirect must not take the credentials elsewhere
+	if err != nil {
+		return nil, fmt.Errorf("cannot reach the daemon at %s: %w", c.url, err)
+	}
+	if resp.StatusCode/100 == 2 {
+		return resp, nil
+	}
+
+	defer func() { _ = resp.Body.Close() }()
+	text, err := io.ReadAll(resp.Body)
+	if err != nil {
+		return nil, err
+	}
+	var e api.Error
+	if json.Unmarshal(text, &e) != nil || e.Error == "" {
+		e.Error = fmt.Sprintf("%s answers with %s: it is no admin port, or that of an older release",
+			c.url, resp.Status)
+	}
+	return nil, &Refusal{resp.StatusCode, e.Error}
 }
 
 // passwordVariable has the password for scripts. A flag would show it in the list of processes.

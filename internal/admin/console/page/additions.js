@@ -25,7 +25,7 @@ const amountsInput = (onInput, disabled) => html`<label class="stack">
 /** The time in the name tells the daemon that it is unused, even after the database has lost transactions. */
 function randomName() {
   const random = [...crypto.getRandomValues(new Uint32Array(2))].map(n => n.toString(36)).join('-')
-  return `${random}.at-${Math.floor(Date.now() / 1000)}`
+  return `${random}.at-${Math.floor(api.answeredAt / 1000)}`
 }
 
 /** @param {{object: T.Object}} props */

@@ -160,7 +160,11 @@ export const kick = body => change('POST', 'kick', body)
 /** @type {(query: Query) => Promise<T.AccountList>} */
 export const accounts = query => get('accounts', query)
 /** @type {(id: string) => Promise<T.Account>} */
-export const account = id => get(`accounts/${part(id)}`, { unambiguous: 'true' })
+export const account = async id => {
+  const found = await get(`accounts/${part(id)}`)
+  if (found.warning) throw new Refusal(409, found.warning) // the name leads to several players
+  return found
+}
 /** @type {(id: string) => Promise<T.AccountObjects>} */
 export const accountObjects = id => get(`accounts/${part(id)}/objects`)
 /** @type {(id: string, query: Query) => Promise<T.PlayerRecord>} */

@@ -1,13 +1,14 @@
 import * as api from '../api.js'
 import { dataButtons } from '../belongings.js'
 import { age, bytes, clock, count, counted, date, duration, short, visible } from '../format.js'
-import { html } from '../lib/preact.js'
+import { h, html } from '../lib/preact.js'
 import { banButton, kickButton, muteButton, sayButton, unbanButton, unmuteButton } from '../moderate.js'
 import { facts, note, objectLink, section, sessionLink, shortIDs, tag, trouble } from '../parts.js'
 import { usePoll } from '../poll.js'
 import { inspect, link } from '../route.js'
 import { buttons, heading, linkButton } from './frame.js'
 import { loginsSection } from './logins.js'
+import { PlayerRecord } from './record.js'
 
 /** @import * as T from '../shapes.js' */
 
@@ -99,12 +100,13 @@ export function AccountPanel({ id }) {
           ['Devices', a.devices.map(d => visible(d.name || 'unnamed')).join(', ')],
         ])}
       </section>`,
+      api.may('moderator') && h(PlayerRecord, { key: a.id, id: a.id, name }),
       (owned.data || owned.error) && section('Stored objects',
         trouble(owned.error),
         owned.data && list(owned.data.objects.slice(0, 50).map(o => html`${objectLink(o)} <span class="dim">${o.class}</span>`), 'None.'),
         owned.data && owned.data.objects.length > 50 && html`<p class="dim">${count(owned.data.objects.length - 50)} more: see otpd account objects.</p>`,
         buttons(linkButton('Changes by this player', link('history', { by: a.id, account: a.id })),
-          api.may('support') && linkButton('Ledger', link('ledger', { player: a.name, account: a.id }))),
+          api.may('support') && linkButton('Ledger', link('ledger', { player: a.id, account: a.id }))),
       ),
       api.may('moderator') && loginsSection(a),
       section('Sessions', list(online.data?.sessions.map(s => html`${sessionLink(s.id)} <span class="dim">${s.carrier}, for ${age(s.since)}</span>`) ?? [], 'Offline.')),

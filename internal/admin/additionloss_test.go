@@ -1,0 +1,35 @@
+package admin
+
+import (
+	"net/http/httptest"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/internal/receipt"
+)
+
+// The database has lost the records of these names, so only the time in a name tells whether it was used before.
+func TestOnlyNewAdditionsFollowALoss(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &world{t: t, file: filepath.Join(t.TempDir(), "db"), stops: map[string]func(){}}
+		s := &Server{Config: Config{Database: w.open(), Director: w.newDirector()}}
+		r := &Request{Request: httptest.NewRequest("POST", "/", nil), server: s}
+		claim := func(name string) error { return (&addition{r: r, name: name}).claimName() }
+
+		old := receipt.NewName(time.Now())
+		byFastClock := receipt.NewName(time.Now().Add(time.Hour))
+		require.NoError(t, s.Database.NoteLoss(t.Context()))
+
+		for range 2 { // the second time, the fast clock's moment has passed
+			time.Sleep(40 * time.Minute)
+			for _, name := range []string{"ticket-7", old, byFastClock} {
+				require.ErrorContains(t, claim(name), "has lost transactions", name)
+			}
+			require.NoError(t, claim(receipt.NewName(time.Now())))
+		}
+	})
+}
