@@ -56,7 +56,7 @@ func (s *Server) freeLogins(r *Request) (any, error) {
 	// The log must not have the login, of which only a digest was kept.
 	change := Change{Action: "account unban", Target: owner.String(), New: map[string]string{"former_logins": "freed"}}
 	var freed api.FreedLogins
-	err = r.Audit(change, func(*Change) error {
+	err = r.Audit(change.of(owner), func(*Change) error {
 		answer, err := s.sanctions(r.Context(), request)
 		if err != nil {
 			return err
