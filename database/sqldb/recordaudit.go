@@ -77,6 +77,9 @@ func (r records) scope(ctx context.Context, f AuditFilter) (auditScope, error) {
 	}
 
 	s.where = fmt.Sprintf("id IN (%s)", ids)
+	if f.Target != "" && f.Target != f.Player.Account.String() { // calls, which may only read, need a search by id
+		s.where += " AND (action <> 'object call' OR target = $4)"
+	}
 	if f.Player.OnlyChanges {
 		s.where += ` AND outcome <> 'refused'
 			AND action NOT IN ('account export', 'account note', 'ledger search', 'object unload')`

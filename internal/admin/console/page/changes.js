@@ -1,6 +1,6 @@
 // Changes of the history, and putting a value back.
 import * as api from './api.js'
-import { clock, difference, show, title } from './format.js'
+import { clock, difference, inOrder, show, title } from './format.js'
 import { h, html } from './lib/preact.js'
 import { Ask, button, channel, dialog, facts, note, objectLink, section, sentence, shortIDs, tag, trouble } from './parts.js'
 import { usePoll } from './poll.js'
@@ -14,7 +14,7 @@ export function whatChanged(c) {
   if (c.hidden) return html`${c.field} ${tag(c.hidden)}`
   if (c.old === undefined && c.new === undefined) return tag(c.kind, c.kind === 'delete' ? 'bad' : '')
   const [before, after] = c.field ? difference(c.old, c.new) : [shortIDs(String(c.old ?? 'none')), shortIDs(String(c.new ?? 'none'))]
-  const key = typeof c.key === 'string' && html`[<bdi>${c.key}</bdi>]`
+  const key = typeof c.key === 'string' && html`[<bdi>${inOrder(c.key)}</bdi>]`
   return html`${c.field || tag(c.kind)}${key} <code title="${show(c.old)} → ${show(c.new)}"><del><bdi>${before}</bdi> → </del><ins><bdi>${after}</bdi></ins></code>`
 }
 

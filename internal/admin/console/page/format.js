@@ -36,7 +36,7 @@ export const date = time => fullTime.format(new Date(time))
 export const short = id => id.length > 12 ? id.slice(-6) : id
 
 /** @param {{id: string, class?: string, name?: string}} object */
-export const title = object => object.name || `${object.class ?? ''} ${short(object.id)}`.trim()
+export const title = object => inOrder(object.name ?? '') || `${object.class ?? ''} ${short(object.id)}`.trim()
 
 /**
  * Returns a field's value as JSON that is easier to read: with spaces, and without quotes around plain keys.
@@ -56,6 +56,12 @@ export function show(value) {
  */
 export const visible = text => text.replaceAll(/\p{Cf}/gu,
   c => c.split('').map(unit => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`).join(''))
+
+/**
+ * Is visible for names and prose. It escapes only what reorders text, because emoji and some scripts need joiners.
+ * @param {string} text
+ */
+export const inOrder = text => text.replaceAll(/[\u202a-\u202e\u2066-\u2069]/g, visible)
 
 /** @param {unknown} value */
 const quote = value => visible(JSON.stringify(value))

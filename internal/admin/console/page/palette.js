@@ -1,5 +1,5 @@
 import * as api from './api.js'
-import { matches, short, title } from './format.js'
+import { inOrder, matches, short, title } from './format.js'
 import { h, html, useEffect, useRef, useState } from './lib/preact.js'
 import { dialog, Modal, spacer, tag, typed, unsearched } from './parts.js'
 import { usePoll } from './poll.js'
@@ -91,7 +91,7 @@ export function Palette() {
         placeholder="Search players, objects and views" value=${input} onKeyDown=${onKeyDown} onInput=${(/** @type {Event} */ e) => { setInput(typed(e)); setCursor(0) }} />
       <ul id="hits" role="listbox" tabindex="-1">${hits.map((hit, i) => html`
         <li id="hit-${i}" class="row" role="option" aria-selected=${i === cursor} onPointerMove=${() => setCursor(i)} onClick=${() => open(hit)}>
-          <bdi class="cut">${hit.name}</bdi>${tag(hit.kind)}${spacer()}<span class="dim">${hit.detail}</span>
+          <bdi class="cut">${inOrder(hit.name)}</bdi>${tag(hit.kind)}${spacer()}<span class="dim">${inOrder(hit.detail)}</span>
         </li>`)}</ul>
       <p class="dim" role="status">${error?.message ?? (waiting ? 'Searching…' : hits.length ? '↑ ↓ to choose, Enter to open, Esc to close' : `Nothing matches.${data?.missed ?? ''}`)}</p>`,
   })

@@ -1,6 +1,6 @@
 // Small pieces that many views use. Components are made with h, which the type checker follows, and elements with html.
 import { may } from './api.js'
-import { clock, short, title } from './format.js'
+import { clock, inOrder, short, title } from './format.js'
 import { h, html, useLayoutEffect, useRef } from './lib/preact.js'
 import { useAction } from './poll.js'
 import { adjust, inspect, route } from './route.js'
@@ -11,6 +11,9 @@ import { signal } from './signal.js'
 /** @import { Silent } from './shapes.js' */
 /** @typedef {'' | 'good' | 'warn' | 'bad' | 'accent'} Tone */
 
+/** Applies inOrder to content that is plain text. @type {(content: Content) => Content} */
+export const plain = content => typeof content === 'string' ? inOrder(content) : content
+
 /** @param {string} path in a square of 16 units */
 export const icon = path => html`<svg class="icon" viewBox="0 0 16 16" aria-hidden="true"><path d=${path} /></svg>`
 
@@ -18,7 +21,7 @@ export const icon = path => html`<svg class="icon" viewBox="0 0 16 16" aria-hidd
 export const tag = (text, tone = '', hint = undefined) => html`<span class="tag ${tone}" title=${hint}>${text}</span>`
 
 /** @type {(tone: Tone, text: Content) => Content} */
-export const note = (tone, text) => html`<div class="note ${tone || 'dim'}" role=${tone === 'bad' ? 'alert' : 'status'}><div>${text}</div></div>`
+export const note = (tone, text) => html`<div class="note ${tone || 'dim'}" role=${tone === 'bad' ? 'alert' : 'status'}><div>${plain(text)}</div></div>`
 
 /** @param {string} text of an error, which may begin in lower case */
 export const sentence = text => text.replace(/^[a-z]+ /, word => word.charAt(0).toUpperCase() + word.slice(1))
@@ -38,7 +41,7 @@ export const unsearched = (classes, why) =>
   classes?.length ? ` The rows of ${classes.join(', ')} were not searched: ${why}.` : ''
 
 /** @type {(rows: [string, Content][]) => Content} Rows without content are left out. */
-export const facts = rows => html`<dl class="facts">${rows.map(([name, value]) => !!value && html`<dt>${name}</dt><dd>${value}</dd>`)}</dl>`
+export const facts = rows => html`<dl class="facts">${rows.map(([name, value]) => !!value && html`<dt>${name}</dt><dd>${plain(value)}</dd>`)}</dl>`
 
 /** @type {(name: string, ...content: Content[]) => Content} */
 export const section = (name, ...content) => html`<section class="stack" aria-label=${name}><h3>${name}</h3>${content}</section>`
@@ -55,7 +58,7 @@ export function grid(titles, rows, empty = 'None.') {
   const align = titles.map(t => t.startsWith('#') ? 'number' : undefined)
   return html`<table>
     <thead><tr>${titles.map((t, i) => html`<th class=${align[i]}>${t.replace('#', '')}</th>`)}</tr></thead>
-    <tbody>${rows.map(row => html`<tr>${row.map((cell, i) => html`<td class=${align[i]}>${cell}</td>`)}</tr>`)}</tbody>
+    <tbody>${rows.map(row => html`<tr>${row.map((cell, i) => html`<td class=${align[i]}>${plain(cell)}</td>`)}</tr>`)}</tbody>
   </table>`
 }
 
@@ -66,7 +69,7 @@ export const meter = share => html`<span class="meter"><span style=${{ width: `$
 export const objectLink = object => html`<a href=${inspect('object', object.id)} title=${object.id}><bdi>${title(object)}</bdi></a>`
 
 /** @type {(id: string, name?: string) => Content} */
-export const sessionLink = (id, name) => html`<a href=${inspect('session', id)} title=${id}><bdi>${name || `session ${short(id)}`}</bdi></a>`
+export const sessionLink = (id, name) => html`<a href=${inspect('session', id)} title=${id}><bdi>${plain(name) || `session ${short(id)}`}</bdi></a>`
 
 /** Returns a channel, such as "session ID", with a short id. @type {(text: string) => Content} */
 export function channel(text) {
@@ -116,7 +119,7 @@ let toastTimer = 0
 
 /** @param {string} text */
 export function confirmDone(text) {
-  toast.set(text)
+  toast.set(inOrder(text))
   clearTimeout(toastTimer)
   toastTimer = setTimeout(() => toast.set(''), 5000)
 }
@@ -164,7 +167,7 @@ export function Ask({ heading, content, verb, danger, disabled, action }) {
   return h(Modal, {
     label: heading,
     content: html`<form class="stack" onSubmit=${onSubmit}>
-      <h2 class="text">${heading}</h2>
+      <h2 class="text">${inOrder(heading)}</h2>
       ${content}
       ${error && note('bad', sentence(error.message))}
       <div class="row">

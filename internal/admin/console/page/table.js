@@ -1,4 +1,5 @@
 import { html, useLayoutEffect, useMemo, useRef, useState } from './lib/preact.js'
+import { plain } from './parts.js'
 import { go } from './route.js'
 
 /** @import { Content } from './lib/preact.js' */
@@ -9,12 +10,14 @@ import { go } from './route.js'
  * @property {string} title
  * @property {number} width in pixels; the least if the column grows
  * @property {number} [grow] its share of the remaining room
+ * @property {boolean} [optional] left out if the table is too narrow for all columns
  * @property {boolean} [number] aligned right, and sorted downward first
  * @property {(row: R) => Content} cell
  * @property {(row: R) => string | number} [sort]
  */
 
 const rowHeight = 30
+const columnGap = 14, rowPadding = 32 // as in style.css
 const spareRows = 8
 const collator = new Intl.Collator(undefined, { numeric: true })
 
@@ -34,11 +37,15 @@ export function Table({ label, columns, rows, id, href, selected, empty }) {
   const box = useRef(/** @type {HTMLElement | null} */ (null))
   const [first, setFirst] = useState(0)
   const [fits, setFits] = useState(30)
+  const [room, setRoom] = useState(Infinity)
   const [order, setOrder] = useState({ title: '', sign: 1 })
   const [cursor, setCursor] = useState(/** @type {string | number | undefined} */ (undefined))
 
   useLayoutEffect(() => {
-    const observer = new ResizeObserver(() => setFits(Math.ceil((box.current?.clientHeight ?? 0) / rowHeight)))
+    const observer = new ResizeObserver(() => {
+      setFits(Math.ceil((box.current?.clientHeight ?? 0) / rowHeight))
+      setRoom(box.current?.clientWidth ?? 0)
+    })
     if (box.current) observer.observe(box.current)
     return () => observer.disconnect()
   }, [])
@@ -83,11 +90,13 @@ export function Table({ label, columns, rows, id, href, selected, empty }) {
   }
 
   const from = Math.max(0, Math.min(first, sorted.length - fits) - spareRows)
-  const widths = columns.map(c => c.grow ? `minmax(${c.width}px, ${c.grow}fr)` : `${c.width}px`).join(' ')
+  const needed = columns.reduce((sum, c) => sum + columnGap + c.width, rowPadding - columnGap)
+  const shown = columns.filter(c => !c.optional || needed <= room)
+  const widths = shown.map(c => c.grow ? `minmax(${c.width}px, ${c.grow}fr)` : `${c.width}px`).join(' ')
   return html`<div class="table" role="grid" tabindex="0" ref=${box} aria-label=${label} aria-rowcount=${sorted.length + 1} style=${{ '--columns': widths }}
     aria-activedescendant=${cursor === undefined ? undefined : 'cursor'}
     onKeyDown=${onKeyDown} onScroll=${() => setFirst(Math.floor((box.current?.scrollTop ?? 0) / rowHeight))}>
-    <div role="row" class="head">${columns.map(head)}</div>
+    <div role="row" class="head">${shown.map(head)}</div>
     <div role="rowgroup" style=${{ height: `${sorted.length * rowHeight}px`, paddingTop: `${from * rowHeight}px` }}>
       ${sorted.slice(from, from + fits + 2 * spareRows).map((row, i) => html`
         <div role="row" key=${id(row)} id=${id(row) === cursor ? 'cursor' : undefined} aria-rowindex=${from + i + 2} aria-selected=${id(row) === selected}
@@ -96,7 +105,7 @@ export function Table({ label, columns, rows, id, href, selected, empty }) {
             setCursor(id(row))
             if (e.target instanceof Element && !e.target.closest('a, button')) open(row)
           }}>
-          ${columns.map(c => html`<div role="gridcell" class=${c.number && 'number'}>${c.cell(row)}</div>`)}
+          ${shown.map(c => html`<div role="gridcell" class=${c.number && 'number'}>${plain(c.cell(row))}</div>`)}
         </div>`)}
     </div>
     ${rows?.length === 0 && html`<p class="empty">${empty}</p>`}

@@ -19,7 +19,7 @@ export function Fields({ object, fields, gone, changes }) {
       ${hidden ? html`<span>${tag(hidden)}</span>` : html`<code class=${value === undefined && 'dim'} title=${set && `Set at ${clock(set.time)} by ${set.by.text}`}>
         ${isLink ? objectLink({ id: value }) : showLines(value)}
       </code>`}
-      ${field && !hidden && !gone && button(api.setter(), 'Edit', () => edit(name), 'quiet small')}
+      ${field && !hidden && !gone && button(field.settable ? 'support' : 'developer', 'Edit', () => edit(name), 'quiet small')}
       ${editing === name && field && h(SetForm, { id: object.id, field, value, close: () => edit(now => now === name ? '' : now) })}
     </div>`
   })}</div>`)

@@ -1,3 +1,4 @@
+import { inOrder } from '../format.js'
 import { html } from '../lib/preact.js'
 import { spacer } from '../parts.js'
 import { here, noInspector } from '../route.js'
@@ -6,7 +7,7 @@ import { here, noInspector } from '../route.js'
 
 /** The head of the inspector. @type {(name: string, ...tags: Content[]) => Content} */
 export const heading = (name, ...tags) => html`<header class="row">
-  <h2 class="cut">${name}</h2>${tags}${spacer()}
+  <h2 class="cut">${inOrder(name)}</h2>${tags}${spacer()}
   <a class="button quiet" href=${here({ ...noInspector, why: '' })} aria-label="Close" title="Close (Esc)">✕</a>
 </header>`
 

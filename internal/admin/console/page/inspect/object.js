@@ -38,8 +38,10 @@ export function ObjectPanel({ id, schema }) {
     gone && (o || last) ? note('warn', `This object is gone.${o ? ' Below is what it was last.' : ''}`) : trouble(error),
     o?.warning && note('warn', sentence(o.warning)),
     player && h(WhyNot, { player, id }),
-    o && html`<section class="stack">${about(o)}</section>`,
-    o && !gone && !at && buttons(o.saved !== 'never' && addButton(o), deleteButton(o)),
+    o && html`<section class="stack">
+      ${about(o)}
+      ${!gone && !at && buttons(o.saved !== 'never' && addButton(o), deleteButton(o))}
+    </section>`,
     at ? h(PastFields, { id, at }) : o && h(Fields, { object: o, fields, gone, changes }),
     o?.live && !gone && !at && h(Viewers, { id }),
     changes.length > 0 && section('Recent changes', changeList(changes.slice(0, 5), { undo: true })),

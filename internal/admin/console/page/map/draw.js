@@ -1,4 +1,4 @@
-import { count, title } from '../format.js'
+import { count, inOrder, title } from '../format.js'
 import { colour } from '../theme.js'
 import { stateOf } from './phase.js'
 
@@ -235,7 +235,7 @@ function drawLabels(pen, marked, others, radius) {
   for (const [i, point] of [...marked, ...others].entries()) {
     const strong = i < marked.length
     pen.font = strong ? `600 12px ${font}` : `10.5px ${font}`
-    const text = shorten(pen, point.dot.object.name || point.dot.object.class, 140)
+    const text = shorten(pen, inOrder(point.dot.object.name || point.dot.object.class), 140)
     const x = point.x + radius + (strong ? 9 : 4), y = point.y + 4, w = pen.measureText(text).width
     if (taken.some(o => x < o.x + o.w + 4 && o.x < x + w + 12 && Math.abs(o.y - y) < 13)) continue
     taken.push({ x, y, w })

@@ -1,6 +1,6 @@
 import * as api from '../api.js'
 import { restoreButton } from '../belongings.js'
-import { age, bytes, clock, count, counted, date, duration, matches, short } from '../format.js'
+import { age, bytes, clock, count, counted, date, duration, inOrder, matches, short } from '../format.js'
 import { banText, endText, muteText, stateTag } from '../inspect/player.js'
 import { h, html } from '../lib/preact.js'
 import { maintenanceButton } from '../maintenance.js'
@@ -71,7 +71,7 @@ export function SessionsView() {
 }
 
 /** @param {string} character */
-const plays = character => html`<span class="dim">, plays <bdi>${character}</bdi></span>`
+const plays = character => html`<span class="dim">, plays <bdi>${inOrder(character)}</bdi></span>`
 
 /** @type {import('../table.js').Column<Account>[]} */
 const accountColumns = [
