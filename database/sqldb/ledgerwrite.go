@@ -157,6 +157,7 @@ func (b *batch) closeBook(ctx context.Context, tx transaction) error {
 
 	b.book.Entries = make([]ledger.Entry, 0, min(max(len(b.booked), b.notes), entriesAtOnce))
 	size := 0
+	var scenery map[do.ID]bool // of the present job
 	for i := range b.booked {
 		w := &b.booked[i]
 		doneBefore := w.job.several != nil && len(w.job.result.Rows) == 0
@@ -164,7 +165,19 @@ func (b *batch) closeBook(ctx context.Context, tx transaction) error {
 			continue
 		}
 
+		if i == 0 || w.job != b.booked[i-1].job {
+			var err error
+			if scenery, err = b.eraseScenery(ctx, tx, b.booked[i:]); err != nil {
+				return err
+			}
+		}
+
+		earlier := len(b.book.Entries)
 		b.book.Add(&w.Write)
+		if scenery[w.ID] {
+			b.book.Entries = b.book.Entries[:earlier]
+		}
+
 		size += w.size()
 		if len(b.book.Entries) >= entriesAtOnce || size >= bytesAtOnce {
 			if err := b.storeEntries(ctx, tx); err != nil {
@@ -212,7 +225,7 @@ var (
 	usualPlans = statement{sql: "SET LOCAL plan_cache_mode TO DEFAULT"}
 )
 
-// selectByIDs runs a query that ends with a column, for the rows that have one of some ids there.
+// selectByIDs runs a statement that ends with a column, for the rows that have one of some ids there.
 func selectByIDs(ctx context.Context, tx transaction, d dialect, query string, ids []do.ID) (all []sqlRow, _ error) {
 	for some := range slices.Chunk(ids, wire.ChunkRows) {
 		q := builder{d: d}

@@ -33,6 +33,11 @@ type Write struct {
 // Matters reports whether a write can have entries. If not, its row need not be read.
 func (w *Write) Matters() bool { return slices.ContainsFunc(w.Class.Ledger(), w.changes) }
 
+// Prunes reports whether the write does nothing but remove a thing of an unchanged zone.
+func (w *Write) Prunes() bool {
+	return w.Kind == Delete && len(w.Notes) == 1 && w.Notes[0].By.Handler == Pruning
+}
+
 // changes reports whether the write gives a field a value, or takes it away.
 func (w *Write) changes(f *do.Field) bool {
 	_, set := w.Fields.Get(f.Number)

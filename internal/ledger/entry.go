@@ -19,6 +19,17 @@ import (
 // MaxOthers is how many other objects of its transaction an entry names.
 const MaxOthers = 16
 
+// Pruning stands for the handler of a deletion that prunes an unchanged zone. No function can have this name.
+const Pruning = "zone prune"
+
+// Credit names the cause of a request. A pruning keeps its name, by which the database recognizes it.
+func Credit(request wire.Body, cause wire.Cause) {
+	if wire.CauseOf(request).Handler == Pruning {
+		cause.Handler = Pruning
+	}
+	wire.SetCause(request, cause)
+}
+
 // Kind says what has happened to an object.
 type Kind string
 
@@ -102,12 +113,26 @@ type Filter struct {
 	Zone    *do.Zone // of Parent
 	Classes []string
 	Field   string
+	Key     *string // in the map Field
 	Kind    Kind
 	Tx      uint64
 
 	Since, Until time.Time // both inclusive
 	Before       do.ID     // the last entry of the previous page
 	Limit        int
+
+	// These divide long work into steps. Only the SQL backend has them.
+	From do.ID // the oldest entry to read
+	Skip int   // so many entries are passed over, for each of Owner, Caller and Objects
+	Span *Span // Skip and Limit then count in the order of objects
+}
+
+// Span is a range of objects. It has no end if Before is zero.
+type Span struct{ From, Before do.ID }
+
+// NamesSubject reports whether the filter is about a player or about some objects.
+func (f *Filter) NamesSubject() bool {
+	return !f.Owner.IsZero() || !f.Caller.IsZero() || len(f.Objects) > 0
 }
 
 // Matches reports whether the filter selects an entry, regardless of its limit.
@@ -117,13 +142,14 @@ func (f *Filter) Matches(e *Entry) bool {
 		f.Zone != nil && *f.Zone != e.At.Zone,
 		len(f.Classes) > 0 && !slices.Contains(f.Classes, e.Class),
 		f.Field != "" && f.Field != e.Field,
+		f.Key != nil && (e.Key == nil || *f.Key != *e.Key),
 		f.Kind != "" && f.Kind != e.Kind,
 		f.Tx != 0 && f.Tx != e.Tx,
 		e.Time().Before(f.Since),
 		!f.Until.IsZero() && e.Time().After(f.Until),
 		!f.Before.IsZero() && e.ID.Compare(f.Before) >= 0:
 		return false
-	case f.Owner.IsZero() && f.Caller.IsZero() && len(f.Objects) == 0:
+	case !f.NamesSubject():
 		return true
 	}
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/otpd/otpd/internal/ledger"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -13,7 +14,7 @@ func (a *Handler) Credit(request wire.Body) {
 	if a == nil || !a.s.ClusterSchema.HasLedger() {
 		return
 	}
-	wire.SetCause(request, a.AsCause())
+	ledger.Credit(request, a.AsCause())
 }
 
 // AsCause names the handler and its caller.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/ledger"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -234,8 +235,17 @@ func (j *job) commit(removals ...removal) (bool, error) {
 		}
 	}
 
-	_, err := j.m.Ask(do.ObjectChannel(ops[0].DO), func(context uint32) wire.Body {
-		return &wire.Bundle{Context: context, DO: ops[0].DO, Ops: ops, Rows: rows}
+	schema, err := j.m.Schema()
+	if err != nil {
+		return false, err
+	}
+	var by []wire.Cause
+	if j.mode == Prune && schema.HasLedger() {
+		by = []wire.Cause{{Handler: ledger.Pruning}}
+	}
+
+	_, err = j.m.Ask(do.ObjectChannel(ops[0].DO), func(context uint32) wire.Body {
+		return &wire.Bundle{Context: context, DO: ops[0].DO, Ops: ops, Rows: rows, By: by}
 	})
 	if errors.Is(err, wire.CodeConflict) || errors.Is(err, wire.CodeActive) {
 		return false, nil
