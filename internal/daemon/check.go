@@ -25,6 +25,9 @@ func Check(ctx context.Context, cfg Config) (notices []string, err error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
+	if err := cfg.checkLedgerKeep(); err != nil && !cfg.Dev {
+		return nil, &settingError{"ledger_keep", err}
+	}
 	notices = cfg.Warnings()
 	if cfg.User != "" {
 		if err := checkUser(cfg); err != nil {

@@ -74,7 +74,7 @@ type Config struct {
 	Record       string        `yaml:"record" env:"OTPD_RECORD" path:"" help:"Directory in which every component records its inputs, for otpd replay; empty: no recording."`
 	History      string        `yaml:"history" env:"OTPD_HISTORY" help:"How long changes of objects are kept in memory, for otpd history and the console, such as 10m; 0: not at all. Empty: 10m with dev, otherwise 0."`
 	HistoryMiB   int           `name:"history-mib" yaml:"history_mib" default:"64" env:"OTPD_HISTORY_MIB" help:"Maximum MiB of the history. Above it, the oldest changes are dropped early."`
-	LedgerKeep   time.Duration `yaml:"ledger_keep" default:"30d" env:"OTPD_LEDGER_KEEP" help:"How long the database keeps the entries of the ledger, and the jumps of sums; 0: 30d. Set the same on all daemons."`
+	LedgerKeep   time.Duration `yaml:"ledger_keep" default:"30d" env:"OTPD_LEDGER_KEEP" help:"How long the database keeps the entries of the ledger, and the jumps of sums, such as 180d; at least 1d without dev. 0: 30d. Set the same on all daemons."`
 	Sums         string        `yaml:"sums" env:"OTPD_SUMS" list:"" help:"Comma-separated totals over all rows of the database, with the change between two counts that raises an alarm, such as gold=Avatar.Gold+Chest.Gold alarm 5%. Set the same on all daemons."`
 	SumsEvery    time.Duration `yaml:"sums_every" default:"10s" env:"OTPD_SUMS_EVERY" help:"How often sums are counted. A count of large tables is followed by a pause of 50 times its length."`
 	LogLevel     string        `yaml:"log_level" default:"info" enum:"debug,info,warn,error" env:"OTPD_LOG_LEVEL" live:"" help:"Minimum log level: debug, info, warn or error."`

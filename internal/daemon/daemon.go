@@ -217,6 +217,7 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 	if err := d.guardData(ctx, schema, from.schema, d.game.Schema); err != nil {
 		return d, err
 	}
+	d.guardLedger()
 	if d.game.Steps != nil && d.guard != handsOff {
 		if err := d.game.Steps(ctx); err != nil {
 			return d, err

@@ -52,7 +52,7 @@ func (c *Config) checkWatching() (key string, err error) {
 	case c.HistoryMiB < 0 || c.HistoryMiB > maxMiB:
 		return "history_mib", fmt.Errorf("%d is not between 1 and %d", c.HistoryMiB, maxMiB)
 	case c.LedgerKeep != 0 && c.LedgerKeep < time.Second:
-		return "ledger_keep", fmt.Errorf("%v is less than a second", c.LedgerKeep)
+		return "ledger_keep", fmt.Errorf("%v is less than a second: use the unit d for days", c.LedgerKeep)
 	case c.SumsEvery < 0:
 		return "sums_every", fmt.Errorf("%v is negative", c.SumsEvery)
 	}
