@@ -3,9 +3,11 @@ package database
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/ledger"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -105,6 +107,10 @@ func (w *Work) findTraces(ctx context.Context, b Backend, found *wire.DBTracesFo
 	if asked.Erase {
 		if hasLedger {
 			_, err = books.EraseLedger(ctx, asked.Account, asked.Objects)
+		}
+		if errors.Is(err, ledger.ErrUnfinished) {
+			found.Next = do.WellKnown(1) // any id has the question repeated, and what is erased needs no skipping
+			return nil
 		}
 		if mutes, ok := b.(muteKeeper); ok && err == nil && !asked.Account.IsZero() {
 			err = mutes.EraseMute(ctx, asked.Account)

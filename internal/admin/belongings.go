@@ -19,6 +19,7 @@ func (r *Request) forBelongings() (*Request, context.CancelFunc) {
 	ctx, cancel := context.WithTimeout(r.server.ctx, api.BelongingsTime)
 	longer := *r
 	longer.Request = r.WithContext(ctx)
+	longer.callTime = api.BelongingsTime
 	return &longer, cancel
 }
 
@@ -78,6 +79,9 @@ func (r *Request) listedByGame(a account) (ids []do.ID, err error) {
 	return ids, err
 }
 
+// manyBelongings is from how many rows on it pays to read them by pages.
+const manyBelongings = 500
+
 // belongings reads what belongs to an account. A game of an earlier release does not list the nested objects itself.
 func (r *Request) belongings(w *belongings.World, a account) (*belongings.Set, error) {
 	ids, err := r.listedByGame(a)
@@ -85,8 +89,21 @@ func (r *Request) belongings(w *belongings.World, a account) (*belongings.Set, e
 		return nil, err
 	}
 
+	var known map[do.ID]*belongings.Row
+	if len(ids) >= manyBelongings {
+		known, err = w.Naming(a.id)
+		if err != nil {
+			return nil, fmt.Errorf("read the %d belongings of %s: %w", len(ids), a.Name, err)
+		}
+	}
+
 	rows, errs := make([]*belongings.Row, len(ids)), make([]error, len(ids))
-	inLanes(r.Context(), len(ids), func(i int) { rows[i], errs[i] = w.Get(ids[i]) })
+	inLanes(r.Context(), len(ids), func(i int) {
+		rows[i] = known[ids[i]]
+		if rows[i] == nil {
+			rows[i], errs[i] = w.Get(ids[i])
+		}
+	})
 	for _, err := range append(errs, r.Context().Err()) {
 		if err != nil {
 			return nil, fmt.Errorf("read the %d belongings of %s: %w", len(ids), a.Name, err)
@@ -140,8 +157,8 @@ func (s *Server) exportAccount(r *Request) (any, error) {
 		return nil, err
 	}
 
-	var export api.AccountExport
-	err = r.Audit(Change{Action: "account export", Target: a.Name}, func(*Change) error {
+	stream := exportStream{to: r.response}
+	err = r.Audit(Change{Action: "account export", Target: a.Name}.of(a.id), func(*Change) error {
 		if err := s.flushRows(w); err != nil {
 			return err
 		}
@@ -150,18 +167,25 @@ func (s *Server) exportAccount(r *Request) (any, error) {
 			return err
 		}
 
-		export, err = w.ExportAll(a.id, set, s.Director.Now())
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
+		stream.export, err = w.ExportRows(a.id, set, s.Director.Now())
+		if err != nil {
+			return err
+		}
+		stream.export.Account = s.countSessions(r, a)
+		if r.Param("stored") != "true" {
+			stream.export.Stored = nil
+		}
 
-	export.Account = s.countSessions(r, a)
-	if r.Param("stored") != "true" {
-		export.Stored = nil
-	}
-	return export, nil
+		endless, err := r.untilClose().world()
+		if err != nil {
+			return err
+		}
+		if err := endless.ExportTraces(a.id, set.Rows, stream.add); err != nil {
+			return err
+		}
+		return stream.end()
+	})
+	return stream.answer(err)
 }
 
 // errPartlyDeleted keeps the audit log from calling a failed deletion refused, as if nothing had changed.
@@ -171,6 +195,9 @@ func (s *Server) deleteAccount(r *Request) (any, error) {
 	dry := r.Param("dry_run")
 	if dry != "" && dry != "true" && dry != "false" {
 		return nil, Errorf(http.StatusBadRequest, "dry_run: %.60q is neither true nor false", dry)
+	}
+	if r.Param("after") != "" {
+		return r.followErasure()
 	}
 
 	r, cancel := r.forBelongings()
@@ -203,6 +230,7 @@ func (s *Server) deleteAccount(r *Request) (any, error) {
 		}
 		deletion.References = search.found
 		deletion.Unsearched = search.unsearched
+		deletion.KeptTexts = r.findKeptTexts(w.Schema, a.id, set.Rows)
 		return deletion, nil
 	}
 
@@ -217,19 +245,12 @@ func (s *Server) deleteAccount(r *Request) (any, error) {
 	if len(messages) > 0 {
 		old["messages"] = len(messages)
 	}
-	change := Change{Action: "account delete", Target: a.Name, Old: old}
+	change := Change{Action: "account delete", Target: a.Name, Old: old}.of(a.id)
 	if len(set.Foreign) > 0 {
 		change.New = map[string]any{"spared": belongings.IDs(set.Foreign)}
 	}
 
-	deletion.Deleted = true
-	return deletion, r.Audit(change, func(*Change) error {
-		if _, err := s.callAuth(r, "DeleteAccount", fields.AppendBin(nil, a.id[:])); err != nil {
-			return fmt.Errorf("%s %w, so repeat this: %w", a.Name, errPartlyDeleted, err)
-		}
-		s.names.put(a.ID, "")
-		return nil
-	})
+	return r.awaitErasure(r.startErasure(a, set, change), deletion)
 }
 
 // listSpared says where a deletion puts the objects of other accounts.

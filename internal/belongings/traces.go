@@ -13,17 +13,15 @@ import (
 // tracedObjects is how many objects one DBTraces names.
 const tracedObjects = 200
 
-// addTraces adds to an export what the database has of an account and its belongings outside of their rows.
-func (w *World) addTraces(export *api.AccountExport, account do.ID, rows []*Row) error {
+// ExportTraces visits what the database has of an account and its belongings outside of their rows. Each page has only
+// SetAside and Ledger.
+func (w *World) ExportTraces(account do.ID, rows []*Row, visit func(page *api.AccountExport) error) error {
 	return w.traces(account, rows, false, func(text []byte) error {
 		var page api.AccountExport
 		if err := json.Unmarshal(text, &page); err != nil {
 			return err
 		}
-
-		export.SetAside = append(export.SetAside, page.SetAside...)
-		export.Ledger = append(export.Ledger, page.Ledger...)
-		return nil
+		return visit(&page)
 	})
 }
 
@@ -52,8 +50,13 @@ func (w *World) traces(account do.ID, rows []*Row, erase bool, visit func(page [
 		}
 
 		questions[0].Before = found.Next
-		if found.Next.IsZero() {
+		switch half := len(q.Objects) / 2; {
+		case found.Next.IsZero():
 			questions = questions[1:]
+		case half > 0 && !erase: // each page of several objects sorts all their entries
+			questions = slices.Insert(questions, 0, questions[0])
+			questions[0].Objects = q.Objects[:half]
+			questions[1].Objects = q.Objects[half:]
 		}
 	}
 	return nil
