@@ -15,6 +15,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/test/browser"
 	"github.com/otpd/otpd/internal/testpg"
 )
 
@@ -104,8 +105,7 @@ func TestPruningTakesSceneryOutOfTheLedger(t *testing.T) {
 	until("", 4, func() { w.asOperator(http.MethodPost, "/zones/4/reset", `{"zones":[3]}`) })
 }
 
-func TestLongLedgerIsReadByACursor(t *testing.T) {
-	t.Parallel()
+func newFenWithLongLedger(t *testing.T, entries int) *fenWorld {
 	w := newFen(t)
 	conn, err := pgx.Connect(t.Context(), w.database)
 	require.NoError(t, err)
@@ -117,8 +117,30 @@ func TestLongLedgerIsReadByACursor(t *testing.T) {
 			CASE WHEN n % 1000 < 2 THEN 'delete' ELSE 'set' END,
 			lpad(to_hex(CASE WHEN n % 2 = 1 THEN 105 ELSE 100 + n % 20 END), 32, '0')::uuid,
 			'Thistle', 'Seeds', n, false
-		FROM generate_series(1, 34000) n`, time.Now().Add(-time.Hour).UnixNano())
+		FROM generate_series(1, $2::int) n`, time.Now().Add(-time.Hour).UnixNano(), entries)
 	require.NoError(t, err)
+	return w
+}
+
+func TestConsoleGoesOnWithALongSearch(t *testing.T) {
+	t.Parallel()
+	b := browser.Start(t)
+	page := openConsole(t, b, newFenWithLongLedger(t, 3500).process)
+
+	// The daemon is to pause after each step.
+	page.Eval(`{
+		const send = fetch
+		window.fetch = (url, options) => send(String(url).replace('wait=2s', 'wait=0s'), options)
+	}`, nil)
+	page.Click("nav", "Ledger")
+	page.Fill("main [aria-label=Field]", "Lore")
+	page.Press("Enter")
+	page.Shows("main", "No entry matches")
+}
+
+func TestLongLedgerIsReadByACursor(t *testing.T) {
+	t.Parallel()
+	w := newFenWithLongLedger(t, 34_000)
 
 	page := w.search("kind=delete&wait=0s")
 	require.NotZero(t, page.Reached)
