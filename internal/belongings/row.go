@@ -7,6 +7,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/secret"
+	"github.com/otpd/otpd/internal/storedvalue"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -132,6 +133,16 @@ func Differing(old, next *Row) []*do.Field {
 		if a == nil || b == nil {
 			return a == nil && b == nil
 		}
-		return bytes.Equal(f.Type.AppendCanonical(nil, a), f.Type.AppendCanonical(nil, b))
+		return bytes.Equal(a, b) || bytes.Equal(asStored(f, a), asStored(f, b))
 	})
+}
+
+// asStored returns a value as the database would return it. In memory, a time has more digits.
+func asStored(f *do.Field, value []byte) []byte {
+	if f.Check(value) == nil {
+		if stored, err := storedvalue.Normal(f.Type, value); err == nil {
+			value = stored
+		}
+	}
+	return f.Type.AppendCanonical(nil, value)
 }
