@@ -204,7 +204,7 @@ func (s *Server) issueResetCode(r *Request) (any, error) {
 	}
 
 	var code auth.ResetCode
-	err = r.Audit(Change{Action: "account reset", Target: a.Name}, func(c *Change) error {
+	err = r.Audit(Change{Action: "account reset", Target: a.Name}.of(a.id), func(c *Change) error {
 		staff, err := r.mayOpen(a)
 		if err != nil {
 			return err
@@ -275,7 +275,7 @@ func (s *Server) changeLogin(
 	}
 
 	change.Target = a.Name
-	err = r.Audit(change, func(c *Change) error {
+	err = r.Audit(change.of(a.id), func(c *Change) error {
 		staff, err := r.mayOpen(a)
 		if err != nil {
 			return err
@@ -286,6 +286,9 @@ func (s *Server) changeLogin(
 
 		if c.Old != nil && a.key == accountrow.SubjectKey(login.Issuer, login.Subject) {
 			c.New = map[string]string{"id": a.ID} // the account loses its name with this login
+			if err := s.Database.Records().Adopt(r.Context(), a.entries()); err != nil {
+				return err
+			}
 		}
 		args := auth.LoginChange{Account: a.id, Issuer: login.Issuer, Subject: login.Subject, Staff: staff}
 		_, err = callLogins[auth.LoginList](r, call, args)

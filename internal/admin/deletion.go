@@ -50,7 +50,7 @@ func (s *Server) deleteObject(r *Request) (any, error) {
 		old["more"] = true
 	}
 	deletion.Deleted = true
-	change := Change{Action: "object delete", Target: id.String(), Old: old}
+	change := Change{Action: "object delete", Target: id.String(), Old: old, filing: r.filingOf(o)}
 	return deletion, r.Audit(change, func(*Change) error { return r.destroy(id) })
 }
 

@@ -205,7 +205,7 @@ func (s *Server) unload(r *Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = r.Audit(Change{Action: "object unload", Target: id.String()}, func(*Change) error {
+	err = r.Audit(Change{Action: "object unload", Target: id.String(), filing: r.filingOf(o)}, func(*Change) error {
 		_, err := r.Bus().Ask(r.Context(), do.ObjectChannel(id), func(context uint32) wire.Body { return &wire.Unload{Context: context, DO: id} })
 		switch {
 		case errors.Is(err, wire.CodeNoObject):

@@ -139,6 +139,8 @@ type ClassField struct {
 	Type     *Type           `json:"type"`             // of the value or argument; a struct of the parts for a molecular field
 	Reply    *Type           `json:"reply,omitempty"`  // of a call
 	Default  json.RawMessage `json:"default,omitempty"`
+
+	Settable bool `json:"settable,omitempty"` // the role of the operator who asks may set it
 }
 
 // Type is a type with its constraints.
