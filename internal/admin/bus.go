@@ -61,7 +61,7 @@ func newID(p do.Partition) do.ID { return do.NewID(p, time.Now().UnixMilli(), ra
 
 func (b *Bus) route(to do.Channel, body wire.Body) {
 	if b.operator != "" && b.server.hasLedger() {
-		ledger.Credit(body, wire.Cause{Operator: b.operator})
+		ledger.Credit(body, wire.Cause{Operator: b.operator, Handler: wire.CauseOf(body).Handler})
 	}
 
 	b.mu.Lock()
