@@ -90,6 +90,8 @@ func TestRecordsIncludeEntriesOfEarlierReleases(t *testing.T) {
 		require.NoError(t, b.Records().Adopt(t.Context(), ann))
 		ann.Name = "anna"
 		require.Equal(t, []string{"hers"}, found(ann))
-		require.Empty(t, found(record.Search{Account: do.NewID(1, 1, 2), Name: "ann"}), "another one has her name now")
+
+		other := record.Search{Account: do.NewID(1, 1, 2), Name: "ann", Created: now}
+		require.Empty(t, found(other), "another one has her name now")
 	})
 }
