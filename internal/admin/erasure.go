@@ -85,7 +85,9 @@ func (r *Request) deleteByGame(w *belongings.World, a account) error {
 		switch {
 		case isNotFound(err):
 			return nil
-		case err != nil || len(set.Rows) >= left:
+		case err != nil:
+			return err
+		case len(set.Rows) >= left:
 			return failure
 		}
 		left = len(set.Rows)
@@ -97,12 +99,13 @@ func (r *Request) deleteByGame(w *belongings.World, a account) error {
 	}
 }
 
-// stillToDelete returns the belongings of an account whose deletion has begun. Status 404 means that it has ended.
+// stillToDelete erases the entries of an account whose deletion has begun, and returns its belongings. Status 404 means
+// that the deletion has ended.
 func (r *Request) stillToDelete(w *belongings.World, id do.ID) (*belongings.Set, error) {
-	r, cancel := r.forBelongings()
+	ctx, cancel := context.WithTimeout(r.Context(), requestTime)
 	defer cancel()
 
-	a, err := r.server.loadAccount(r.Context(), id)
+	a, err := r.server.loadAccount(ctx, id)
 	if err != nil {
 		return nil, err
 	}
@@ -110,6 +113,12 @@ func (r *Request) stillToDelete(w *belongings.World, id do.ID) (*belongings.Set,
 		return nil, Errorf(http.StatusConflict, "%s is not being deleted", a.Name)
 	}
 
+	if err := w.EraseTraces(id, nil); err != nil { // as in the game, before the list is made
+		return nil, err
+	}
+
+	r, stop := r.forBelongings()
+	defer stop()
 	set, err := r.belongings(w, a)
 	if err != nil {
 		return nil, Errorf(http.StatusServiceUnavailable, "%v", err)
