@@ -51,7 +51,8 @@ func (ws *watching) holdEvent(m *wire.Message, b *wire.HoldEvent) {
 func (ws *watching) listeners(m *wire.Message, b *wire.HoldEvent) (list []*session) {
 	if !b.For.Owner.IsZero() {
 		for _, t := range ws.views.sessions.addressees(m) {
-			if len(b.For.At) == 0 || slices.ContainsFunc(b.For.At, t.covers) {
+			inView := len(b.For.At) == 0 || slices.ContainsFunc(b.For.At, t.covers)
+			if inView && t.surelyOwnsID(b.For.Owns) {
 				list = append(list, t)
 			}
 		}

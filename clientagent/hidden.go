@@ -31,8 +31,12 @@ const (
 
 // alwaysSees reports whether the session owns an object, or has it on a watch list with seehidden.
 func (t *session) alwaysSees(id do.ID) bool {
-	return t.watchList.revealsHidden(id) ||
-		slices.ContainsFunc(t.owned, func(own *object) bool { return own.id == id && t.surelyOwns(own) })
+	return t.watchList.revealsHidden(id) || t.surelyOwnsID(id)
+}
+
+// surelyOwnsID is surelyOwns for any object.
+func (t *session) surelyOwnsID(id do.ID) bool {
+	return slices.ContainsFunc(t.owned, func(own *object) bool { return own.id == id && t.surelyOwns(own) })
 }
 
 // inParty reports whether the session owns an object in a party.

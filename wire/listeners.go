@@ -11,6 +11,7 @@ import (
 // BusProtocol 5.
 type Listener struct {
 	Owner do.Channel    // a session or an account; zero: all clients
+	Owns  do.ID         // with Owner, the object whose fields let them see. The AI may not know its present owner
 	At    []do.Location // they must see one of these; empty: they watch the object or what carries it
 	Above do.ID         // the first ancestor that the AI does not know, and that must not be hidden from them
 
@@ -21,6 +22,7 @@ type Listener struct {
 
 func (m *Listener) code(c *coder) {
 	c.channel("owner", &m.Owner)
+	c.id("owns", &m.Owns)
 	list(c, "at", &m.At, 1, func(c *coder, l *do.Location) { c.location("location", l) })
 	c.id("above", &m.Above)
 	c.bool("listed", &m.Listed)

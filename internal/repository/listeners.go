@@ -156,7 +156,7 @@ func (h *hearing) addListener(viewer *Object) {
 	o, words := h.lineage[0], h.event.Keywords
 	l := wire.Listener{Above: h.above, Parent: o.At.Parent}
 	if viewer != nil {
-		l.Owner = viewer.Owner
+		l.Owner, l.Owns = viewer.Owner, viewer.ID
 		l.Party = viewer.partyNow()
 	}
 

@@ -28,3 +28,11 @@ func TestSecrets(t *testing.T) {
 	require.NotZero(t, sum.HiddenShown)
 	require.NotZero(t, sum.WatchedShown)
 }
+
+// In this world, an AI sees a spy join a party, and has not heard that the spy has a new owner.
+func TestFormerOwnerGetsNoHeldEvent(t *testing.T) {
+	tier.Integration(t)
+
+	_, err := Run(855322422110, Options{Secrets: true, Calm: true, Crowds: true, Steps: 5000})
+	require.NoError(t, err)
+}
