@@ -37,7 +37,9 @@ func partOf(text string) namePart { return namePart(fold(text)) }
 func (p namePart) in(name string) bool { return strings.Contains(fold(name), string(p)) }
 
 // is reports whether the text is the whole name, apart from spaces around that.
-func (p namePart) is(name string) bool { return strings.TrimSpace(fold(name)) == strings.TrimSpace(string(p)) }
+func (p namePart) is(name string) bool {
+	return strings.TrimSpace(fold(name)) == strings.TrimSpace(string(p))
+}
 
 // scan returns the scan for the text in some fields of a class.
 func (p namePart) scan(c *do.Class, after do.ID, in ...*do.Field) sqldb.TextScan {
