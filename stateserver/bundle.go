@@ -150,7 +150,7 @@ func (bs *bundles) doStep(op *wire.Op, o *object, onward bool, from do.Channel, 
 	case wire.OpCreate:
 		s.createStep(op, nil, from, out)
 	case wire.OpDelete:
-		s.remove(o, from, byGame, out)
+		s.remove(o, from, removalBy(op), out)
 	case wire.OpLeave:
 		s.departures.finish(o, from, out)
 	case wire.OpZone:

@@ -39,6 +39,8 @@ type removal struct {
 	named      bool         // the game has deleted this very object, so its row goes even if it belongs to an account
 	removed    bool         // a transaction has removed its row
 	asleep     bool         // its zone goes to sleep
+	sweep      sweepKind    // of the rows below it
+	unchecked  bool         // with sweepUnowned: objects of other accounts may be in memory below it
 }
 
 // byGame is the removal of an object that the game deletes.

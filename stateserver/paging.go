@@ -258,9 +258,10 @@ func (p *paging) markAgain() {
 }
 
 // sweep begins to remove the rows below a deleted object, once its tombstone is written.
-func (p *paging) sweep(parent do.ID) {
+func (p *paging) sweep(parent do.ID, kind sweepKind) {
 	if tomb, _ := tombstone(parent); p.byID[tomb] == nil {
-		p.resume(wire.ZoneState{DO: tomb, At: do.Location{Parent: parent}, Whole: true, Phase: wire.ZoneSweeping})
+		at := do.Location{Parent: parent, Zone: do.Zone(kind)}
+		p.resume(wire.ZoneState{DO: tomb, At: at, Whole: true, Phase: wire.ZoneSweeping})
 	}
 }
 

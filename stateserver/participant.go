@@ -280,7 +280,7 @@ func (ps *participant) writes(b *wire.Bundle) (writes []wire.DBWrite) {
 				break
 			}
 			if change(op.DO, k, eraseRow); o != nil && o.row() != nil && hasRowsBelow(op.DO, k, o.row().parent) {
-				tomb, pairs := tombstone(op.DO)
+				tomb, pairs := sweepOf(op).tombstone(op.DO)
 				change(tomb, s.class(s.markClass), pairs...)
 			}
 		}
@@ -467,14 +467,14 @@ func (ps *participant) applySteps(p *part, out *wire.Outbox) {
 		switch w := &p.Writes[i]; {
 		case p.Recorded:
 			if written[w.DO] = w; w.Kind == wire.DBWriteErase && ps.world.objects[w.DO] == nil { // it was unloaded meanwhile
-				s.paging.sweep(w.DO)
+				s.paging.sweep(w.DO, sweepBelow(w.DO, &p.Bundle))
 			}
 		case ps.world.objects[w.DO] != nil:
 		case w.Kind == wire.DBWriteSet:
 			writers = append(writers, ps.rows.writeGone(w.DO, w.Class, pairsOf(w.Fields, w.Delete)))
 			ps.rows.noteGone(w, s.class(w.Class))
 		case w.Kind == wire.DBWriteErase:
-			s.erase(w.DO, s.class(w.Class), true)
+			s.erase(w.DO, s.class(w.Class), true, sweepBelow(w.DO, &p.Bundle))
 			ps.rows.noteErased(&ps.causes.present, w.DO, s.class(w.Class), do.Location{})
 		}
 	}
@@ -496,7 +496,7 @@ func (ps *participant) applySteps(p *part, out *wire.Outbox) {
 		case op.Kind == wire.OpCreate && written[op.DO] != nil && written[op.DO].Kind != wire.DBWriteErase:
 			s.createStep(op, written[op.DO], p.Writer, out)
 		case op.Kind == wire.OpDelete && written[op.DO] != nil && written[op.DO].Kind == wire.DBWriteDelete:
-			how := byGame
+			how := removalBy(op)
 			how.removed = true
 			s.remove(o, p.Writer, how, out)
 		case p.Recorded && op.Kind == wire.OpUnset:

@@ -236,12 +236,12 @@ func hasRowsBelow(id do.ID, k *class, parent bool) bool {
 }
 
 // erase removes the row of a persistent object, which is not in memory or about to leave it.
-func (s *State) erase(id do.ID, k *class, parent bool) {
+func (s *State) erase(id do.ID, k *class, parent bool, below sweepKind) {
 	s.rows.placeGone(id, k.number, eraseRow)
 	if hasRowsBelow(id, k, parent) {
-		tomb, pairs := tombstone(id)
+		tomb, pairs := below.tombstone(id)
 		s.rows.placeGone(tomb, s.markClass, pairs...)
-		s.paging.sweep(id)
+		s.paging.sweep(id, below)
 		if k.Marks().Has(fields.Grid) {
 			s.grids.enqueue(id, true)
 		}
@@ -260,10 +260,10 @@ func (s *State) settleRow(o *object, how *removal) wire.RowFate {
 		how.unloaded = true
 	case how.rows == wire.RowsErased:
 		s.rows.detach(o)
-		s.erase(o.id, o.class, w.parent)
+		s.erase(o.id, o.class, w.parent, how.sweep)
 		s.rows.noteErased(&s.causes.present, o.id, o.class, o.location())
 		s.left(o, o.location().Parent)
-		return wire.RowsErased
+		return how.belowErased()
 	default:
 		return wire.RowsSwept
 	}

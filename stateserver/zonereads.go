@@ -347,7 +347,7 @@ func (zr *zoneReads) take(r *zoneRead, row *wire.DBObject, out *wire.Outbox) err
 	touched := zr.touched[row.DO] >= r.since
 	switch parent, err := do.ParseID(strings.TrimPrefix(placeOf(value), deleted)); {
 	case r.At.IsZero() && err == nil && !touched && s.rows.all[row.DO] == nil:
-		s.paging.sweep(parent)
+		s.paging.sweep(parent, storedSweep(row.Fields))
 		return nil
 	case row.Class == s.markClass && !r.Whole && !r.At.IsZero() && (touched || s.waits.blockOf(row.DO) != nil):
 		r.again = true // a reset may be removing the mark
@@ -365,14 +365,11 @@ func (zr *zoneReads) take(r *zoneRead, row *wire.DBObject, out *wire.Outbox) err
 		}
 		return nil
 	}
-	_, parent := row.Fields.Get(do.ParentField)
 	if r.Phase == wire.ZoneSweeping {
-		s.erase(row.DO, k, parent)
-		s.rows.noteErased(&origin{request: &wire.DeleteChildren{Parent: r.At.Parent}}, row.DO, k, do.Location{})
-		tomb, _ := tombstone(row.DO)
-		r.waits = append(r.waits, tomb, row.DO)
+		zr.sweepRow(r, k, row)
 		return nil
 	}
+	_, parent := row.Fields.Get(do.ParentField)
 	at, err := do.ParseLocation(placeOf(value))
 	if err != nil {
 		return fmt.Errorf("stateserver: the row of %s %s is %w: %w", k.Name(), row.DO, errNotLoaded, err)

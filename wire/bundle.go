@@ -8,6 +8,10 @@ import (
 // What handlers do: bundles, calls and their answers.
 
 // Op is one step of a Bundle. A move or deletion with Had is refused (NoObject) unless that is the low half of the object's incarnation.
+//
+// A deletion with Within spares the rows below the object that name an account, with their contents: they only lose
+// their location. With Final, too, the objects in memory below it are announced as unloaded instead of deleted.
+// States before BusProtocol 5 ignore both.
 type Op struct {
 	Kind     OpKind
 	DO       do.ID

@@ -45,19 +45,29 @@ func (w *World) Contents(id do.ID, containers map[do.ID]*Row) (rows []*Row, err 
 
 // DeleteContainer deletes a container that is in memory, with its Contents. It deletes nothing, and the error is stale,
 // if one of these objects has got another child or another account since.
+//
+// That check covers only what is in memory, and only the container if the contents are too many. So the States spare
+// every row inside that names an account, and take its location away. The caller deletes those of its own account.
 func (w *World) DeleteContainer(contents []*Row) error {
-	id := contents[0].ID
-	b := wire.Bundle{DO: id, Ops: []wire.Op{{Kind: wire.OpDelete, DO: id}}}
-	if len(contents) > wire.MaxExpected {
-		contents = nil
+	container := contents[0]
+	tooMany := len(contents) > wire.MaxExpected
+	if tooMany {
+		contents = contents[:1]
 	}
 
+	deletion := wire.Op{Kind: wire.OpDelete, DO: container.ID, Within: true, Final: tooMany}
+	b := wire.Bundle{DO: container.ID, Ops: []wire.Op{deletion}}
 	for _, r := range contents {
 		e, err := w.unchanged(r)
 		if err != nil {
 			return err
 		}
+		e.Children = !tooMany
 		b.Expect = append(b.Expect, e)
+	}
+
+	if f := container.Class.AccountField(); f != nil && f.Stored() && b.Expect[0].Kind != wire.ExpectSame {
+		return changingHands(container) // it has left memory, and could come back with another account
 	}
 	return w.send(&b)
 }

@@ -181,5 +181,21 @@ func (w *World) children(parents []do.ID) (all []*Row, err error) {
 func (w *World) Swept(deleted []*Row) (bool, error) {
 	parents := slices.DeleteFunc(slices.Clone(deleted), func(r *Row) bool { return !r.mayHaveChildren() })
 	left, err := w.children(IDs(parents))
-	return len(left) == 0, err
+	if err != nil {
+		return false, err
+	}
+
+	// A parent that still has its row was spared with its contents, or is itself among those that are left.
+	exists := map[do.ID]bool{}
+	for _, child := range left {
+		id := child.Location().Parent
+		if exists[id] {
+			continue
+		}
+		if parent, err := w.Get(id); parent == nil {
+			return false, err
+		}
+		exists[id] = true
+	}
+	return true, nil
 }
