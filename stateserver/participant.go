@@ -9,6 +9,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/agenda"
+	"github.com/otpd/otpd/internal/receipt"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -160,6 +161,9 @@ func (ps *participant) hold(m *wire.Message, p *part, out *wire.Outbox) {
 	}
 	p.Held, p.Writes = true, ps.writes(&p.Bundle)
 	ps.block(p, &d)
+	if receipt.Is(p.Tx) { // a missing receipt proves nothing if the database has gone back
+		ps.rows.checkVersions(p.ids)
+	}
 	if p.Recorded {
 		ps.flush(p, out)
 		return

@@ -342,6 +342,16 @@ func (k *class) inDatabase(set fields.Map) fields.Map {
 // started after the failover.
 var errWentBack = errors.New("the database has gone back")
 
+// checkVersions has the next batch compare the versions of some rows. It adds no values: if a version is unknown, these
+// would hide that the database has gone back.
+func (rs *rows) checkVersions(ids []do.ID) {
+	for _, id := range ids {
+		if w := rs.all[id]; w != nil && w.row != 0 && !w.pending() {
+			rs.write(w, kindField, fields.AppendUint(nil, uint64(wire.DBWriteSet)))
+		}
+	}
+}
+
 // rewrite writes all active objects again, after the database has gone back and the database role could not repair it.
 type rewrite struct {
 	world  *world

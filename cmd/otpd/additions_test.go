@@ -190,6 +190,29 @@ func TestAdditionIsNotRepeatedAfterItsReceiptsAreLost(t *testing.T) {
 	require.Contains(t, paused.errs.String(), "additions pause for a minute")
 }
 
+// Only the version of its row shows that the database has gone back: the values are those that the coffer has.
+func TestAdditionNoticesALossByTheVersionOfARow(t *testing.T) {
+	t.Parallel()
+	db := testpg.URL(t)
+	s := serve(t, t.TempDir(), "--db="+db)
+	w := newTreasury(t, db, s, 30)
+	_, err := w.cashier.pay(t.Context(), 0, 1, true)
+	require.NoError(t, err)
+
+	add := func() *process {
+		return start(t, nil, otpd(t),
+			"object", "add", w.cashier.ids[0].String(), "Trades=1", "--once=ticket-7", "--data="+s.data)
+	}
+	add().succeeds()
+	w.number(`WITH receipts AS (DELETE FROM otpd_outcome)
+		UPDATE "Coffer" SET otpd_version = otpd_version - 1 WHERE "Trades" = 1 RETURNING 1`)
+
+	repeated := add()
+	repeated.wait()
+	require.Equal(t, 1, w.served())
+	require.Regexp(t, "lost transactions|loss of transactions", repeated.errs.String())
+}
+
 func TestTwoOperatorsCountEachObjectOnce(t *testing.T) {
 	t.Parallel()
 	db := testpg.URL(t)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/receipt"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -63,6 +64,9 @@ func (w *World) ID(name string) do.ID {
 		p = 1
 	}
 	id := do.NewID(p, int64(w.count), w.count)
+	if name == "addition" { // the transaction of an operator's addition
+		id = receipt.ID(name, id, 0)
+	}
 	w.ids[name] = id
 	w.Printer.Names[id] = name
 	return id
