@@ -23,7 +23,7 @@ const recordName = "otpd_record"
 //	note   its own                      the text
 //	login  of the account
 var recordTable = []string{
-	`CREATE TABLE otpd_record (id text PRIMARY KEY NOT NULL, account text NOT NULL, kind text NOT NULL,
+	`CREATE TABLE ` + recordName + ` (id text PRIMARY KEY NOT NULL, account text NOT NULL, kind text NOT NULL,
 		time text NOT NULL, operator text NOT NULL, detail text NOT NULL)`,
 	`CREATE INDEX otpd_record_account ON otpd_record (account, kind, id)`,
 }

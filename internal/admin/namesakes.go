@@ -64,8 +64,8 @@ func (r *Request) checkNamesakes(text string, a account) error {
 	return nil
 }
 
-// checkSavedName fails if the name of a player in a backup leads to several players now, or to somebody else's
-// character. If another account has taken the name, the restore's plan says so.
+// checkSavedName fails if the name of a player in a backup leads to several players now, or to somebody else. If
+// the account was deleted and another one has taken its name, the restore's plan says so.
 func (r *Request) checkSavedName(text string, saved do.ID) error {
 	if _, isID := playerID(text); isID {
 		return nil
@@ -75,11 +75,15 @@ func (r *Request) checkSavedName(text string, saved do.ID) error {
 	if isNotFound(err) {
 		return nil
 	}
-	if err == nil && a.id != saved && a.Character != "" {
-		return Errorf(http.StatusConflict, "%.60q leads to several players, so use the id of one: "+
-			"%s for the one in the source, or %s for %.60q, who has such a character now", text, saved, a.ID, a.Name)
+	if err != nil || a.id == saved {
+		return err
 	}
-	return err
+	if _, err := r.server.loadAccount(r.Context(), saved); isNotFound(err) && a.Character == "" {
+		return nil
+	}
+
+	return Errorf(http.StatusConflict, "%.60q leads to several players, so use the id of one: "+
+		"%s for the one in the source, or %s for %.60q, who has that name now", text, saved, a.ID, a.Name)
 }
 
 // needsCertainty reports whether the request changes an account or hands out its data. The others must keep working

@@ -175,7 +175,7 @@ func (p *planner) planAccount(now time.Time) error {
 	if old == nil {
 		next = withRoles(saved, now, p.withoutStaffRoles)
 		p.Notes = append(p.Notes, "the deletion has ended any mute, and any later ban than that of the source: "+
-			"otpd audit "+NameOf(saved)+" lists them")
+			"otpd audit "+saved.ID.String()+" lists them")
 	}
 	next = p.planLogins(Unlocked(next, now, accountrow.BeingDeleted, accountrow.BeingRestored), saved, old == nil)
 

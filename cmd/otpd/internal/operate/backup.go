@@ -116,6 +116,30 @@ func byAnyName(w *belongings.World, player string) (*belongings.Row, error) {
 	return w.FindByCharacter(player)
 }
 
+// unlessNamesake returns the accountFinder for the id of the player who has a name now. It fails if that name is
+// somebody else's in the backup.
+func unlessNamesake(name string) accountFinder {
+	return func(w *belongings.World, id string) (*belongings.Row, error) {
+		earlier, err := w.FindByCharacter(name)
+		if err != nil {
+			return nil, err
+		}
+
+		account, err := w.FindAccount(id)
+		switch {
+		case err != nil || earlier == nil:
+			return account, err
+		case account == nil:
+			return nil, fmt.Errorf("%w: for the player whose character had that name then, use %s",
+				errNotInBackup, earlier.ID)
+		case account.ID != earlier.ID:
+			return nil, fmt.Errorf("%q leads to several players, so use the id of one: %s had that name then, "+
+				"and %s has it now", name, earlier.ID, id)
+		}
+		return account, nil
+	}
+}
+
 // exportFromBackup reads one account from a backup. with is as for belongings.World.Collect.
 func exportFromBackup(
 	ctx context.Context, address, player string, find accountFinder, with []string, secrets bool,

@@ -200,7 +200,7 @@ func (c *accountRestoreCmd) source(ctx context.Context, d *Client) (export api.A
 	var present api.Account
 	unknown := d.Get(ctx, Path("accounts", c.Account), nil, &present)
 	if unknown == nil {
-		return exportFromBackup(ctx, address, present.ID, (*belongings.World).FindAccount, c.Links, true)
+		return exportFromBackup(ctx, address, present.ID, unlessNamesake(c.Account), c.Links, true)
 	}
 
 	// The characters of the backup come last, because a newer account may have the name of one.
