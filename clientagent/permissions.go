@@ -150,7 +150,7 @@ func (pm *permissions) checkField(t *session, to *target, n fields.Number, value
 	if f.Rate > 0 && !pm.takeRate(t, to, f) {
 		return excuse(wire.CodeRate, fmt.Sprintf("%s: more than %g a second", f, f.Rate))
 	}
-	if f.Words.Has(fields.Chat) {
+	if f.Has(fields.Chat) {
 		return pm.checkMute(t)
 	}
 	return verdict{}

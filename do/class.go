@@ -68,6 +68,12 @@ type Field struct {
 	initial []byte
 }
 
+// Has reports whether the field has a keyword. It takes any keyword of package fields, whichever of Keywords and Words
+// stores it: f.Has(fields.DB), f.Has(fields.Ledger). Given several, as in fields.DB|fields.Latest, it requires all.
+func (f *Field) Has(keyword interface{ In(fields.Words) bool }) bool {
+	return keyword.In(fields.Words(f.Keywords) | f.Words)
+}
+
 // Initial returns the encoding of the declared default, else of the type's zero value. It is nil for events, calls and
 // molecular fields. The caller must not change it.
 func (f *Field) Initial() []byte { return f.initial }
@@ -375,7 +381,7 @@ func checkLimit(s *Schema, value []byte) error {
 }
 
 // Traits are the words in the tag of a class's embedded Object. Subclasses inherit them, and servers enforce them. See
-// docs/games/access.md.
+// https://github.com/otpd/otpd/blob/main/docs/games/access.md.
 //
 //	type Dungeon struct {
 //		do.Object `do:"private,autodelete=5s"`

@@ -216,10 +216,10 @@ var keywordRules = []keywordRule{
 	{inState, without(fields.Latest, fields.Broadcast|fields.OwnRecv|fields.AIRecv|fields.Party|clients), "latest is about how updates travel, and nobody sends or hears this field"},
 	{inState, both(fields.Latest, fields.Unique|fields.Review), "latest updates may be lost or skipped: not with unique or review, where each is answered"},
 	{inState | inEvent | inCall, func(f *FieldDecl) bool {
-		return f.Words.Has(fields.Chat) && !f.Keywords.Any(clients)
+		return f.has(fields.Chat) && !f.Keywords.Any(clients)
 	}, "chat needs clsend or ownsend: mark the field that a player sends, not the one that others hear"},
 	{inState, func(f *FieldDecl) bool {
-		return f.Words.Has(fields.Chat) && f.Keywords.Has(fields.Latest)
+		return f.has(fields.Chat) && f.has(fields.Latest)
 	}, "chat cannot be latest: a muted player's client would keep showing the refused value"},
 	{inState, without(fields.Review, clients), "review needs clsend or ownsend: it is about what clients set"},
 	{inState | inEvent | inCall, func(f *FieldDecl) bool { return f.Rate != 0 && !f.Keywords.Any(clients) }, "rate needs clsend or ownsend: it is about what clients send"},

@@ -1,18 +1,43 @@
-// Package do defines distributed objects: their ids, locations and channels, and the schema of their classes. It has no messages, no
-// network and no clock. For an introduction, read docs/games/concepts.md.
+// Package do is what a game declares its classes with. The name stands for "distributed object": a part of the world,
+// such as a player or a chest, that the server and its clients share. [Concepts] is the introduction.
 //
 // # Declaring a class
 //
-// A class is a struct that first embeds [Object], or other classes. Its members have `do:"..."` tags, which say where a value is stored,
-// who receives it and who may change it. docs/games/keywords.md lists all of their words.
+// A class is a struct that first embeds [Object], or other classes. Its members have `do:"..."` tags, which say where
+// a value is stored, who receives it and who may change it. [Keywords] lists the words that you can use in them.
 //
-//	HP  int16 `do:"required,db,broadcast"`        // stored, and sent to everybody who sees the object
-//	Pos Vec2  `do:"ram,broadcast,ownsend,latest"` // set by the owner; only the newest value matters
+//	type Lamp struct {
+//		do.Object
+//		Fuel  int16           `do:"required,db,broadcast"` // stored, and sent to everybody who sees the lamp
+//		On    bool            `do:"ram,broadcast,ownsend"` // kept in memory; the lamp's owner may set it
+//		Blink do.Event[uint8] `do:"broadcast"`             // sent, and not kept
+//	}
 //
-// A [Registry] checks the declarations and builds the schema. [New] returns an object with its defaults, and with empty maps instead of
-// nil ones. A second type, the behaviour, embeds the class and adds a process's handlers: see [Registry.Behave].
+// Add your classes to a [Registry], which checks them and builds the game's schema. To give a class handlers, embed it
+// in a second type, its behaviour: see [Registry.Behave].
 //
-// The daemon needs no Go types. It reads each [Class] from the schema's text ([ParseSchema]).
+// # What a game uses
+//
+//   - Objects: [Object] has the methods that all objects share, and [Traits] lists the words of its tag. [New] returns
+//     an object with its defaults, and with empty maps instead of nil ones. [As] finds one of an object's classes.
+//   - Fields other than plain values: [Event], [Call], [Message], [Input] with [Origin], [Molecular] and [Gone].
+//     [EntryChange] tells a handler which entry of a map has changed.
+//   - Registering: [NewRegistry], [Registry.Class], [Registry.Behave] and [Registry.UberDOG].
+//   - Ids and places: [ID], [ParseID], [WellKnown], [Location] and [Zone]. [Grid], [Edge] and [Detail] lay out a map.
+//   - Addressing players: a [Channel], such as [Account], [Group] or [AllClients].
+//   - Inspecting a class while the game runs: [Class], [Field] and [Field.Has].
+//
+// # What you can skip
+//
+// Most other names are machinery, which is exported because the daemon and packages ai and client are built on it:
+//
+//   - Schemas and their text: [Schema], [NewSchema], [ParseSchema], [ClassDecl], [FieldDecl], [Binding], [Indexes],
+//     [GuardNotice], and [Position], which is a place in a file.
+//   - Updates of a schema: [Compare], [Differences], [Merge], [Extend], [Grow], [Replace], [Unbind], [MarkTightened].
+//   - Tracking changes and running handlers: [Instance], [InstanceOf], [Bind], [Behaviour], [Around], [Link].
+//   - Routing: [Partition], [Shards], [Range], [Kind], [Role], [Incarnation], and channels such as [Control].
+//   - Encoded values and rows: [ParseGrid], [EncodeGrid], [ParseEdges], [ParseZones], [ParseDetail], [PlaceField],
+//     [PlaceMark].
 //
 // # Glossary
 //
@@ -48,4 +73,7 @@
 //   - Input ([Input]): the owner's controls during one step of the game. The AI applies each input once, in order.
 //   - Molecular field ([Molecular]): a name for several fields that are set together.
 //   - Gone ([Gone]): the placeholder for a removed field, which keeps the numbers of later fields unchanged.
+//
+// [Concepts]: https://github.com/otpd/otpd/blob/main/docs/games/concepts.md
+// [Keywords]: https://github.com/otpd/otpd/blob/main/docs/games/keywords.md
 package do

@@ -25,7 +25,21 @@ func (l *LampAI) OnBlink(ctx context.Context, times uint8) error {
 	return nil
 }
 
+// A game registers its classes, and makes objects of them.
 func Example() {
+	classes := do.NewRegistry()
+	if err := classes.Class(Lamp{}); err != nil {
+		fmt.Println(err)
+		return
+	}
+
+	lamp := do.New[Lamp]()
+	fmt.Println(lamp.Colour, lamp.On)
+	// Output: white false
+}
+
+// A repository runs a handler, and then asks the object's Instance what has changed.
+func ExampleInstance() {
 	r := do.NewRegistry()
 	if err := r.Behave(func() *LampAI { return new(LampAI) }); err != nil {
 		fmt.Println(err)

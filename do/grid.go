@@ -215,6 +215,8 @@ func ParseEdges(value []byte) ([]Edge, error) {
 func ParseZones(value []byte) ([]Zone, error) { return decode[[]Zone](zonesShape(), value) }
 
 // ZoneWords are the keywords of fields about the zones below an object.
+//
+// Deprecated: write fields.Grid | fields.Edges | fields.Auto | fields.Open.
 func ZoneWords() fields.Keyword { return fields.Grid | fields.Edges | fields.Auto | fields.Open }
 
 func checkGrid(_ *Schema, value []byte) error {

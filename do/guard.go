@@ -35,11 +35,16 @@ func (s *Schema) Guarded() (w fields.Words) {
 		for i := range c.own {
 			w |= c.own[i].allWords()
 			if c.own[i].savesWithoutLatest() {
-				w |= fields.SaveWithoutLatest
+				w |= fields.WordOf(lex.SaveWithoutLatest)
 			}
 		}
 	}
 	return w.Guarded()
+}
+
+// has is [Field.Has] for a declaration.
+func (f *FieldDecl) has(keyword interface{ In(fields.Words) bool }) bool {
+	return keyword.In(f.allWords())
 }
 
 // allWords returns Keywords and Words as one set.

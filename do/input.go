@@ -13,7 +13,8 @@ import (
 
 // Input is a member with what the owner of an object presses: one T, a struct, for each step of the game. The object's AI uses each
 // input once, in order, and no faster than the rate in the tag. The field with the keyword predicted is what inputs change. The
-// owner's client computes it ahead of the server (client.Predict). See docs/games/prediction.md.
+// owner's client computes it ahead of the server (client.Predict). See
+// https://github.com/otpd/otpd/blob/main/docs/games/prediction.md.
 //
 //	Stick do.Input[Stick] `do:"rate=30"`
 //	Body  Body            `do:"required,broadcast,position,predicted"`

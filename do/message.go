@@ -27,7 +27,8 @@ import (
 // it through the object, through a row that a query has returned, or through the result of ai.To.
 //
 // T is any type that a field can have. A tag is optional: it may have limits for the argument, secret and was=.
-// Clients know nothing of messages, and they take no field numbers. See docs/games/messages.md.
+// Clients know nothing of messages, and they take no field numbers. See
+// https://github.com/otpd/otpd/blob/main/docs/games/messages.md.
 type Message[T any] struct{ messageHandle }
 
 // Send sends the message with the rest of the running handler's transaction. It does not wait.

@@ -176,7 +176,7 @@ func (p *parser) tail(d *FieldDecl, dc, value string) {
 		d.Secret = d.Secret || p.Secret
 		if p.Accept(lex.Retired) {
 			d.Retired = true
-		} else if w := fields.WordOf(p.Tok.Text).Later(); w != 0 && w != fields.SaveWithoutLatest {
+		} else if w := fields.WordOf(p.Tok.Text).Later(); w != 0 && !p.Is(lex.SaveWithoutLatest) {
 			d.Words |= w
 			p.Advance()
 		} else if !p.Timeout(&d.Timeout) && !p.Save(&d.Save) && !p.Was(&d.Was) && !p.Indexes(&d.Indexes.Added, &d.Indexes.ThenBy) {

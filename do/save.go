@@ -20,7 +20,7 @@ func (f *FieldDecl) guardedSave() string {
 		return ""
 	}
 
-	word := fields.SaveWithoutLatest.String() + "=" + strconv.Quote(f.Save.String())
+	word := lex.SaveWithoutLatest + "=" + strconv.Quote(f.Save.String())
 	return " " + lex.GuardedOpen + word + " " + laterClose
 }
 

@@ -7,7 +7,7 @@ import (
 
 // Keyword is a set of the words in a field's tag that say where its value is stored, who receives changes, and who may make them. The
 // client agent checks the latter before a set enters the cluster. Contradictions are errors when the class is registered.
-// docs/games/keywords.md is the reference for game developers.
+// https://github.com/otpd/otpd/blob/main/docs/games/keywords.md is the reference for game developers.
 type Keyword uint32
 
 // The keywords, in the order in which they are written. The values are part of the schema's canonical text only through their names.
@@ -128,7 +128,7 @@ const Marks = Position | Grid | Edges | Auto | Open | Limit | PartyID
 const Guarded = ^(NoLookalike<<1 - 1)
 
 // keywordNames is the table of keywords, in the order of their bits. It is full: a new one goes into Words.
-// It is a variable so that the linker can add a made-up keyword for the tests in internal/test/compat.
+// It is a variable because the tests of release 0.5.0 have the linker add a made-up keyword.
 var keywordNames = "required ram db broadcast clsend clrecv ownsend ownrecv airecv ai latest review index unique " +
 	"position grid edges auto open limit party partyid input predicted nocase watch nolookalike awake onmap " +
 	"hidden watched"
@@ -143,6 +143,9 @@ func (k Keyword) Has(o Keyword) bool { return k&o == o }
 
 // Any reports whether at least one of o is in k.
 func (k Keyword) Any(o Keyword) bool { return k&o != 0 }
+
+// In reports whether all of k are in set. [Words] has the same method, so do.Field.Has takes either type.
+func (k Keyword) In(set Words) bool { return set.Has(Words(k)) }
 
 // String returns the keywords as ParseKeyword reads them: "required ram db".
 func (k Keyword) String() string {

@@ -150,7 +150,7 @@ func cutWord(s string) (word, value string, hasValue bool, rest string, more boo
 
 // set applies one word to t.
 func (t *Tag) set(word, value string, hasValue bool, depth int) error {
-	if w := WordOf(word); w != 0 && w != SaveWithoutLatest {
+	if w := WordOf(word); w != 0 && w != saveWithoutLatest {
 		if hasValue {
 			return fmt.Errorf("%w: the keyword %q takes no value", ErrTag, word)
 		}
@@ -176,7 +176,7 @@ func (t *Tag) set(word, value string, hasValue bool, depth int) error {
 	}
 	if !slices.Contains(strings.Fields(tagWords), word+"=") {
 		return fmt.Errorf("%w: unknown word %q: allowed are %s idle secret redefines, and %s",
-			ErrTag, word, KnownWords()&^(Words(OnMap)|SaveWithoutLatest), tagWords)
+			ErrTag, word, KnownWords()&^(Words(OnMap)|saveWithoutLatest), tagWords)
 	}
 	if !hasValue {
 		return fmt.Errorf("%w: %q stands without a value: write %s= and one", ErrTag, word, word)

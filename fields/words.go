@@ -29,13 +29,16 @@ const (
 	// Detail, for otpd's own packages, marks the field that says how often the far cells of a grid are sent.
 	Detail
 
-	// SaveWithoutLatest, for otpd's own packages, is what a schema's text calls the save= of a field that is not
-	// latest. Earlier releases could not read such a field with save=. It is no word of a tag, and in no field's Words.
-	SaveWithoutLatest
+	// saveWithoutLatest is what a schema's text calls the save= of a field that is not latest. Earlier releases could
+	// not read such a field with save=. It is no word of a tag, and in no field's Words.
+	saveWithoutLatest
 )
 
-// laterKeywords has their names, in the order of their bits. A new keyword is appended here.
-var laterKeywords = []string{"seehidden", "seewatched", "ledger", "chat", "detail", "save_without_latest"}
+// laterNames has their names, in the order of their bits. A new keyword is appended here. It is a string variable so
+// that the linker can append a made-up keyword for the tests in internal/test/compat.
+var laterNames = "seehidden seewatched ledger chat detail save_without_latest"
+
+var laterKeywords = strings.Fields(laterNames)
 
 // KnownWords, for otpd's own packages, returns all keywords that this release has.
 func KnownWords() Words {
@@ -57,6 +60,9 @@ func (w Words) Has(o Words) bool { return w&o == o }
 
 // Any reports whether at least one of o is in w.
 func (w Words) Any(o Words) bool { return w&o != 0 }
+
+// In reports whether all of w are in set. [Keyword] has the same method, so do.Field.Has takes either type.
+func (w Words) In(set Words) bool { return set.Has(w) }
 
 // Later returns the keywords of w that do not fit into a Keyword.
 func (w Words) Later() Words { return w >> keywordBits << keywordBits }

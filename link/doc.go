@@ -17,5 +17,6 @@
 // the stream, and the server sends binary ones. QUIC and WebTransport use the first bidirectional stream that the client opens, and also
 // have datagrams. A server learns of such a stream from its first byte, so clients other than [Dial] have to speak first there.
 //
-// otpd's client agent runs on the same listeners. docs/games/link.md is the guide, and examples/echo and examples/linechat are whole servers.
+// otpd's client agent runs on the same listeners. https://github.com/otpd/otpd/blob/main/docs/games/link.md is the
+// guide, and examples/echo and examples/linechat are whole servers.
 package link

@@ -20,5 +20,5 @@
 //   - A new database counts all steps as done.
 //
 // Package server gives a game's program the command migrate. A game that calls ai.Connect itself passes its Classes to server.Main in a
-// second program. docs/games/migrations.md has the whole procedure.
+// second program. https://github.com/otpd/otpd/blob/main/docs/games/migrations.md has the whole procedure.
 package migrate

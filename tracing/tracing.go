@@ -8,8 +8,8 @@
 // has the span, so the game and its libraries can add their own. Arguments and replies are not recorded; errors are.
 //
 // A daemon adds the span of a client's call, above the handler's, and that of the database's write, below a commit's. It does so if its
-// program imports this package, as otpd does. A call to another process starts a new trace there. docs/operations/tracing.md lists the
-// settings.
+// program imports this package, as otpd does. A call to another process starts a new trace there.
+// https://github.com/otpd/otpd/blob/main/docs/operations/tracing.md lists the settings.
 package tracing
 
 import (

@@ -12,7 +12,8 @@
 //     that where they pass messages on, keep them waiting, refuse or count them
 //   - code: its members in the order of the layout. The one method encodes, decodes, prints and documents the message
 //
-// The list of all messages is in numbers.go. docs/games/protocol.md is generated from all this, and a test checks it.
+// The list of all messages is in numbers.go. https://github.com/otpd/otpd/blob/main/docs/games/protocol.md is generated
+// from all this, and a test checks it.
 //
 // Everything is encoded in msgpack. A message is an array of number, recipients, sender, body and an optional [Trace]. A body,
 // and every struct in it, is an array of its members. An absent id, location, channel or version is nil. Field values stay

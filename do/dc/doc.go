@@ -1,5 +1,5 @@
 // Package dc reads .dc files, the schema language of Panda3D, Astron and the servers before them, and converts them to our schema
-// and from that to Go. docs/games/schema.md has the whole mapping as a table.
+// and from that to Go. https://github.com/otpd/otpd/blob/main/docs/games/schema.md has the whole mapping as a table.
 //
 // [Read] reads one or more files in order, as one text, into a [File], which has everything that counts for the other readers.
 // From a File come

@@ -107,9 +107,10 @@ func (f *File) PandaHash() (uint32, error) {
 	return h.sum, h.err
 }
 
-// AstronHash returns Astron's hash, which is PandaHash for most files: docs/games/dc-files.md lists the
-// differences. The error says what Astron would refuse, or has no definite hash for: it hashes keywords beyond the
-// nine historical ones by reading past the end of a table.
+// AstronHash returns Astron's hash, which is PandaHash for most files:
+// https://github.com/otpd/otpd/blob/main/docs/games/dc-files.md lists the differences. The error says what Astron would
+// refuse, or has no definite hash for: it hashes keywords beyond the nine historical ones by reading past the end of a
+// table.
 func (f *File) AstronHash() (uint32, error) {
 	h := &hasher{primes: firstPrimes(hashPrimes), astron: true}
 	for _, d := range f.typedefs {

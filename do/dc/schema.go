@@ -24,7 +24,8 @@ type Notice struct {
 func (n Notice) String() string { return n.At.String() + n.Text }
 
 // Schema returns the schema of the files, and notices about what was left out or expressed differently, in the order of the
-// files. docs/games/schema.md has the mapping. Errors wrap do.ErrSchema and start with the position.
+// files. https://github.com/otpd/otpd/blob/main/docs/games/schema.md has the mapping. Errors wrap do.ErrSchema and
+// start with the position.
 func (f *File) Schema() (*do.Schema, []Notice, error) {
 	m := newMapper()
 	var decls []do.ClassDecl
@@ -159,7 +160,7 @@ func (m *mapper) field(f *field) (do.FieldDecl, error) {
 func (m *mapper) keywords(f *field, d *do.FieldDecl) {
 	for _, k := range f.keywords {
 		one := fields.WordOf(k.name)
-		notOfField := one.Any(fields.Words(fields.OnMap) | fields.SaveWithoutLatest)
+		notOfField := fields.OnMap.In(one) || k.name == lex.SaveWithoutLatest
 		if one == 0 || notOfField || (k.declared && one.Guarded() != 0) {
 			m.notice(k.at, "field %s: the keyword %s has no meaning here and is left out", f.name, k.name)
 			continue

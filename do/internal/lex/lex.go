@@ -6,8 +6,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/otpd/otpd/fields"
 )
 
 // Kind is what a token is.
@@ -144,8 +142,11 @@ func (p *Parser[P]) Timeout(d *time.Duration) bool { return p.duration("timeout"
 
 // Save does the same for save="10s", and for the guarded name that it has on a field that is not latest.
 func (p *Parser[P]) Save(d *time.Duration) bool {
-	return p.duration("save", d) || p.duration(fields.SaveWithoutLatest.String(), d)
+	return p.duration("save", d) || p.duration(SaveWithoutLatest, d)
 }
+
+// SaveWithoutLatest is that guarded name. Package fields lists it among the keywords, but no field has it as one.
+const SaveWithoutLatest = "save_without_latest"
 
 // Traits has the members of do.Traits.
 type Traits struct {

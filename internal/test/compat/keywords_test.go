@@ -14,10 +14,10 @@ import (
 )
 
 // buildWithKeyword builds what the next release would be if its only news were the keyword trial: the linker appends
-// that to the table of keywords.
+// that to the table in fields/words.go, where a real keyword goes.
 func buildWithKeyword(temp string) (side, error) {
 	s := side{src: "../../..", bin: filepath.Join(temp, "keyword")}
-	flags := fmt.Sprintf("%s -X '%s/fields.keywordNames=%s trial'", quickLink, module, fields.Known())
+	flags := fmt.Sprintf("%s -X '%s/fields.laterNames=%s trial'", quickLink, module, fields.KnownWords().Later())
 	_, err := run(s.src, "go", "build", "-buildvcs=false", flags, "-o", s.bin+"/",
 		"./cmd/otpd", "./internal/test/compat/places")
 	return s, err
