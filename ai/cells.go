@@ -16,7 +16,7 @@ import (
 //
 // TakeCells waits until the objects have entered. Another call for the same map replaces the part, and reads the grid
 // again. The error is [CodeNoObject] if the map does not exist. It wraps [do.ErrGrid] if the map has no grid or is
-// paged, or if the part does not fit. See docs/games/grids.md.
+// paged, or if the part does not fit. See https://github.com/otpd/otpd/blob/main/docs/games/grids.md.
 func (r *Repository) TakeCells(ctx context.Context, parent do.ID, part image.Rectangle) error {
 	if err := r.core.TakeCells(ctx, parent, part); err != nil {
 		return fmt.Errorf("ai: take cells of %s: %w", parent, err)

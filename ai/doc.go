@@ -17,6 +17,17 @@
 //	...
 //	err = r.Run(ctx) // or r.Poll() in each frame of the game's own loop
 //
+// # Which do I use?
+//
+//   - To create an object, use [Repository.Create]. If it should be stored, give its class the keyword persistent.
+//     For a row that is not in the world, use [Insert].
+//   - To run something later, use [Repository.After] if a restart may forget it. If a player would lose something,
+//     send a durable message with [do.Message.SendAt].
+//   - To change an object that your process runs, get it with [Find] and assign to its fields. If it may be offline or
+//     on another map, send it a message through [To].
+//
+// The guide [Which do I use?] compares these calls with the less common ones.
+//
 // # Handlers
 //
 // Game code runs in handlers: the On methods of behaviours, timers, and functions passed to Do and DoWait.
@@ -30,6 +41,8 @@
 //   - Stored fields are written in the background. Commit waits until they are on disk.
 //   - [Repository.Tick] is the game loop. A tick is not a transaction and cannot wait; use [Atomic] for loot and rewards.
 //
-// The rules are in docs/games/handlers.md, which links to ordering and the rare cases:
-// https://github.com/otpd/otpd/blob/main/docs/games/handlers.md
+// The guide [Handlers and transactions] explains these rules.
+//
+// [Which do I use?]: https://github.com/otpd/otpd/blob/main/docs/games/choosing.md
+// [Handlers and transactions]: https://github.com/otpd/otpd/blob/main/docs/games/handlers.md
 package ai

@@ -17,7 +17,7 @@ import (
 //
 // It does not wait, and does not check that the object exists. If the id comes from a player, [Load] the row, and send
 // through that. The stand-in has none of the object's values, and its events and calls cannot be used. To panics if T
-// is no class. See docs/games/messages.md.
+// is no class. See https://github.com/otpd/otpd/blob/main/docs/games/messages.md.
 func To[T any](r *Repository, id do.ID) *T {
 	obj := do.New[T]()
 	in, _ := do.Bind(obj) // New has done the same

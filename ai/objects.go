@@ -19,7 +19,7 @@ import (
 // at once. Create does not wait: CreateWait does. Within a handler it is sent when the handler returns nil.
 //
 // The object has a row if its class is persistent, or the same handler passes it to [Insert]. Otherwise the values of its db fields are in
-// memory only. See docs/games/storage.md.
+// memory only. See https://github.com/otpd/otpd/blob/main/docs/games/storage.md.
 func (r *Repository) Create(obj any, at do.Location) error { return r.CreateAs(obj, Place{At: at}) }
 
 // CreateWait is CreateAs, and waits until the object exists, or returns why it does not. It is a save point.
@@ -179,7 +179,7 @@ type Row[T any] struct {
 
 // CreateStored creates a row with obj's db fields. The object is not active: Activate brings it into the world. Its partition is
 // that of p's parent, or a random one. It is a save point, so the row is no part of the handler's transaction: [Insert] makes one
-// that is. See docs/games/storage.md.
+// that is. See https://github.com/otpd/otpd/blob/main/docs/games/storage.md#rows-without-a-place.
 func (r *Repository) CreateStored(ctx context.Context, obj any, p Place) (do.ID, error) {
 	return r.core.Stored(ctx, obj, aicore.Place(p))
 }

@@ -6,7 +6,8 @@ import "context"
 // the fewest objects. Pass it to CreateAs or Activate at once, and ask again for the next instance.
 //
 // pool is the Role of processes with Config.Pool. The caller need not be one of them. PlaceIn waits for one round trip,
-// so it is a save point. The error is [CodeNoAI] if no process of the pool is running. See docs/games/instances.md.
+// so it is a save point. The error is [CodeNoAI] if no process of the pool is running. See
+// https://github.com/otpd/otpd/blob/main/docs/games/instances.md.
 func (r *Repository) PlaceIn(ctx context.Context, pool string) (Place, error) {
 	least, err := r.core.LeastLoaded(ctx, pool)
 	return Place{AI: least, Owner: least}, err

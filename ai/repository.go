@@ -491,7 +491,8 @@ func (r *Repository) Close() {
 }
 
 // Do runs fn as a handler. It can be called on any goroutine. If a handler or tick calls it, fn may wake the zones
-// that this one may: see docs/games/sleeping.md.
+// that this one may: see
+// https://github.com/otpd/otpd/blob/main/docs/games/sleeping-in-depth.md#which-handlers-may-wake-a-zone.
 func (r *Repository) Do(fn func(ctx context.Context) error) error {
 	return r.loop.DoWith(r.core.Caused(context.Background()), fn)
 }
@@ -527,9 +528,12 @@ func (r *Repository) Now() time.Time { return time.Unix(0, r.loop.Now()) }
 
 // After runs fn as a handler once, d from now.
 //
-// Timers are not undone with the handler that starts them. So keep what is due in a field, and let fn check and clear
-// that. Then a reward is paid only if the handler that earned it was applied. If the handler runs again, the timers
-// that it starts replace those of its earlier runs from the same line and for the same object.
+// Use a timer for work that may be forgotten, such as respawning a coin. A timer is lost when the process ends, and is
+// not undone if the handler that started it fails. For a reward, send a durable message with [do.Message.SendAt]
+// instead: it is stored with the handler's other changes, and takes effect exactly once. [To] has an example.
+//
+// If the handler runs again, the timers that it starts replace those of its earlier runs from the same line and for the
+// same object. See https://github.com/otpd/otpd/blob/main/docs/games/handlers.md#timers.
 func (r *Repository) After(d time.Duration, fn func(ctx context.Context) error) *Timer {
 	return r.core.After(d, fn)
 }

@@ -15,7 +15,8 @@ import (
 //
 // h runs on a goroutine of its own, so it uses objects only through [Repository.DoWait] and [Repository.DoCommit].
 // Requests and answers are buffered: a body may have 1 MiB, an answer 4 MiB, and the request's context ends after 30 s.
-// A request is never repeated, and a panic fails only its request. See docs/games/web.md.
+// A request is never repeated, and a panic fails only its request. See
+// https://github.com/otpd/otpd/blob/main/docs/games/web.md.
 func (r *Repository) HandleHTTP(pattern string, h http.Handler) error {
 	if r.closed.Load() {
 		return ErrClosed

@@ -204,7 +204,8 @@ func found[T any](ctx context.Context, r *Repository, ask func(context uint32) w
 // for the outcome. A handler that runs again gets another id.
 //
 // obj stays outside of the repository, unless the same handler also passes it to Create. Later, [Activate] brings the row into the world. Outside of a handler the error is [ErrNoHandler], and in
-// a tick outside of [Atomic] it is [ErrTick]. See docs/games/storage.md.
+// a tick outside of [Atomic] it is [ErrTick]. See
+// https://github.com/otpd/otpd/blob/main/docs/games/storage.md#inserting-and-removing-rows.
 func Insert(r *Repository, obj any) (do.ID, error) { return r.core.Insert(obj) }
 
 // InsertAs is [Insert] with a choice of the id, which [do.NewID] makes. If a row has that id, the handler is undone.

@@ -15,7 +15,8 @@ var ErrTick = repository.ErrTick
 // is period, or a multiple of it after a late tick: ticks that were missed are not made up for.
 //
 // A tick is not a transaction. Each object's changes are applied separately, and an error that fn returns is logged and undoes nothing. A
-// tick cannot wait, and changes db fields that are not latest only inside [Atomic]. See "The game loop" in docs/games/handlers.md.
+// tick cannot wait, and changes db fields that are not latest only inside [Atomic]. See
+// https://github.com/otpd/otpd/blob/main/docs/games/handlers.md#the-game-loop.
 func (r *Repository) Tick(period time.Duration, fn func(ctx context.Context, dt time.Duration) error) *Timer {
 	return r.core.StartTicks(period, fn)
 }
@@ -44,7 +45,8 @@ func TickEach[T any](r *Repository, period time.Duration, fn func(ctx context.Co
 // twice. In [TickEach] these are only the objects of the present call.
 //
 // In a tick the error is [CodeAsleep], and nothing is done, after a look into a sleeping zone. That zone wakes if the
-// object's own is held, so try again in the next tick: see docs/games/sleeping.md.
+// object's own is held, so try again in the next tick: see
+// https://github.com/otpd/otpd/blob/main/docs/games/sleeping.md#ticks.
 //
 // A field that is undone gets its saved value: a new map or slice, into which earlier pointers do not point, and a packed float as it was
 // rounded.

@@ -28,7 +28,7 @@ type Sighting[T any] struct {
 // this process.
 //
 // The cost depends on the number of objects of the type in the cells around the circle. Sleeping zones are treated as
-// by [In]. See "Lag compensation" in docs/games/prediction.md.
+// by [In]. See https://github.com/otpd/otpd/blob/main/docs/games/prediction.md#lag-compensation.
 func NearAt[T any](r *Repository, at do.Location, x, y, radius float64, seen time.Time) []Sighting[T] {
 	var all []Sighting[T]
 	repository.NearAt(&r.core.State, at, x, y, radius, seen, func(object *T, x, y float64) {

@@ -20,7 +20,8 @@
 //		return err
 //	})
 //
-// How players log in is up to an UberDOG: see package auth.
+// How players log in is up to an UberDOG: see [github.com/otpd/otpd/uberdog/auth]. Zones, interests and owners are
+// explained in https://github.com/otpd/otpd/blob/main/docs/games/concepts.md.
 //
 // Connections are made by QUIC. Where a network blocks UDP, the client connects by WebSocket instead, which takes a second the first time.
 // A session can change between them ([Config].Carrier, [Repository.Carrier]).

@@ -160,7 +160,8 @@ var ErrOffGrid = repository.ErrOffGrid
 // Follow opens an interest around an owned object: in its zone, on a grid also in the cells around it, and in places that
 // are seen through edges. With outer it shows the same around so many of the parents above: the street around a tavern, or
 // the sea around a ship. The agent moves the interest with the object. If the daemon runs with interests: permitted, outer shows
-// only what the player may see: see docs/games/access.md.
+// only what the player may see: see
+// https://github.com/otpd/otpd/blob/main/docs/games/access-in-depth.md#restricting-all-zones.
 func (r *Repository) Follow(obj *do.Object, outer int) (Interest, error) {
 	return r.core.Follow(obj, outer)
 }

@@ -23,7 +23,8 @@ var ErrAhead = predict.ErrAhead
 //	}
 //	draw(p.Shown())
 //
-// Like objects, it is used only on the repository's loop. See docs/games/prediction.md.
+// Like objects, it is used only on the repository's loop. See
+// https://github.com/otpd/otpd/blob/main/docs/games/prediction.md.
 type Predictor[V, T any] struct {
 	// Between is the value at f, 0 to 1, on the way from a to b, as for a [Smoother]. Without it Shown is Value.
 	// For a position, the client's [Timeline] sets a default.

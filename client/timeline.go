@@ -21,7 +21,8 @@ import (
 //		drawRunner(d.Object.Name, d.Position.X, d.Position.Y)
 //	}
 //
-// Like objects, it is used only on the repository's loop. See docs/games/timeline.md.
+// Like objects, it is used only on the repository's loop. See
+// https://github.com/otpd/otpd/blob/main/docs/games/timeline.md.
 type Timeline struct {
 	r      *Repository
 	play   playback.Playback

@@ -13,6 +13,8 @@
 // programs set up the game and log players in. The server roles are the real ones, too. Only the network and the clock are
 // simulated. No port is opened, no goroutine is left behind, and tests can run in parallel.
 //
+// The guide is https://github.com/otpd/otpd/blob/main/docs/games/testing-games.md.
+//
 // # Time
 //
 // Nothing happens by itself. Settle delivers and handles all messages. Advance also moves the clock and runs the timers. Calls

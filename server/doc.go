@@ -19,4 +19,6 @@
 // In a cluster, one daemon at a time runs each role. The others serve players and wait for it.
 //
 // This package links the NATS server and both database drivers. A program that only ever joins can avoid them with ai.Connect.
+//
+// The guide is https://github.com/otpd/otpd/blob/main/docs/games/server.md.
 package server

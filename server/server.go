@@ -92,7 +92,7 @@ type Game struct {
 	Page fs.FS
 	// WrapPage puts a handler in front of the one that serves Page, to set headers or to answer for missing files.
 	// It is called once, before Start. The handler gets the requests for pages and files that neither otpd nor a
-	// route takes, each on its own goroutine. See docs/games/web.md.
+	// route takes, each on its own goroutine. See https://github.com/otpd/otpd/blob/main/docs/games/web.md.
 	WrapPage func(files http.Handler) http.Handler
 	// Flags are the game's own flags. They are parsed before Classes is called.
 	Flags *flag.FlagSet

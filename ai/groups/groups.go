@@ -12,7 +12,7 @@
 // the code ai.CodeNoObject.
 //
 // For an audience of thousands that needs no list of members, subscribe sessions to a do.Group channel instead: see
-// docs/games/announcements.md.
+// https://github.com/otpd/otpd/blob/main/docs/games/announcements.md.
 package groups
 
 import (

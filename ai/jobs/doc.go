@@ -1,6 +1,7 @@
 // Package jobs runs work outside of the world that must not be lost, such as a request to a service. An AI adds a named
 // job with arguments, and some process of the cluster runs it, at least once, whatever crashes meanwhile. Goods inside
-// the world travel by message instead, which takes effect exactly once (docs/games/messages.md).
+// the world travel by message instead, which takes effect exactly once: see
+// https://github.com/otpd/otpd/blob/main/docs/games/messages.md.
 //
 //	added, err := jobs.Add(ctx, repo, "welcome", account.String(), Email{To: address})
 //

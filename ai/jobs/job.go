@@ -173,7 +173,7 @@ func AddAt[A any](ctx context.Context, r *ai.Repository, name, key string, args 
 //	return err
 //
 // The job runs at least once, and may run twice. That suits work outside of the world. Do not deliver goods by it: a
-// message does that exactly once (docs/games/messages.md).
+// message does that exactly once: see https://github.com/otpd/otpd/blob/main/docs/games/messages.md.
 //
 // If there is a job of that name and key already, the handler is undone with ai.CodeUnique.
 func Insert[A any](r *ai.Repository, name, key string, args A, at time.Time) (do.ID, error) {

@@ -101,7 +101,8 @@ func NewWorker(r *ai.Repository, cfg Config) (*Worker, error) {
 // If f returns ai.CodeConflict before it has saved, sent or offloaded anything, the run does not count as an attempt.
 //
 // A member of A with was= in its do tag gets the value that a waiting job has under that name, and so does the earlier
-// member after a rollback. The log warns of what looks like a rename without that tag. See docs/games/jobs.md.
+// member after a rollback. The log warns of what looks like a rename without that tag. See
+// https://github.com/otpd/otpd/blob/main/docs/games/jobs.md.
 func Handle[A any](w *Worker, name string, p Policy, f func(ctx context.Context, t Task, args A) error) error {
 	if err := checkName(name); err != nil {
 		return err
