@@ -122,7 +122,8 @@ func (r *Request) setFields(action string, o *Snapshot, values, expect fields.Ma
 	}
 
 	const role = api.RoleDeveloper // only these read the log
-	err = r.Audit(Change{action, o.DO.String(), w.before(role, o), w.after(role), r.filingOf(o)}, func(c *Change) error {
+	change := Change{action, o.DO.String(), w.before(role, o), w.after(role), r.filingOf(o)}
+	err = r.Audit(change, func(c *Change) error {
 		for attempt := 1; ; attempt++ {
 			c.Old = w.before(role, o)
 			if err := w.check(r.Operator.Role, o); err != nil {
