@@ -1,6 +1,7 @@
 package belongings
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/otpd/otpd/do"
@@ -65,11 +66,37 @@ func (w *World) DeleteContainer(contents []*Row) error {
 		e.Children = !tooMany
 		b.Expect = append(b.Expect, e)
 	}
+	return w.sendDeletion(container, &b)
+}
 
-	if f := container.Class.AccountField(); f != nil && f.Stored() && b.Expect[0].Kind != wire.ExpectSame {
-		return changingHands(container) // it has left memory, and could come back with another account
+// DeleteUnsold deletes a persistent object that is in memory, and is none of the Containers. It deletes nothing, and
+// the error is stale, if the object has got another account since its row was read.
+func (w *World) DeleteUnsold(row *Row) error {
+	e, err := w.unchanged(row)
+	if err != nil {
+		return err
 	}
-	return w.send(&b)
+	e.Children = false
+
+	deletion := wire.Op{Kind: wire.OpDelete, DO: row.ID}
+	return w.sendDeletion(row, &wire.Bundle{DO: row.ID, Ops: []wire.Op{deletion}, Expect: []wire.Expected{e}})
+}
+
+// sendDeletion sends a bundle whose first expectation is that the object to delete is unchanged.
+func (w *World) sendDeletion(row *Row, b *wire.Bundle) error {
+	if f := row.Class.AccountField(); f != nil && f.Stored() && b.Expect[0].Kind != wire.ExpectSame {
+		return changingHands(row) // it has left memory, and could come back with another account
+	}
+
+	// A game that takes the object for inactive sells it by writing its row.
+	if !row.Class.ComesWithZone() {
+		fresh, err := w.Unsold(row)
+		if fresh == nil {
+			return cmp.Or(err, changingHands(row))
+		}
+		addChange(b, Change{Old: fresh})
+	}
+	return w.send(b)
 }
 
 // unchanged returns the expectation that an object keeps the account in its row, and gets no children.

@@ -51,17 +51,13 @@ func (w *World) ownedClasses() (classes []*do.Class) {
 // ByID returns the Rows of a set by their ids.
 func (s *Set) ByID() map[do.ID]*Row { return byID(s.Rows) }
 
-// CheckOwner returns a stale error if a row, which may be nil, has got another account since it was read.
-func (w *World) CheckOwner(old *Row) error {
-	if old == nil {
-		return nil
-	}
-
+// Unsold reads a row again, and returns nil if it is gone. The error is stale if it has got another account.
+func (w *World) Unsold(old *Row) (*Row, error) {
 	row, err := w.Get(old.ID)
 	if row != nil && row.Account() != old.Account() {
-		return changingHands(row)
+		return nil, changingHands(row)
 	}
-	return err
+	return row, err
 }
 
 // Childless returns the rows of a set that have never had other rows below them.

@@ -2,14 +2,12 @@ package accounts
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/accountrow"
 	"github.com/otpd/otpd/internal/belongings"
-	"github.com/otpd/otpd/wire"
 )
 
 func (u *AuthUD) deleteAccount(ctx context.Context, a *account) error {
@@ -90,7 +88,7 @@ func (u *AuthUD) deleteBelongings(ctx context.Context, a *account) error {
 		if len(ids) == 0 {
 			return nil
 		}
-		if err := u.deleteListed(ctx, owned.Set, ids, deleted); err != nil {
+		if err := u.deleteListed(ctx, owned.Set, ids, deleted, recent); err != nil {
 			return err
 		}
 		if err := u.awaitSweep(ctx, owned.GoneWith(deleted)); err != nil {
@@ -119,7 +117,9 @@ func removeMessages(w *belongings.World, account do.ID, before []*belongings.Row
 
 // deleteListed deletes objects of a set, last to first, and adds them to deleted. It stops at one that another player
 // has filled or bought since the set was read. The caller has to look again.
-func (u *AuthUD) deleteListed(ctx context.Context, set *belongings.Set, ids []do.ID, deleted map[do.ID]bool) error {
+func (u *AuthUD) deleteListed(
+	ctx context.Context, set *belongings.Set, ids []do.ID, deleted map[do.ID]bool, recent bool,
+) error {
 	containers := u.world(ctx).Containers(set)
 	batches := batcher{u.world(ctx), set.Childless()}
 	rows := set.ByID()
@@ -135,17 +135,16 @@ func (u *AuthUD) deleteListed(ctx context.Context, set *belongings.Set, ids []do
 		}
 
 		var err error
-		if containers[id] != nil {
+		switch row := rows[id]; {
+		case containers[id] != nil:
 			err = u.deleteContainer(ctx, id, containers)
-		} else {
-			err = u.world(ctx).CheckOwner(rows[id])
+		case row != nil && row.Class.AccountField() != nil:
+			err = u.deleteUnlessSold(ctx, row, recent)
+		default:
+			err = u.deleteObject(ctx, id)
 		}
 		if belongings.IsStale(err) {
 			return u.sleep(ctx, firstLook)
-		}
-
-		if err == nil && containers[id] == nil {
-			err = u.deleteObject(ctx, id)
 		}
 		if err != nil {
 			return err
@@ -153,35 +152,6 @@ func (u *AuthUD) deleteListed(ctx context.Context, set *belongings.Set, ids []do
 		deleted[id] = true
 	}
 	return nil
-}
-
-// deleteContainer is deleteObject for an object into which other players can put theirs. Erasing the ledger and the
-// other objects may have taken many seconds, so it reads the contents again.
-func (u *AuthUD) deleteContainer(ctx context.Context, id do.ID, containers map[do.ID]*belongings.Row) error {
-	if _, err := u.repo.FlushRows(ctx, false); err != nil {
-		return err
-	}
-	w := u.world(ctx)
-	contents, err := w.Contents(id, containers)
-	if len(contents) == 0 {
-		return err
-	}
-
-	_, err = u.repo.Request(ctx, do.ObjectChannel(id), func(c uint32) wire.Body {
-		return &wire.Activate{Context: c, DO: id, Class: wire.AnyClass}
-	})
-	if err != nil && !errors.Is(err, wire.CodeActive) {
-		return err
-	}
-	if err := w.DeleteContainer(contents); err != nil {
-		return err
-	}
-
-	// The row of the account must not go first.
-	_, err = u.repo.Request(ctx, do.ObjectChannel(id), func(c uint32) wire.Body {
-		return &wire.AwaitRows{Context: c, DO: id}
-	})
-	return err
 }
 
 // evict moves the objects of other accounts out of those that are about to be deleted. The caller has to look again:

@@ -35,9 +35,15 @@ type camp struct {
 }
 
 func newCamp(t *testing.T, list accounts.Belongings) *camp {
+	return newCampOf(t, list, Tent{}, Voucher{}, Pavilion{}, Basket{})
+}
+
+func newCampOf(t *testing.T, list accounts.Belongings, classes ...any) *camp {
 	r := do.NewRegistry()
-	require.NoError(t, errors.Join(auth.Register(r), accounts.Register(r),
-		r.Class(Meadow{}), r.Class(Tent{}), r.Class(Voucher{}), r.Class(Pavilion{}), r.Class(Basket{})))
+	require.NoError(t, errors.Join(auth.Register(r), accounts.Register(r), r.Class(Meadow{})))
+	for _, class := range classes {
+		require.NoError(t, r.Class(class))
+	}
 	c := &camp{World: otpdtest.New(t, r, otpdtest.Shards(3)), t: t, ground: do.Location{Parent: do.WellKnown(1)}}
 
 	c.logins = c.AI("logins", func(_ context.Context, repo *ai.Repository) (err error) {
