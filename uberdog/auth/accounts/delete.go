@@ -101,10 +101,9 @@ func (u *AuthUD) deleteBelongings(ctx context.Context, a *account) error {
 // still there. Messages go before their target, because a repeated call would not know that any more, and again after
 // it, because more may have come. An object that another player may yet buy or carry off keeps them until it is gone.
 func removeMessages(w *belongings.World, account do.ID, before []*belongings.Row, left *belongings.Set) error {
-	containers := w.Containers(left)
 	certain := []do.ID{account}
 	for _, row := range left.Rows {
-		if containers[row.ID] == nil && !row.Class.ComesWithZone() {
+		if row.Class.AccountField() == nil && !row.Class.Traits().Persistent {
 			certain = append(certain, row.ID)
 		}
 	}

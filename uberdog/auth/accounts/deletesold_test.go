@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/uberdog/auth"
 )
 
 type Pony struct {
@@ -50,6 +51,49 @@ func TestADeletionTakesWhatAnUnsoldObjectCarries(t *testing.T) {
 		require.Zero(t, ponies+baskets)
 		return err
 	})
+}
+
+type Smithy struct {
+	do.Object
+	Account do.ID `do:"required,db,index"`
+	Finish  do.Message[string]
+}
+
+func TestWhatIsSoldDuringADeletionKeepsItsMessages(t *testing.T) {
+	var c *camp
+	var sold do.ID
+	lists := 0
+	c = newCampOf(t, func(ctx context.Context, _ auth.Identity, rows []do.ID) (_ []do.ID, err error) {
+		lists++
+		if lists == 2 {
+			_, err = ai.Store(ctx, c.logins, sold, &Smithy{Account: do.WellKnown(9)}, 0)
+		}
+		return rows, err
+	}, Smithy{})
+	c.signUp()
+
+	order := func() (smithy, sword do.ID) {
+		c.Do(c.game, func(ctx context.Context) (err error) {
+			smithy, err = c.game.CreateStored(ctx, &Smithy{Account: c.ann}, ai.Place{})
+			require.NoError(t, err)
+			sword, err = ai.To[Smithy](c.game, smithy).Finish.SendAt(c.Now().Add(time.Hour), "sword")
+			return err
+		})
+		return smithy, sword
+	}
+	sold, kept := order()
+	_, removed := order()
+
+	c.startDeletion()
+	c.Advance(5 * time.Second)
+	require.Zero(t, c.ann)
+	for message, want := range map[do.ID]bool{kept: true, removed: false} {
+		c.Do(c.game, func(ctx context.Context) error {
+			pending, err := ai.Pending(ctx, c.game, message)
+			require.Equal(t, want, pending)
+			return err
+		})
+	}
 }
 
 // sellAtAnyMoment deletes Ann again and again, and sells her object a little later each time.
