@@ -23,7 +23,7 @@ func sessionRows() []row {
 	return []row{
 		logins.on(otpd, 5000, 1), killed.on(otpd, 5000, 1),
 		logins.on(alsoQUIC, 5000, 1), killed.on(alsoQUIC, 5000, 1),
-		idle.on(otpd, 20_000, 1),
+		idle.on(otpd, 15_000, 1),
 	}
 }
 
