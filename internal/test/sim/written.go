@@ -253,7 +253,10 @@ func (v *written) complete(context uint32, a *added) {
 	if v.astray(a.at) {
 		return
 	}
-	before := max(a.at, w.told.heardUpTo()+heard) - arriving // while a shard has no owner, its last words are not on their way
+
+	// While a shard has no owner, its last words are not on their way. Not even an interest that is opened meanwhile
+	// waits for them, if the client covers the zone already.
+	before := w.told.heardUpTo() + heard - arriving
 	if above := w.told.at(w.told.at(a.follow.id).Parent); a.follow.outer > 0 && !above.IsZero() {
 		w.count.OuterOpened++
 	}
