@@ -38,6 +38,7 @@ type zone struct {
 	agenda.Entry
 	wire.ZoneState
 	order     uint32         // the number of the PageZone of its phase
+	waking    uint32         // the Turn of an OnZoneWake whose bundle has passed its check, and may yet be committed
 	done      []do.Partition // of the States that have answered that
 	generated bool
 	outdated  bool // it may have got rows while it was being generated
@@ -301,6 +302,9 @@ func (p *paging) enter(z *zone, phase wire.ZonePhase, out *wire.Outbox) {
 	}
 	was := z.Phase
 	z.Phase, z.Turn, z.order, z.done = phase, 0, 0, nil
+	if phase != wire.ZoneQueued && phase != wire.ZoneLoading && phase != wire.ZoneAwake {
+		z.waking = 0
+	}
 	p.note(z.DO)
 	p.due.Remove(z)
 	parent := p.objects[z.At.Parent]
@@ -452,8 +456,13 @@ func (p *paging) drop(z *zone, out *wire.Outbox) {
 
 // checkHook refuses the bundle of a hook that has been answered before, or whose zone has gone on.
 func (p *paging) checkHook(op *wire.Op) *wire.Failed {
-	if z := p.byID[op.DO]; z == nil || z.Turn == 0 || z.Turn != op.Had {
+	z := p.byID[op.DO]
+	if z == nil || z.Turn == 0 || z.Turn != op.Had {
 		return refused(wire.CodeGone, "the zone does not wait for this hook any more")
+	}
+
+	if z.Phase == wire.ZoneAwake {
+		z.waking = z.Turn
 	}
 	return nil
 }
@@ -476,7 +485,16 @@ func (p *paging) hookDone(op *wire.Op, out *wire.Outbox) {
 	if mark != nil && z != nil { // a read that is under way may miss the mark
 		z.generated = true
 	}
-	if z != nil && (z.Turn == op.Had || mark != nil && z.Phase == wire.ZoneGenerating) {
+
+	// A zone that is read again during the commit of its OnZoneWake keeps what that has spawned, and gets no second.
+	woke := z != nil && z.waking == op.Had
+	if woke && z.Phase != wire.ZoneAwake {
+		z.Hooked = true
+		p.note(z.DO)
+		return
+	}
+
+	if woke || z != nil && (z.Turn == op.Had || mark != nil && z.Phase == wire.ZoneGenerating) {
 		z.Turn, z.Hooked = 0, z.Phase == wire.ZoneAwake
 		p.note(z.DO)
 		p.due.Remove(z)

@@ -20,6 +20,7 @@ func TestRareForests(t *testing.T) {
 	for name, seed := range map[string]uint64{
 		"a cell is due to sleep during its OnZoneWake":     1230033,
 		"a bundle is committed after the game was updated": 1230130,
+		"a cell is read again during its OnZoneWake":       393883131963,
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, _, err := RunForest(t, seed, opts)
