@@ -34,7 +34,7 @@ import (
 	"github.com/otpd/otpd/bench/world"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/link"
-	"github.com/otpd/otpd/internal/subprocess"
+	"github.com/otpd/otpd/internal/sys/subprocess"
 	"github.com/otpd/otpd/internal/testpg"
 )
 

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/internal/link"
-	"github.com/otpd/otpd/internal/sleep"
+	"github.com/otpd/otpd/internal/sys/sleep"
 )
 
 // A client dials again when its connection is lost, and beside it when the agent does not answer. For dialHard it begins to dial

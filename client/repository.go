@@ -17,7 +17,7 @@ import (
 	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/clientcore"
-	"github.com/otpd/otpd/internal/sleep"
+	"github.com/otpd/otpd/internal/sys/sleep"
 	"github.com/otpd/otpd/wire"
 )
 

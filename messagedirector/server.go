@@ -13,8 +13,8 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
-	"github.com/otpd/otpd/internal/authority"
 	core "github.com/otpd/otpd/internal/messagedirector"
+	"github.com/otpd/otpd/internal/sys/authority"
 )
 
 // Serve is a method of the core's Director, and the core must not import the server: package ai would link it.

@@ -12,7 +12,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/bench/world"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/cputime"
+	"github.com/otpd/otpd/internal/sys/cputime"
 	"github.com/otpd/otpd/server"
 )
 

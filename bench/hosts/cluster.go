@@ -20,7 +20,7 @@ import (
 	"github.com/otpd/otpd/bench/realms"
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/internal/relay"
-	"github.com/otpd/otpd/internal/sleep"
+	"github.com/otpd/otpd/internal/sys/sleep"
 	"github.com/otpd/otpd/internal/testpg"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/bench/realms"
-	"github.com/otpd/otpd/internal/sleep"
+	"github.com/otpd/otpd/internal/sys/sleep"
 )
 
 // outage is how long a host stays away. It is long enough for the others to declare it dead.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/bench/realms"
-	"github.com/otpd/otpd/internal/sleep"
+	"github.com/otpd/otpd/internal/sys/sleep"
 )
 
 const (

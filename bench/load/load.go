@@ -26,7 +26,7 @@ import (
 
 	"github.com/otpd/otpd/bench/world"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/cputime"
+	"github.com/otpd/otpd/internal/sys/cputime"
 )
 
 // Protocol is how players talk to the server.

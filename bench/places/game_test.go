@@ -13,7 +13,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/cputime"
+	"github.com/otpd/otpd/internal/sys/cputime"
 	"github.com/otpd/otpd/server"
 	"github.com/otpd/otpd/uberdog"
 )

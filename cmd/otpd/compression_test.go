@@ -19,8 +19,8 @@ import (
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/examples/tavern"
-	"github.com/otpd/otpd/internal/cputime"
 	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/sys/cputime"
 	"github.com/otpd/otpd/uberdog/auth"
 )
 

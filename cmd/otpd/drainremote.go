@@ -9,7 +9,7 @@ import (
 
 	"github.com/otpd/otpd/cmd/otpd/internal/operate"
 	"github.com/otpd/otpd/internal/admin/api"
-	"github.com/otpd/otpd/internal/sleep"
+	"github.com/otpd/otpd/internal/sys/sleep"
 )
 
 // drainRemote drains the daemon of --url by the admin API, and waits until it no longer answers.

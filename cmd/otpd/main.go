@@ -19,7 +19,7 @@ import (
 	"github.com/otpd/otpd/internal/daemon/collector"
 	"github.com/otpd/otpd/internal/daemon/logging"
 	"github.com/otpd/otpd/internal/daemon/printable"
-	"github.com/otpd/otpd/internal/version"
+	"github.com/otpd/otpd/internal/sys/version"
 )
 
 // cli is the command line. Most commands are in the file with their name. For the others, search for the type: drain

@@ -328,7 +328,7 @@ func lastNumber(answers [][]sqlRow) uint64 {
 	return uint64(number)
 }
 
-// authorityTable has the authority that issues the daemons' certificates, sealed: see internal/authority.
+// authorityTable has the authority that issues the daemons' certificates, sealed: see internal/sys/authority.
 const authorityTable = `CREATE TABLE IF NOT EXISTS otpd_authority (one integer PRIMARY KEY CHECK (one = 1), sealed text NOT NULL)`
 
 // Authority returns the cluster's authority as it was stored. If there is none yet, made makes one. That takes long on a busy machine, and

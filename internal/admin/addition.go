@@ -15,7 +15,7 @@ import (
 	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/receipt"
 	"github.com/otpd/otpd/internal/record"
-	"github.com/otpd/otpd/internal/sleep"
+	"github.com/otpd/otpd/internal/sys/sleep"
 	"github.com/otpd/otpd/internal/when"
 	"github.com/otpd/otpd/wire"
 )

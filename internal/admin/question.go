@@ -13,7 +13,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/messagedirector"
-	"github.com/otpd/otpd/internal/sleep"
+	"github.com/otpd/otpd/internal/sys/sleep"
 )
 
 // answerTime is how long a daemon may take to answer a Question before it counts as silent.

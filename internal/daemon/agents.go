@@ -15,7 +15,7 @@ import (
 	"github.com/otpd/otpd/clientagent"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/link"
-	"github.com/otpd/otpd/internal/sleep"
+	"github.com/otpd/otpd/internal/sys/sleep"
 )
 
 // agencies knows the agents of the cluster that players can go to.

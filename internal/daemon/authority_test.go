@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/authority"
+	"github.com/otpd/otpd/internal/sys/authority"
 )
 
 // Who runs for longer than browsers accept a certificate shows another one in time. The pin stays.

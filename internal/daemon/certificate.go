@@ -13,9 +13,9 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/otpd/otpd/internal/authority"
 	"github.com/otpd/otpd/internal/link"
-	"github.com/otpd/otpd/internal/textfile"
+	"github.com/otpd/otpd/internal/sys/authority"
+	"github.com/otpd/otpd/internal/sys/textfile"
 )
 
 // certified is a certificate with the time until which clients accept it.

@@ -22,7 +22,7 @@ import (
 	"github.com/goccy/go-yaml/parser"
 	"github.com/goccy/go-yaml/token"
 
-	"github.com/otpd/otpd/internal/textfile"
+	"github.com/otpd/otpd/internal/sys/textfile"
 	"github.com/otpd/otpd/internal/when"
 )
 

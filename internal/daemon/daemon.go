@@ -23,11 +23,11 @@ import (
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	adminapi "github.com/otpd/otpd/internal/admin"
-	"github.com/otpd/otpd/internal/authority"
 	"github.com/otpd/otpd/internal/daemon/cpu"
 	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/routes"
-	"github.com/otpd/otpd/internal/sleep"
+	"github.com/otpd/otpd/internal/sys/authority"
+	"github.com/otpd/otpd/internal/sys/sleep"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/stateserver"
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/ai"
-	"github.com/otpd/otpd/internal/sleep"
+	"github.com/otpd/otpd/internal/sys/sleep"
 )
 
 // The zones of a parent that is not paged open only when everything that is stored below it has been loaded. In a large

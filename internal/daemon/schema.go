@@ -15,8 +15,8 @@ import (
 	"github.com/otpd/otpd/do/dc"
 	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/migration"
-	"github.com/otpd/otpd/internal/sleep"
-	"github.com/otpd/otpd/internal/textfile"
+	"github.com/otpd/otpd/internal/sys/sleep"
+	"github.com/otpd/otpd/internal/sys/textfile"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
 )

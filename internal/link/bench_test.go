@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/cputime"
+	"github.com/otpd/otpd/internal/sys/cputime"
 )
 
 // BenchmarkSmallWrites is what an agent does most: a few bytes for one client, and what that costs both ends.

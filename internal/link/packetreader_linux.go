@@ -11,7 +11,7 @@ import (
 	"golang.org/x/net/ipv4"
 	"golang.org/x/sys/unix"
 
-	"github.com/otpd/otpd/internal/rawio"
+	"github.com/otpd/otpd/internal/sys/rawio"
 )
 
 // readPackets is the most packets of one read. quic-go asks for as many.

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/otpd/otpd/internal/rawio"
+	"github.com/otpd/otpd/internal/sys/rawio"
 )
 
 // promptWrites writes to a TCP connection without waiting. TLS holds a lock while it writes, and the agent must not wait for that because a

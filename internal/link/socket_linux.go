@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/otpd/otpd/internal/rawio"
+	"github.com/otpd/otpd/internal/sys/rawio"
 )
 
 // tcpRoundTrip ignores errors: a connection that has just closed has no round trip.

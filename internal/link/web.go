@@ -25,7 +25,7 @@ import (
 	"golang.org/x/net/idna"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/authority"
+	"github.com/otpd/otpd/internal/sys/authority"
 	"github.com/otpd/otpd/wire"
 )
 

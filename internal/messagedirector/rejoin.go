@@ -16,7 +16,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/registry"
-	"github.com/otpd/otpd/internal/sleep"
+	"github.com/otpd/otpd/internal/sys/sleep"
 )
 
 // ErrCut ends a node, with all its participants, that could not renew its lease for too long or that several other nodes did not

@@ -16,8 +16,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/otpd/otpd/internal/sleep"
-	"github.com/otpd/otpd/internal/subprocess"
+	"github.com/otpd/otpd/internal/sys/sleep"
+	"github.com/otpd/otpd/internal/sys/subprocess"
 )
 
 // Errors of Start and of the methods of Server.

@@ -18,7 +18,7 @@ import (
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/secret"
-	"github.com/otpd/otpd/internal/sleep"
+	"github.com/otpd/otpd/internal/sys/sleep"
 )
 
 // Sums are counted in the database alone. It has every stored object exactly once, whether that is in memory or not, and gets all that a handler

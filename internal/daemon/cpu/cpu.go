@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/otpd/otpd/internal/cputime"
+	"github.com/otpd/otpd/internal/sys/cputime"
 )
 
 // Meter knows the load of this process.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/internal/repository"
-	"github.com/otpd/otpd/internal/sleep"
+	"github.com/otpd/otpd/internal/sys/sleep"
 )
 
 const (

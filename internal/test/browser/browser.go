@@ -20,7 +20,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/subprocess"
+	"github.com/otpd/otpd/internal/sys/subprocess"
 	"github.com/otpd/otpd/internal/test/tier"
 )
 

@@ -24,7 +24,7 @@ import (
 
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/link"
-	"github.com/otpd/otpd/internal/subprocess"
+	"github.com/otpd/otpd/internal/sys/subprocess"
 )
 
 // serverFlags say how a server is built.

@@ -15,7 +15,7 @@ import (
 
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/link"
-	"github.com/otpd/otpd/internal/sleep"
+	"github.com/otpd/otpd/internal/sys/sleep"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
 )

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/examples/tavern"
-	"github.com/otpd/otpd/internal/cputime"
+	"github.com/otpd/otpd/internal/sys/cputime"
 )
 
 // Usage is what a process has used since it began.

@@ -15,7 +15,7 @@ import (
 	"github.com/otpd/otpd/cmd/otpd/internal/conform/game"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/sleep"
+	"github.com/otpd/otpd/internal/sys/sleep"
 )
 
 // object is an object that a scenario has named.

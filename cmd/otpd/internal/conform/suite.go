@@ -23,7 +23,7 @@ import (
 	"github.com/otpd/otpd/cmd/otpd/internal/conform/game"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/do/dc"
-	"github.com/otpd/otpd/internal/subprocess"
+	"github.com/otpd/otpd/internal/sys/subprocess"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -24,7 +24,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/examples/tavern"
 	"github.com/otpd/otpd/internal/daemon"
-	"github.com/otpd/otpd/internal/subprocess"
+	"github.com/otpd/otpd/internal/sys/subprocess"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/uberdog/auth/accounts"
 )

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/otpd/otpd/internal/subprocess"
+	"github.com/otpd/otpd/internal/sys/subprocess"
 )
 
 // command prepares a process that Ctrl+C in the terminal does not reach, so that otpd dev can stop its parts in order. It is interrupted

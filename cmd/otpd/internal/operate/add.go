@@ -12,7 +12,7 @@ import (
 	"github.com/otpd/otpd/internal/admin"
 	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/receipt"
-	"github.com/otpd/otpd/internal/sleep"
+	"github.com/otpd/otpd/internal/sys/sleep"
 )
 
 type objectAddCmd struct {

@@ -18,7 +18,7 @@ import (
 	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/belongings"
 	"github.com/otpd/otpd/internal/daemon"
-	"github.com/otpd/otpd/internal/textfile"
+	"github.com/otpd/otpd/internal/sys/textfile"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/otpd/otpd/internal/admin/api"
-	"github.com/otpd/otpd/internal/sleep"
+	"github.com/otpd/otpd/internal/sys/sleep"
 )
 
 type sessionsCmd struct {

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/internal/admin/api"
-	"github.com/otpd/otpd/internal/sleep"
+	"github.com/otpd/otpd/internal/sys/sleep"
 )
 
 // mapCmd is `otpd map`.

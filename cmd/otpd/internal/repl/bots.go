@@ -18,9 +18,9 @@ import (
 
 	"github.com/otpd/otpd/examples/tavern"
 	"github.com/otpd/otpd/internal/admin/api"
-	"github.com/otpd/otpd/internal/cputime"
 	"github.com/otpd/otpd/internal/daemon/printable"
-	"github.com/otpd/otpd/internal/sleep"
+	"github.com/otpd/otpd/internal/sys/cputime"
+	"github.com/otpd/otpd/internal/sys/sleep"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
 )

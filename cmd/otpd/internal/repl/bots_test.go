@@ -16,9 +16,9 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/cputime"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/sys/cputime"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -20,7 +20,7 @@ import (
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/link"
-	"github.com/otpd/otpd/internal/sleep"
+	"github.com/otpd/otpd/internal/sys/sleep"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/admin/api"
-	"github.com/otpd/otpd/internal/textfile"
+	"github.com/otpd/otpd/internal/sys/textfile"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
 )

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/otpd/otpd/internal/textfile"
+	"github.com/otpd/otpd/internal/sys/textfile"
 	"github.com/otpd/otpd/internal/when"
 )
 

@@ -20,7 +20,7 @@ func TestChangelogAndPackagesHaveTheSameNumber(t *testing.T) {
 		"clients/typescript/package.json":      inJSON,
 		"clients/typescript/package-lock.json": inJSON,
 	} {
-		text, err := os.ReadFile("../../" + file)
+		text, err := os.ReadFile("../../../" + file)
 		require.NoError(t, err)
 
 		first := regexp.MustCompile(pattern).FindSubmatch(text)
@@ -43,7 +43,7 @@ func TestDescribeNamesTheReleaseAndTheBuild(t *testing.T) {
 
 // Git merges the changelog by union, which keeps both forms of a heading that was changed, and reports no conflict.
 func TestChangelogHasOneNumberedHeadingForEachRelease(t *testing.T) {
-	text, err := os.ReadFile("../../CHANGELOG.md")
+	text, err := os.ReadFile("../../../CHANGELOG.md")
 	require.NoError(t, err)
 
 	newer := ""
