@@ -6,7 +6,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/serials"
+	"github.com/otpd/otpd/internal/rules/serials"
 )
 
 // knownObject is an object as one client knows it: the client sees it, owns it, or was told about it. There is one for

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/resend"
+	"github.com/otpd/otpd/internal/rules/resend"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/serials"
+	"github.com/otpd/otpd/internal/rules/serials"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/ledger"
-	"github.com/otpd/otpd/internal/secret"
+	"github.com/otpd/otpd/internal/rules/secret"
 )
 
 // ledgerKeeper is a Backend with a ledger.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/serials"
+	"github.com/otpd/otpd/internal/rules/serials"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/bypass"
+	"github.com/otpd/otpd/internal/rules/bypass"
 	"github.com/otpd/otpd/wire"
 )
 

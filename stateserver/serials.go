@@ -3,7 +3,7 @@ package stateserver
 import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/serials"
+	"github.com/otpd/otpd/internal/rules/serials"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -13,8 +13,8 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/observe"
-	"github.com/otpd/otpd/internal/secret"
+	"github.com/otpd/otpd/internal/rules/observe"
+	"github.com/otpd/otpd/internal/rules/secret"
 	"github.com/otpd/otpd/wire"
 )
 

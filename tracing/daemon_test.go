@@ -15,7 +15,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/observe"
+	"github.com/otpd/otpd/internal/rules/observe"
 	"github.com/otpd/otpd/server"
 	"github.com/otpd/otpd/tracing"
 	"github.com/otpd/otpd/uberdog"

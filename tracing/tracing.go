@@ -37,7 +37,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
-	"github.com/otpd/otpd/internal/secret"
+	"github.com/otpd/otpd/internal/rules/secret"
 	"github.com/otpd/otpd/wire"
 )
 

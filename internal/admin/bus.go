@@ -15,7 +15,7 @@ import (
 	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/ledger"
 	"github.com/otpd/otpd/internal/messagedirector"
-	"github.com/otpd/otpd/internal/secret"
+	"github.com/otpd/otpd/internal/rules/secret"
 	"github.com/otpd/otpd/wire"
 )
 

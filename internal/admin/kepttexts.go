@@ -10,7 +10,7 @@ import (
 	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/belongings"
 	"github.com/otpd/otpd/internal/ledger"
-	"github.com/otpd/otpd/internal/secret"
+	"github.com/otpd/otpd/internal/rules/secret"
 )
 
 // The limits of the search for examples.

@@ -18,7 +18,7 @@ import (
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/ledger"
-	"github.com/otpd/otpd/internal/secret"
+	"github.com/otpd/otpd/internal/rules/secret"
 )
 
 // The ledger stores no names of players or objects. They are looked up when entries are shown, so they are the present

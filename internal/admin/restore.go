@@ -16,7 +16,7 @@ import (
 	"github.com/otpd/otpd/internal/accountrow"
 	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/belongings"
-	"github.com/otpd/otpd/internal/secret"
+	"github.com/otpd/otpd/internal/rules/secret"
 	"github.com/otpd/otpd/internal/sys/sleep"
 	"github.com/otpd/otpd/wire"
 )

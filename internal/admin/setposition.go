@@ -8,7 +8,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/offgrid"
+	"github.com/otpd/otpd/internal/rules/offgrid"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/messagerow"
-	"github.com/otpd/otpd/internal/secret"
+	"github.com/otpd/otpd/internal/rules/secret"
 )
 
 // No game runs on a backup, so nobody can be asked what belongs to an account there. The operator names the fields by

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/secret"
+	"github.com/otpd/otpd/internal/rules/secret"
 )
 
 // maxNamesakes is how many players with one name an error lists.

@@ -10,7 +10,7 @@ import (
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/messagerow"
-	"github.com/otpd/otpd/internal/secret"
+	"github.com/otpd/otpd/internal/rules/secret"
 	"github.com/otpd/otpd/wire"
 )
 

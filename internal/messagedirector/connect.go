@@ -17,7 +17,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/bypass"
+	"github.com/otpd/otpd/internal/rules/bypass"
 	"github.com/otpd/otpd/internal/sys/authority"
 	"github.com/otpd/otpd/internal/sys/rawio"
 	"github.com/otpd/otpd/wire"

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/bypass"
+	"github.com/otpd/otpd/internal/rules/bypass"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/bypass"
+	"github.com/otpd/otpd/internal/rules/bypass"
 )
 
 // With a loan, a step goes to the agents, and the State is owed its value. A report pays that: it is a set in the lane

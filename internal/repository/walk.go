@@ -10,7 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/offgrid"
+	"github.com/otpd/otpd/internal/rules/offgrid"
 )
 
 // An object on a grid is in the cell of its position. A step (WalkOn) cannot leave the grid. A position that an AI's handler just sets may

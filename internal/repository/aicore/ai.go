@@ -10,7 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
-	"github.com/otpd/otpd/internal/serials"
+	"github.com/otpd/otpd/internal/rules/serials"
 	"github.com/otpd/otpd/wire"
 )
 

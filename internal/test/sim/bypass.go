@@ -7,9 +7,9 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/bypass"
 	"github.com/otpd/otpd/internal/repository"
-	"github.com/otpd/otpd/internal/serials"
+	"github.com/otpd/otpd/internal/rules/bypass"
+	"github.com/otpd/otpd/internal/rules/serials"
 	"github.com/otpd/otpd/wire"
 )
 
