@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/messagerow"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/aicore"
+	"github.com/otpd/otpd/internal/stored/messagerow"
 )
 
 // To returns a stand-in for a stored object, through which a [do.Message] can be sent to it:

@@ -10,7 +10,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
-	"github.com/otpd/otpd/internal/valueorder"
+	"github.com/otpd/otpd/internal/stored/valueorder"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/tending"
+	"github.com/otpd/otpd/internal/stored/tending"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/ledger"
+	"github.com/otpd/otpd/internal/stored/ledger"
 	"github.com/otpd/otpd/wire"
 )
 

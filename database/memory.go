@@ -13,8 +13,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/ledger"
-	"github.com/otpd/otpd/internal/sanctions"
+	"github.com/otpd/otpd/internal/stored/ledger"
+	"github.com/otpd/otpd/internal/stored/sanctions"
 )
 
 // Memory is a Backend that keeps everything in memory, for simulations and tests. It passes the same suite as the others, has no

@@ -7,7 +7,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/storedvalue"
+	"github.com/otpd/otpd/internal/stored/storedvalue"
 )
 
 // transact does all parts of a transaction or of a group, or none. A group has no outcome that could be asked for.

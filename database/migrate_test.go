@@ -14,7 +14,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/migration"
+	"github.com/otpd/otpd/internal/stored/migration"
 	"github.com/otpd/otpd/internal/test/scenario"
 )
 

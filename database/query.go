@@ -10,8 +10,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/lookalike"
-	"github.com/otpd/otpd/internal/valueorder"
+	"github.com/otpd/otpd/internal/stored/lookalike"
+	"github.com/otpd/otpd/internal/stored/valueorder"
 	"github.com/otpd/otpd/wire"
 )
 

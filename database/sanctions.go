@@ -6,7 +6,7 @@ import (
 	"errors"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/sanctions"
+	"github.com/otpd/otpd/internal/stored/sanctions"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/migration"
+	"github.com/otpd/otpd/internal/stored/migration"
 )
 
 // Step converts the objects of one class. Once it has run in production, keep it as it is, and correct a mistake with another step.

@@ -2,7 +2,7 @@ package migrate
 
 import (
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/migration"
+	"github.com/otpd/otpd/internal/stored/migration"
 )
 
 // regridClass is the Class of a step that Regrid has made, whose Run only hands the grids to Register. A member of Step

@@ -16,7 +16,7 @@ import (
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/ledger"
+	"github.com/otpd/otpd/internal/stored/ledger"
 )
 
 // Peddler is stored, and does whatever the test has planned.

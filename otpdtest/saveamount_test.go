@@ -13,7 +13,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/ledger"
+	"github.com/otpd/otpd/internal/stored/ledger"
 )
 
 // OreBin has amounts that are written now and then.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/migration"
 	"github.com/otpd/otpd/internal/rollout"
+	"github.com/otpd/otpd/internal/stored/migration"
 	"github.com/otpd/otpd/internal/sys/textfile"
 	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"

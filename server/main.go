@@ -30,7 +30,7 @@ import (
 	"github.com/otpd/otpd/internal/daemon/logging"
 	"github.com/otpd/otpd/internal/daemon/migrate"
 	"github.com/otpd/otpd/internal/daemon/printable"
-	"github.com/otpd/otpd/internal/migration"
+	"github.com/otpd/otpd/internal/stored/migration"
 )
 
 // Main runs the game as the command line says, and exits: with 0 after SIGINT or SIGTERM, 1 after a failure, and 2 for a wrong command

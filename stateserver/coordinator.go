@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/receipt"
+	"github.com/otpd/otpd/internal/stored/receipt"
 	"github.com/otpd/otpd/internal/sys/agenda"
 	"github.com/otpd/otpd/wire"
 )

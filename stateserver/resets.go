@@ -9,7 +9,7 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// resets is the State's part in resetting zones, which package internal/tending leads. That reads the rows of a
+// resets is the State's part in resetting zones, which package internal/stored/tending leads. That reads the rows of a
 // sleeping zone, and removes them by a bundle. The database compares their versions, but cannot know of rows that have
 // been added. So the bundle also has a ticket, which proves that the zone has slept since before it was read.
 //

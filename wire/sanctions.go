@@ -7,7 +7,7 @@ package wire
 //	AI → control database
 type DBSanctions struct {
 	Context uint32
-	Request []byte // the JSON of a Request of package internal/sanctions
+	Request []byte // the JSON of a Request of package internal/stored/sanctions
 }
 
 func (*DBSanctions) Type() Type       { return 5742 }
@@ -24,7 +24,7 @@ func (m *DBSanctions) code(c *coder) {
 //	database → asker
 type DBSanctionsAre struct {
 	Context uint32
-	Answer  []byte // the JSON of an Answer of package internal/sanctions
+	Answer  []byte // the JSON of an Answer of package internal/stored/sanctions
 }
 
 func (*DBSanctionsAre) Type() Type       { return 5743 }

@@ -15,7 +15,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/messagerow"
+	"github.com/otpd/otpd/internal/stored/messagerow"
 	"github.com/otpd/otpd/internal/test/economy"
 	"github.com/otpd/otpd/internal/testpg"
 	whole "github.com/otpd/otpd/server"

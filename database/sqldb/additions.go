@@ -9,7 +9,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/receipt"
+	"github.com/otpd/otpd/internal/stored/receipt"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/migration"
 	"github.com/otpd/otpd/internal/rules/secret"
+	"github.com/otpd/otpd/internal/stored/migration"
 )
 
 // What a migration has set aside still belongs to its object: it is exported with the row, and deleted with it. Only

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/ledger"
+	"github.com/otpd/otpd/internal/stored/ledger"
 )
 
 // sortedEntries is the most entries of one parent that a search sorts.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/ledger"
+	"github.com/otpd/otpd/internal/stored/ledger"
 )
 
 // A pruned thing is as it was generated. Unless something has happened to it in between, its entries go with its row,

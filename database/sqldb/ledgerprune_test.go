@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/database"
-	"github.com/otpd/otpd/internal/ledger"
+	"github.com/otpd/otpd/internal/stored/ledger"
 )
 
 func (m *market) pruning(things ...int) database.Op {

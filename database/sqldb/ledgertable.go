@@ -10,8 +10,8 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/ledger"
-	"github.com/otpd/otpd/internal/migration"
+	"github.com/otpd/otpd/internal/stored/ledger"
+	"github.com/otpd/otpd/internal/stored/migration"
 	"github.com/otpd/otpd/wire"
 )
 

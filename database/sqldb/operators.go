@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/database"
-	"github.com/otpd/otpd/internal/record"
+	"github.com/otpd/otpd/internal/stored/record"
 )
 
 // adminTables has the logins and the audit log of the admin API. The tables are created on first use, and earlier releases ignore them,

@@ -9,7 +9,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/accountrow"
+	"github.com/otpd/otpd/internal/stored/accountrow"
 )
 
 // players gives the accounts of the restored database their later credentials.

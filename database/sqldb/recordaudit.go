@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/otpd/otpd/internal/record"
+	"github.com/otpd/otpd/internal/stored/record"
 )
 
 // Entries of the audit log are filed under accounts in otpd_record, so that otpd_audit keeps the columns that earlier

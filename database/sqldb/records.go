@@ -11,7 +11,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/record"
+	"github.com/otpd/otpd/internal/stored/record"
 )
 
 const recordName = "otpd_record"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/record"
+	"github.com/otpd/otpd/internal/stored/record"
 )
 
 func onBothEngines(t *testing.T, test func(*testing.T, *Backend)) {

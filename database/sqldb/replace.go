@@ -10,7 +10,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/migration"
+	"github.com/otpd/otpd/internal/stored/migration"
 )
 
 // Replace makes the tables fit a schema that may contradict the old one (do.Replace), and stores it as the schema record. Values are

@@ -11,7 +11,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/migration"
+	"github.com/otpd/otpd/internal/stored/migration"
 )
 
 // Tables and columns are changed where they are, and not copied, so that privileges, and the indexes and triggers of the game's

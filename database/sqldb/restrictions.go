@@ -21,7 +21,7 @@ const (
 )
 
 // The kinds of its rows. A row's id is its kind, and for some a space and the id of a player. Package
-// internal/sanctions has more kinds.
+// internal/stored/sanctions has more kinds.
 const (
 	versionRow     = "version" // its reason is a random text, which each change replaces
 	maintenanceRow = "maintenance"

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/migration"
+	"github.com/otpd/otpd/internal/stored/migration"
 )
 
 // A step has turned a number into a list. Whoever has spent from the list since must not get the number back.

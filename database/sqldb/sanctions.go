@@ -5,7 +5,7 @@ import (
 	"crypto/rand"
 	"fmt"
 
-	"github.com/otpd/otpd/internal/sanctions"
+	"github.com/otpd/otpd/internal/stored/sanctions"
 )
 
 // Sanctions reads or changes mutes and the former logins of accounts. A request that changes nothing takes no lock, and

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/sanctions"
+	"github.com/otpd/otpd/internal/stored/sanctions"
 )
 
 func TestSanctionsAreStored(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/receipt"
+	"github.com/otpd/otpd/internal/stored/receipt"
 )
 
 func TestAdditions(t *testing.T)       { play(t, "additions") }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/receipt"
+	"github.com/otpd/otpd/internal/stored/receipt"
 )
 
 // The database has lost the records of these names, so only the time in a name tells whether it was used before.

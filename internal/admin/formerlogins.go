@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/accountrow"
 	"github.com/otpd/otpd/internal/admin/api"
-	"github.com/otpd/otpd/internal/sanctions"
+	"github.com/otpd/otpd/internal/stored/accountrow"
+	"github.com/otpd/otpd/internal/stored/sanctions"
 )
 
 // The logins of a deleted account are forgotten when its ban has ended.

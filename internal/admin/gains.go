@@ -13,7 +13,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/admin/watch"
-	"github.com/otpd/otpd/internal/ledger"
+	"github.com/otpd/otpd/internal/stored/ledger"
 )
 
 // The ledger explains the terms of a sum that are marked, and the history the others. Since the history soon forgets,

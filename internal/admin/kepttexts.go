@@ -9,8 +9,8 @@ import (
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/belongings"
-	"github.com/otpd/otpd/internal/ledger"
 	"github.com/otpd/otpd/internal/rules/secret"
+	"github.com/otpd/otpd/internal/stored/ledger"
 )
 
 // The limits of the search for examples.

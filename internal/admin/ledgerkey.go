@@ -8,8 +8,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/ledger"
 	"github.com/otpd/otpd/internal/rules/secret"
+	"github.com/otpd/otpd/internal/stored/ledger"
 )
 
 // splitLedgerField parses Bag, Bag.crown, Bag[crown] or Bag["crown"]. The key is nil if there is none.

@@ -17,8 +17,8 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/admin/api"
-	"github.com/otpd/otpd/internal/ledger"
 	"github.com/otpd/otpd/internal/rules/secret"
+	"github.com/otpd/otpd/internal/stored/ledger"
 )
 
 // The ledger stores no names of players or objects. They are looked up when entries are shown, so they are the present

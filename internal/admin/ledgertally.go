@@ -12,7 +12,7 @@ import (
 
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/ledger"
+	"github.com/otpd/otpd/internal/stored/ledger"
 )
 
 // ledgerTally adds up a period of the ledger in steps. It goes through a long period in the order of objects, so that

@@ -10,7 +10,7 @@ import (
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/admin/api"
-	"github.com/otpd/otpd/internal/record"
+	"github.com/otpd/otpd/internal/stored/record"
 )
 
 const maxNote = 2000 // bytes

@@ -13,10 +13,10 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/accountrow"
 	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/belongings"
 	"github.com/otpd/otpd/internal/rules/secret"
+	"github.com/otpd/otpd/internal/stored/accountrow"
 	"github.com/otpd/otpd/internal/sys/sleep"
 	"github.com/otpd/otpd/wire"
 )

@@ -14,9 +14,9 @@ import (
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/accountrow"
 	"github.com/otpd/otpd/internal/admin/api"
-	"github.com/otpd/otpd/internal/sanctions"
+	"github.com/otpd/otpd/internal/stored/accountrow"
+	"github.com/otpd/otpd/internal/stored/sanctions"
 )
 
 // keptMark begins the cursor of a list of bans that is done with the accounts, and reads the bans of deleted ones.

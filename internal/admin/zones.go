@@ -9,8 +9,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/stored/tending"
 	"github.com/otpd/otpd/internal/sys/sleep"
-	"github.com/otpd/otpd/internal/tending"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -8,8 +8,8 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/admin/api"
-	"github.com/otpd/otpd/internal/messagerow"
 	"github.com/otpd/otpd/internal/rules/secret"
+	"github.com/otpd/otpd/internal/stored/messagerow"
 )
 
 // No game runs on a backup, so nobody can be asked what belongs to an account there. The operator names the fields by

@@ -12,9 +12,9 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/admin/api"
-	"github.com/otpd/otpd/internal/messagerow"
-	"github.com/otpd/otpd/internal/migration"
 	"github.com/otpd/otpd/internal/rules/secret"
+	"github.com/otpd/otpd/internal/stored/messagerow"
+	"github.com/otpd/otpd/internal/stored/migration"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -5,7 +5,7 @@ import (
 	"math"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/sanctions"
+	"github.com/otpd/otpd/internal/stored/sanctions"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/messagerow"
+	"github.com/otpd/otpd/internal/stored/messagerow"
 )
 
 // JobRun is one run of a job of package jobs. It learns whether the run has had an effect, and in dev mode it looks at

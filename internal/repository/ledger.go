@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/otpd/otpd/internal/ledger"
+	"github.com/otpd/otpd/internal/stored/ledger"
 	"github.com/otpd/otpd/wire"
 )
 

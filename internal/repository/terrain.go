@@ -6,7 +6,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/tending"
+	"github.com/otpd/otpd/internal/stored/tending"
 	"github.com/otpd/otpd/wire"
 )
 

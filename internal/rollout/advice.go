@@ -7,7 +7,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/migration"
+	"github.com/otpd/otpd/internal/stored/migration"
 )
 
 // Need is the effort of a deployment. Each includes the one before.

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
-	entries "github.com/otpd/otpd/internal/ledger"
+	entries "github.com/otpd/otpd/internal/stored/ledger"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/messagerow"
+	"github.com/otpd/otpd/internal/stored/messagerow"
 )
 
 // fault is a promise of the manual that a game has seen broken. Shrinking keeps it.

@@ -38,7 +38,7 @@ internal/routes     : internal/messagedirector wire do  # HTTP requests between 
 stateserver/...     : internal/messagedirector wire do fields    # siblings meet on channels, never by import
 clientagent/...     : internal/messagedirector internal/link wire do do/dc fields            # siblings meet on channels, never by import
 database/databasetest : database internal/testpg do fields wire                     # the suite over all backends
-database/...        : internal/messagedirector internal/migration wire do fields    # siblings meet on channels, never by import
+database/...        : internal/messagedirector internal/stored/migration wire do fields    # siblings meet on channels, never by import
 ai                  : internal/repository internal/repository/aicore internal/messagedirector internal/routes wire do fields # joins the cluster's bus; no server role
 tracing             : ai internal/repository wire do    # OpenTelemetry, for otpd and the games that import it
 ai/jobs             : ai internal/repository wire do fields # durable jobs; the repository says what a run has done
@@ -49,8 +49,8 @@ clients/godot       :                                   # carries files
 clients/typescript  :                                   # carries a file
 examples/...        : link server do migrate ai ai/jobs ai/groups client clients/typescript uberdog/...  # a game needs only what games import
 internal/cluster    : stateserver clientagent database internal/messagedirector wire do # a daemon's cores in one goroutine, for tests
-migrate             : internal/migration do             # a game's steps: links no database
-internal/rollout    : database internal/migration do    # what a deployment needs, from the code that decides it
+migrate             : internal/stored/migration do             # a game's steps: links no database
+internal/rollout    : database internal/stored/migration do    # what a deployment needs, from the code that decides it
 otpdtest            : ai client database stateserver internal/cluster internal/rollout internal/routes internal/repository/... wire do fields # a world in a game's test: every role
 internal/testpg     :                                   # starts a PostgreSQL for tests and the demo: exempt, no role's dependency
 internal/testpg/cmd/... : internal/testpg               # runs a command beside one

@@ -11,7 +11,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/ai/groups"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/accountrow"
+	"github.com/otpd/otpd/internal/stored/accountrow"
 	"github.com/otpd/otpd/otpdtest"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/uberdog/auth/accounts"

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/otpd/otpd/do"
-	books "github.com/otpd/otpd/internal/ledger"
+	books "github.com/otpd/otpd/internal/stored/ledger"
 )
 
 // goldInLedger returns what the entries of the ledger add up to, by object. A note that was lost or repeated in a

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/accountrow"
 	"github.com/otpd/otpd/internal/belongings"
+	"github.com/otpd/otpd/internal/stored/accountrow"
 )
 
 func (u *AuthUD) deleteAccount(ctx context.Context, a *account) error {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/accountrow"
+	"github.com/otpd/otpd/internal/stored/accountrow"
 	"github.com/otpd/otpd/uberdog/auth"
 )
 

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/otpd/otpd/internal/accountrow"
+	"github.com/otpd/otpd/internal/stored/accountrow"
 	"github.com/otpd/otpd/wire"
 )
 

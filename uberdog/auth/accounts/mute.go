@@ -10,7 +10,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/sanctions"
+	"github.com/otpd/otpd/internal/stored/sanctions"
 	"github.com/otpd/otpd/wire"
 )
 

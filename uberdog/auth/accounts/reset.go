@@ -14,7 +14,7 @@ import (
 	"unicode"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/accountrow"
+	"github.com/otpd/otpd/internal/stored/accountrow"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
 )

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/accountrow"
+	"github.com/otpd/otpd/internal/stored/accountrow"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
 )

@@ -11,7 +11,7 @@ import (
 
 	"github.com/otpd/otpd/internal/admin"
 	"github.com/otpd/otpd/internal/admin/api"
-	"github.com/otpd/otpd/internal/receipt"
+	"github.com/otpd/otpd/internal/stored/receipt"
 	"github.com/otpd/otpd/internal/sys/sleep"
 )
 

@@ -11,11 +11,11 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/otpd/otpd/internal/accountrow"
 	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/belongings"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/daemon/printable"
+	"github.com/otpd/otpd/internal/stored/accountrow"
 )
 
 // patient gives a request the time that a large account takes.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/admin/api"
-	"github.com/otpd/otpd/internal/tending"
+	"github.com/otpd/otpd/internal/stored/tending"
 )
 
 type zonesCmd struct {

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/text/secure/precis"
 
-	"github.com/otpd/otpd/internal/lookalike"
+	"github.com/otpd/otpd/internal/stored/lookalike"
 	"github.com/otpd/otpd/wire"
 )
 

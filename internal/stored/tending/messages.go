@@ -2,7 +2,7 @@ package tending
 
 import (
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/messagerow"
+	"github.com/otpd/otpd/internal/stored/messagerow"
 	"github.com/otpd/otpd/wire"
 )
 

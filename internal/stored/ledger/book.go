@@ -6,7 +6,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/storedvalue"
+	"github.com/otpd/otpd/internal/stored/storedvalue"
 	"github.com/otpd/otpd/wire"
 )
 
