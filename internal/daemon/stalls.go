@@ -8,7 +8,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/messagedirector"
-	"github.com/otpd/otpd/internal/stalls"
+	"github.com/otpd/otpd/internal/messagedirector/stalls"
 )
 
 // Stalling says how a daemon or an AI process holds up players although it is alive. Processes of older releases report nothing.

@@ -15,8 +15,8 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/registry"
-	"github.com/otpd/otpd/internal/stalls"
+	"github.com/otpd/otpd/internal/messagedirector/registry"
+	"github.com/otpd/otpd/internal/messagedirector/stalls"
 )
 
 // keeper connects a node's registry.Keeper, which makes all decisions, with the bus, the arbiter and the director. It is owned by one

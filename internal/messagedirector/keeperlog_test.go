@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/registry"
+	"github.com/otpd/otpd/internal/messagedirector/registry"
 )
 
 func TestOnlyAnElectionExcusesAFailedRenewal(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/registry"
+	"github.com/otpd/otpd/internal/messagedirector/registry"
 	"github.com/otpd/otpd/wire"
 )
 

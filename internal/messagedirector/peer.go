@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/registry"
+	"github.com/otpd/otpd/internal/messagedirector/registry"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -32,7 +32,7 @@ link                : internal/link wire                # the same listeners and
 internal/leanlink   : internal/link wire fields         # a QUIC client for load generators
 internal/floor      : internal/link wire do fields      # the barest server for them
 bench/...           : *                                 # the comparison with Colyseus
-internal/messagedirector : internal/registry wire do fields          # routes by channel: knows no game and no role
+internal/messagedirector : internal/messagedirector/registry wire do fields          # routes by channel: knows no game and no role
 messagedirector     : internal/messagedirector wire do  # its public names, and the NATS server
 internal/routes     : internal/messagedirector wire do  # HTTP requests between daemons and AI processes
 stateserver/...     : internal/messagedirector wire do fields    # siblings meet on channels, never by import

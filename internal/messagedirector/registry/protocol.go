@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/stalls"
+	"github.com/otpd/otpd/internal/messagedirector/stalls"
 )
 
 // The types of this file travel as JSON. Released AI processes send and read them.
