@@ -17,7 +17,7 @@ import (
 	"github.com/otpd/otpd/internal/messagedirector"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/aicore"
-	"github.com/otpd/otpd/internal/routes"
+	"github.com/otpd/otpd/internal/web/routes"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/routes"
+	"github.com/otpd/otpd/internal/web/routes"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/otpd/otpd/internal/cluster"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/clientcore"
-	"github.com/otpd/otpd/internal/routes"
+	"github.com/otpd/otpd/internal/web/routes"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/otpd/otpd/internal/routes"
+	"github.com/otpd/otpd/internal/web/routes"
 )
 
 // ServeHTTP answers a request by the routes of the world's AIs, with the same limits on sizes as a daemon. The world

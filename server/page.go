@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"net/http"
 
-	"github.com/otpd/otpd/internal/static"
+	"github.com/otpd/otpd/internal/web/static"
 )
 
 // pageWrapper is the type of Game.WrapPage.

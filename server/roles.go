@@ -13,8 +13,8 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/devlink"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/web/devlink"
 )
 
 // role is a Game as one loop runs it.

@@ -16,7 +16,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon"
-	"github.com/otpd/otpd/internal/devlink"
+	"github.com/otpd/otpd/internal/web/devlink"
 	"github.com/otpd/otpd/messagedirector"
 )
 

@@ -25,9 +25,9 @@ import (
 	adminapi "github.com/otpd/otpd/internal/admin"
 	"github.com/otpd/otpd/internal/daemon/cpu"
 	"github.com/otpd/otpd/internal/link"
-	"github.com/otpd/otpd/internal/routes"
 	"github.com/otpd/otpd/internal/sys/authority"
 	"github.com/otpd/otpd/internal/sys/sleep"
+	"github.com/otpd/otpd/internal/web/routes"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/stateserver"
 )

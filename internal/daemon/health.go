@@ -4,8 +4,8 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/otpd/otpd/internal/routes"
-	"github.com/otpd/otpd/internal/static"
+	"github.com/otpd/otpd/internal/web/routes"
+	"github.com/otpd/otpd/internal/web/static"
 )
 
 // readyPath is where a host that forwards only the players' port checks the daemon's health.

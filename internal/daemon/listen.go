@@ -22,7 +22,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/do/dc"
 	"github.com/otpd/otpd/internal/link"
-	"github.com/otpd/otpd/internal/static"
+	"github.com/otpd/otpd/internal/web/static"
 )
 
 // endpoints returns the addresses of an agent, counted from 0: those of listen, each that many ports further. Validate has checked them.

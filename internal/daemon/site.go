@@ -6,8 +6,8 @@ import (
 	"path"
 	"strings"
 
-	"github.com/otpd/otpd/internal/routes"
-	"github.com/otpd/otpd/internal/static"
+	"github.com/otpd/otpd/internal/web/routes"
+	"github.com/otpd/otpd/internal/web/static"
 )
 
 // maxPrefix is how many segments of a path are tried as the prefix of a proxy.

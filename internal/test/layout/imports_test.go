@@ -34,12 +34,12 @@ internal/floor      : internal/link wire do fields      # the barest server for 
 bench/...           : *                                 # the comparison with Colyseus
 internal/messagedirector : internal/messagedirector/registry wire do fields          # routes by channel: knows no game and no role
 messagedirector     : internal/messagedirector wire do  # its public names, and the NATS server
-internal/routes     : internal/messagedirector wire do  # HTTP requests between daemons and AI processes
+internal/web/routes     : internal/messagedirector wire do  # HTTP requests between daemons and AI processes
 stateserver/...     : internal/messagedirector wire do fields    # siblings meet on channels, never by import
 clientagent/...     : internal/messagedirector internal/link wire do do/dc fields            # siblings meet on channels, never by import
 database/databasetest : database internal/testpg do fields wire                     # the suite over all backends
 database/...        : internal/messagedirector internal/stored/migration wire do fields    # siblings meet on channels, never by import
-ai                  : internal/repository internal/repository/aicore internal/messagedirector internal/routes wire do fields # joins the cluster's bus; no server role
+ai                  : internal/repository internal/repository/aicore internal/messagedirector internal/web/routes wire do fields # joins the cluster's bus; no server role
 tracing             : ai internal/repository wire do    # OpenTelemetry, for otpd and the games that import it
 ai/jobs             : ai internal/repository wire do fields # durable jobs; the repository says what a run has done
 ai/groups           : ai do                             # groups of accounts, as a game could have written them
@@ -51,7 +51,7 @@ examples/...        : link server do migrate ai ai/jobs ai/groups client clients
 internal/cluster    : stateserver clientagent database internal/messagedirector wire do # a daemon's cores in one goroutine, for tests
 migrate             : internal/stored/migration do             # a game's steps: links no database
 internal/rollout    : database internal/stored/migration do    # what a deployment needs, from the code that decides it
-otpdtest            : ai client database stateserver internal/cluster internal/rollout internal/routes internal/repository/... wire do fields # a world in a game's test: every role
+otpdtest            : ai client database stateserver internal/cluster internal/rollout internal/web/routes internal/repository/... wire do fields # a world in a game's test: every role
 internal/testpg     :                                   # starts a PostgreSQL for tests and the demo: exempt, no role's dependency
 internal/testpg/cmd/... : internal/testpg               # runs a command beside one
 internal/test/sim/...    : *                                 # simulates the whole cluster in one goroutine

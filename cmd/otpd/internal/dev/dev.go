@@ -19,8 +19,8 @@ import (
 	"github.com/otpd/otpd/cmd/otpd/internal/scaffold"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/daemon/logging"
-	"github.com/otpd/otpd/internal/devlink"
 	"github.com/otpd/otpd/internal/relay"
+	"github.com/otpd/otpd/internal/web/devlink"
 )
 
 // Names in the game's folder.

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/mod/module"
 
-	"github.com/otpd/otpd/internal/static"
+	"github.com/otpd/otpd/internal/web/static"
 )
 
 // embedding has the paths that go:embed patterns match, relative to the game's folder. The value says whether one of

@@ -23,9 +23,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/otpd/otpd/internal/devlink"
-	"github.com/otpd/otpd/internal/routes"
-	"github.com/otpd/otpd/internal/static"
+	"github.com/otpd/otpd/internal/web/devlink"
+	"github.com/otpd/otpd/internal/web/routes"
+	"github.com/otpd/otpd/internal/web/static"
 )
 
 //go:embed overlay.js
