@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/playback"
+	"github.com/otpd/otpd/internal/repository/playback"
 )
 
 // origin names the input that has made a projectile. A game's field Origin has the same members.

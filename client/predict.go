@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/predict"
+	"github.com/otpd/otpd/internal/repository/predict"
 )
 
 // ErrAhead is wrapped by the error of [Predictor.Input] while the inputs of a whole second are not confirmed.

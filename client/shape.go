@@ -7,7 +7,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/playback"
+	"github.com/otpd/otpd/internal/repository/playback"
 )
 
 // shape says where a Go type has its position, and where that has the members that a Timeline reads.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/playback"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/playback"
 )
 
 // Timeline shows the world slightly in the past, so that objects move evenly between the positions that arrive. It

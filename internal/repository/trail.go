@@ -6,7 +6,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/motion"
+	"github.com/otpd/otpd/internal/repository/motion"
 )
 
 // MaxRewind is for how long the values of a timed position are kept.

@@ -12,8 +12,8 @@ import (
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/messagekind"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/storedargs"
 	"github.com/otpd/otpd/internal/stored/messagerow"
-	"github.com/otpd/otpd/internal/storedargs"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/predict"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/predict"
 	"github.com/otpd/otpd/uberdog/sessions"
 )
 

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/playback"
+	"github.com/otpd/otpd/internal/repository/playback"
 )
 
 // Shot is one input of an Archer.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/motion"
+	"github.com/otpd/otpd/internal/repository/motion"
 )
 
 const frame = 10
