@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/rollout"
+	"github.com/otpd/otpd/internal/operator/rollout"
 	"github.com/otpd/otpd/internal/stored/migration"
 	"github.com/otpd/otpd/internal/sys/textfile"
 	"github.com/otpd/otpd/stateserver"

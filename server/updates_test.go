@@ -12,7 +12,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon/migrate"
-	"github.com/otpd/otpd/internal/rollout"
+	"github.com/otpd/otpd/internal/operator/rollout"
 	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/internal/testpg"
 )

@@ -16,7 +16,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/stored/receipt"
 	"github.com/otpd/otpd/internal/sys/sleep"
 	"github.com/otpd/otpd/internal/test/browser"

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/cmd/otpd/internal/operate"
-	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/sys/sleep"
 )
 

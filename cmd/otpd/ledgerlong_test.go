@@ -13,8 +13,8 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/test/browser"
 	"github.com/otpd/otpd/internal/testpg"
 )

@@ -18,7 +18,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/do/dc"
 	"github.com/otpd/otpd/internal/daemon"
-	"github.com/otpd/otpd/internal/rollout"
+	"github.com/otpd/otpd/internal/operator/rollout"
 	"github.com/otpd/otpd/internal/stored/migration"
 	"github.com/otpd/otpd/wire"
 )

@@ -11,7 +11,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/otpd/otpd/internal/admin"
-	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/operator/api"
 )
 
 // everyRoute is the script command `everyroute OPERATOR OBJECT ACCOUNT`. It logs in at the daemon of d with the password in the file password,

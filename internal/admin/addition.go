@@ -12,11 +12,11 @@ import (
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/operator/api"
+	"github.com/otpd/otpd/internal/operator/when"
 	"github.com/otpd/otpd/internal/stored/receipt"
 	"github.com/otpd/otpd/internal/stored/record"
 	"github.com/otpd/otpd/internal/sys/sleep"
-	"github.com/otpd/otpd/internal/when"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/stored/accountrow"
 	"github.com/otpd/otpd/internal/stored/record"
 	"github.com/otpd/otpd/internal/sys/sleep"

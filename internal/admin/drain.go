@@ -3,7 +3,7 @@ package admin
 import (
 	"net/http"
 
-	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/operator/api"
 )
 
 // Drainer is a daemon that can stop once its players have left.

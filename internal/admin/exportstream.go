@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/operator/api"
 )
 
 // heldPages is how many pages with entries an export collects before it begins to send. Until then, a failure gets

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/stored/accountrow"
 	"github.com/otpd/otpd/internal/stored/sanctions"
 )

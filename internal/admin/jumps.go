@@ -9,8 +9,8 @@ import (
 
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/admin/watch"
+	"github.com/otpd/otpd/internal/operator/api"
 )
 
 const (

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/operator/api"
+	"github.com/otpd/otpd/internal/operator/when"
 	"github.com/otpd/otpd/internal/stored/ledger"
 	"github.com/otpd/otpd/internal/sys/sleep"
-	"github.com/otpd/otpd/internal/when"
 )
 
 func ledgerSubject() Subject {

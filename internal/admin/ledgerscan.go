@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/operator/when"
 	"github.com/otpd/otpd/internal/stored/ledger"
-	"github.com/otpd/otpd/internal/when"
 )
 
 // The ledger is read in steps, so that no query takes longer in a longer ledger.

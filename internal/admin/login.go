@@ -23,9 +23,9 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/database/sqldb"
-	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/admin/console"
 	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/operator/api"
 )
 
 const (

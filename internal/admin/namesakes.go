@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/operator/api"
 )
 
 // Players choose their names, so anybody can name a character after somebody else's account. No such name is ever

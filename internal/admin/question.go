@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/messagedirector"
+	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/sys/sleep"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/operator/api"
 )
 
 // The audit log is written for developers, and moderators read records. So a record takes from an entry only what this

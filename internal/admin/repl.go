@@ -7,7 +7,7 @@ import (
 	"net/http"
 
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/operator/api"
 )
 
 // otpd repl --ai changes objects over the bus, so that it gets answers and updates in order. It reports each change

@@ -13,8 +13,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/admin/api"
-	"github.com/otpd/otpd/internal/belongings"
+	"github.com/otpd/otpd/internal/operator/api"
+	"github.com/otpd/otpd/internal/operator/belongings"
 	"github.com/otpd/otpd/internal/rules/secret"
 	"github.com/otpd/otpd/internal/stored/accountrow"
 	"github.com/otpd/otpd/internal/sys/sleep"

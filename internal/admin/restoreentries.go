@@ -10,7 +10,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/operator/api"
 )
 
 // differingEntries returns the entries in which two maps, lists or structs differ, at any depth. Either may be nil. It

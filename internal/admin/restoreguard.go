@@ -8,8 +8,8 @@ import (
 
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/admin/api"
-	"github.com/otpd/otpd/internal/belongings"
+	"github.com/otpd/otpd/internal/operator/api"
+	"github.com/otpd/otpd/internal/operator/belongings"
 )
 
 // A ticket that is answered twice must not pay twice. So each restore looks for its objects in the audit log, among the

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/admin/api"
-	"github.com/otpd/otpd/internal/belongings"
+	"github.com/otpd/otpd/internal/operator/api"
+	"github.com/otpd/otpd/internal/operator/belongings"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/stored/sanctions"
 	"github.com/otpd/otpd/internal/sys/sleep"
 	"github.com/otpd/otpd/wire"

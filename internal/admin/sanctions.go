@@ -14,7 +14,7 @@ import (
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/stored/accountrow"
 	"github.com/otpd/otpd/internal/stored/sanctions"
 )

@@ -12,9 +12,9 @@ import (
 	"github.com/otpd/otpd/clientagent"
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/admin/console"
 	"github.com/otpd/otpd/internal/messagedirector"
+	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/stateserver"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/otpd/otpd/clientagent"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/wire"
 )
 

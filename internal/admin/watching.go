@@ -14,9 +14,9 @@ import (
 
 	"github.com/otpd/otpd/clientagent"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/admin/watch"
-	"github.com/otpd/otpd/internal/when"
+	"github.com/otpd/otpd/internal/operator/api"
+	"github.com/otpd/otpd/internal/operator/when"
 	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
 )

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/clientagent"
-	"github.com/otpd/otpd/internal/when"
+	"github.com/otpd/otpd/internal/operator/when"
 )
 
 // parseBeat turns the setting beat into the BeatAbove and Beat of a clientagent.Config.

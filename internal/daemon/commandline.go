@@ -13,7 +13,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/otpd/otpd/internal/when"
+	"github.com/otpd/otpd/internal/operator/when"
 )
 
 // liveNote ends the documentation of settings with the tag live, which can change while the daemon runs.

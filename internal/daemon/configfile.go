@@ -22,8 +22,8 @@ import (
 	"github.com/goccy/go-yaml/parser"
 	"github.com/goccy/go-yaml/token"
 
+	"github.com/otpd/otpd/internal/operator/when"
 	"github.com/otpd/otpd/internal/sys/textfile"
-	"github.com/otpd/otpd/internal/when"
 )
 
 // File is a YAML configuration file. As a kong.Resolver it supplies the values that neither a flag nor the environment sets.

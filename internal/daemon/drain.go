@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/otpd/otpd/internal/when"
+	"github.com/otpd/otpd/internal/operator/when"
 	"github.com/otpd/otpd/messagedirector"
 )
 

@@ -3,7 +3,7 @@ package daemon
 import (
 	"net/url"
 
-	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/operator/api"
 )
 
 // drainer lets the admin API drain the daemon.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/otpd/otpd/internal/when"
+	"github.com/otpd/otpd/internal/operator/when"
 )
 
 // minLedgerKeep is the shortest ledger_keep outside of dev mode. Less is taken for a wrong unit, as in 6m for months.

@@ -21,9 +21,9 @@ import (
 	"github.com/otpd/otpd/fields"
 	adminapi "github.com/otpd/otpd/internal/admin"
 	"github.com/otpd/otpd/internal/admin/watch"
+	"github.com/otpd/otpd/internal/operator/when"
 	"github.com/otpd/otpd/internal/rules/observe"
 	"github.com/otpd/otpd/internal/rules/secret"
-	"github.com/otpd/otpd/internal/when"
 	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
 )

@@ -26,7 +26,7 @@ var update = flag.Bool("update", false, "rewrite page/shapes.d.ts")
 func TestTypesFollowTheAPI(t *testing.T) {
 	var out strings.Builder
 	out.WriteString("// Code generated from the Go types by go test ./internal/admin/console -run TestTypes -update. DO NOT EDIT.\n")
-	api, daemon := declared(t, "../api"), declared(t, "../../daemon")
+	api, daemon := declared(t, "../../operator/api"), declared(t, "../../daemon")
 	var add func(name string) // the status is declared by the daemon
 	add = func(name string) {
 		if api[name] != nil || daemon[name] == nil {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/belongings"
+	"github.com/otpd/otpd/internal/operator/belongings"
 	"github.com/otpd/otpd/otpdtest"
 	"github.com/otpd/otpd/wire"
 )

@@ -44,14 +44,14 @@ tracing             : ai internal/repository wire do    # OpenTelemetry, for otp
 ai/jobs             : ai internal/repository wire do fields # durable jobs; the repository says what a run has done
 ai/groups           : ai do                             # groups of accounts, as a game could have written them
 client              : internal/repository internal/repository/clientcore internal/link wire do fields              # a game client carries no bus and no server
-uberdog/...         : ai internal/belongings internal/repository internal/messagedirector wire do fields         # global objects, served by an AI process
+uberdog/...         : ai internal/operator/belongings internal/repository internal/messagedirector wire do fields         # global objects, served by an AI process
 clients/godot       :                                   # carries files
 clients/typescript  :                                   # carries a file
 examples/...        : link server do migrate ai ai/jobs ai/groups client clients/typescript uberdog/...  # a game needs only what games import
 internal/cluster    : stateserver clientagent database internal/messagedirector wire do # a daemon's cores in one goroutine, for tests
 migrate             : internal/stored/migration do             # a game's steps: links no database
-internal/rollout    : database internal/stored/migration do    # what a deployment needs, from the code that decides it
-otpdtest            : ai client database stateserver internal/cluster internal/rollout internal/web/routes internal/repository/... wire do fields # a world in a game's test: every role
+internal/operator/rollout    : database internal/stored/migration do    # what a deployment needs, from the code that decides it
+otpdtest            : ai client database stateserver internal/cluster internal/operator/rollout internal/web/routes internal/repository/... wire do fields # a world in a game's test: every role
 internal/testpg     :                                   # starts a PostgreSQL for tests and the demo: exempt, no role's dependency
 internal/testpg/cmd/... : internal/testpg               # runs a command beside one
 internal/test/sim/...    : *                                 # simulates the whole cluster in one goroutine
@@ -65,9 +65,9 @@ internal/test/compat/places : ai do server               # a game with persisten
 internal/test/compat/manor : ai ai/jobs client uberdog/... do server # a game that compiles with 0.5.0
 internal/test/compat/roles : ai clientagent database/... messagedirector stateserver wire do fields # a cluster made of the public packages alone
 server              : internal/daemon/... internal/repository ai messagedirector do # a game's main, and the daemon in its process
-internal/admin/api  : do                                # the JSON shapes, for daemon and commands
-internal/belongings : internal/admin/api wire do fields # one account's rows, and their export
-internal/admin/...  : internal/belongings internal/link stateserver clientagent database/... internal/messagedirector uberdog/auth wire do do/dc fields # the admin API looks into every role
+internal/operator/api  : do                                # the JSON shapes, for daemon and commands
+internal/operator/belongings : internal/operator/api wire do fields # one account's rows, and their export
+internal/admin/...  : internal/operator/belongings internal/link stateserver clientagent database/... internal/messagedirector uberdog/auth wire do do/dc fields # the admin API looks into every role
 internal/daemon/... : *                                 # the only place where roles are wired together
 internal/...        : wire do fields                    # what several roles share; no role
 cmd/otpd/internal/scaffold/templates/... : do ai server uberdog/... # a game needs only what games import

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/belongings"
+	"github.com/otpd/otpd/internal/operator/belongings"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
 )

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/belongings"
+	"github.com/otpd/otpd/internal/operator/belongings"
 )
 
 // How many rows one transaction deletes. Fewer than minBatch go one by one.

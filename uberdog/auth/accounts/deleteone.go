@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/belongings"
+	"github.com/otpd/otpd/internal/operator/belongings"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/operator/api"
 )
 
 type accountCmd struct {

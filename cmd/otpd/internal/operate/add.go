@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/internal/admin"
-	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/stored/receipt"
 	"github.com/otpd/otpd/internal/sys/sleep"
 )

@@ -11,10 +11,10 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/otpd/otpd/internal/admin/api"
-	"github.com/otpd/otpd/internal/belongings"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/daemon/printable"
+	"github.com/otpd/otpd/internal/operator/api"
+	"github.com/otpd/otpd/internal/operator/belongings"
 	"github.com/otpd/otpd/internal/stored/accountrow"
 )
 

@@ -23,9 +23,9 @@ import (
 	"github.com/alecthomas/kong"
 	"golang.org/x/term"
 
-	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/sys/sleep"
 )
 

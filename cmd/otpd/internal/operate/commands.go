@@ -10,9 +10,9 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/daemon/printable"
+	"github.com/otpd/otpd/internal/operator/api"
 )
 
 // Commands are the commands of this package, in the order of the help.

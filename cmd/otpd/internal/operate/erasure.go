@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/operator/api"
 )
 
 // requestDeletion makes the request for a deletion or its preview, and reports the progress until that has ended.

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/daemon/printable"
+	"github.com/otpd/otpd/internal/operator/api"
 )
 
 const (

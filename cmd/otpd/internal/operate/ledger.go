@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/operator/api"
 )
 
 // ledgerCmd is `otpd ledger`.

@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/operator/api"
 )
 
 type accountResetCmd struct {

@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/operator/api"
 )
 
 type messagesCmd struct {

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/operator/api"
 )
 
 // objectCmd is `otpd object`.

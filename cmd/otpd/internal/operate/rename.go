@@ -3,7 +3,7 @@ package operate
 import (
 	"net/http"
 
-	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/operator/api"
 )
 
 type accountRenameCmd struct {

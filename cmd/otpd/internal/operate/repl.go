@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/operator/api"
 )
 
 // AuditRepl adds a change by otpd repl --ai to the audit log of the daemon. end completes the entry. A daemon without

@@ -8,8 +8,8 @@ import (
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/admin"
-	"github.com/otpd/otpd/internal/admin/api"
-	"github.com/otpd/otpd/internal/belongings"
+	"github.com/otpd/otpd/internal/operator/api"
+	"github.com/otpd/otpd/internal/operator/belongings"
 )
 
 // RestoreFlags are what the restores by zone and by id have in common.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/operator/api"
 )
 
 // muteText returns the end and the reason of a mute, which may be nil.

@@ -3,7 +3,7 @@ package operate
 import (
 	"time"
 
-	"github.com/otpd/otpd/internal/when"
+	"github.com/otpd/otpd/internal/operator/when"
 )
 
 // moment prepares a past time for the admin API, which does not know the operator's time zone.

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/sys/sleep"
 )
 

@@ -5,7 +5,7 @@ import (
 	"encoding/hex"
 
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/examples/tavern"
-	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/daemon/printable"
+	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/sys/cputime"
 	"github.com/otpd/otpd/internal/sys/sleep"
 	"github.com/otpd/otpd/uberdog/auth"

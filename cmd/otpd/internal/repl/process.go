@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/sys/textfile"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/otpd/otpd/internal/operator/when"
 	"github.com/otpd/otpd/internal/sys/textfile"
-	"github.com/otpd/otpd/internal/when"
 )
 
 // step is one line of a script, or a repeat with its lines.

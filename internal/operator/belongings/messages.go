@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/stored/messagerow"
 	"github.com/otpd/otpd/internal/stored/tending"
 	"github.com/otpd/otpd/wire"
