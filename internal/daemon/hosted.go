@@ -15,7 +15,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/placement"
+	"github.com/otpd/otpd/internal/daemon/placement"
 	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"

@@ -11,7 +11,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/placement"
+	"github.com/otpd/otpd/internal/daemon/placement"
 	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
 )

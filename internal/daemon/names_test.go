@@ -14,7 +14,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/placement"
+	"github.com/otpd/otpd/internal/daemon/placement"
 	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/internal/testpg"
 	"github.com/otpd/otpd/messagedirector"

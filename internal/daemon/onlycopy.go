@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/daemon/placement"
 	"github.com/otpd/otpd/internal/messagedirector"
-	"github.com/otpd/otpd/internal/placement"
 )
 
 // copyChannel is subscribed by the daemon that has a complete standby of a shard. Nothing is sent there.

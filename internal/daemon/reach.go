@@ -17,7 +17,7 @@ import (
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/placement"
+	"github.com/otpd/otpd/internal/daemon/placement"
 	"github.com/otpd/otpd/internal/sys/authority"
 	"github.com/otpd/otpd/internal/sys/sleep"
 	"github.com/otpd/otpd/wire"

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/placement"
+	"github.com/otpd/otpd/internal/daemon/placement"
 	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/internal/sys/sleep"
 	"github.com/otpd/otpd/messagedirector"

@@ -35,7 +35,7 @@ var subjects = []*subject{
 	{"clientagent", []string{"clientagent"}},
 	{"database", []string{"database"}},
 	{"internal/repository", []string{"internal/repository", "internal/repository/aicore", "internal/repository/clientcore"}},
-	{"internal/placement", []string{"internal/placement"}},
+	{"internal/daemon/placement", []string{"internal/daemon/placement"}},
 	{"internal/admin", []string{"internal/admin"}},
 }
 

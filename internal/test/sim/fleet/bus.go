@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/daemon/placement"
 	"github.com/otpd/otpd/internal/messagedirector/registry"
-	"github.com/otpd/otpd/internal/placement"
 )
 
 // bus is what a director knows of the others. A link between two daemons is lossless or dead, as in package messagedirector.

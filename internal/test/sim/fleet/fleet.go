@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/daemon/placement"
 	"github.com/otpd/otpd/internal/messagedirector/registry"
-	"github.com/otpd/otpd/internal/placement"
 	"github.com/otpd/otpd/internal/sys/agenda"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/otpd/otpd/internal/daemon/placement"
 	"github.com/otpd/otpd/internal/messagedirector/registry"
-	"github.com/otpd/otpd/internal/placement"
 )
 
 // truth is what has become of a shard.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/otpd/otpd/internal/placement"
+	"github.com/otpd/otpd/internal/daemon/placement"
 	"github.com/otpd/otpd/wire"
 )
 

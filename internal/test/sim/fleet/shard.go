@@ -3,7 +3,7 @@ package fleet
 import (
 	"time"
 
-	"github.com/otpd/otpd/internal/placement"
+	"github.com/otpd/otpd/internal/daemon/placement"
 )
 
 // change is the content of a shard: its last change, and by that all earlier ones.
