@@ -34,8 +34,8 @@ import (
 	"github.com/otpd/otpd/bench/world"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/rig/testpg"
 	"github.com/otpd/otpd/internal/sys/subprocess"
-	"github.com/otpd/otpd/internal/testpg"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/otpd/otpd/internal/relay"
+	"github.com/otpd/otpd/internal/rig/relay"
 )
 
 const (

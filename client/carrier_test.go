@@ -7,9 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/client"
-	"github.com/otpd/otpd/internal/link/linktest"
+	"github.com/otpd/otpd/internal/rig/linktest"
+	"github.com/otpd/otpd/internal/rig/tier"
 	"github.com/otpd/otpd/internal/test/testcluster"
-	"github.com/otpd/otpd/internal/test/tier"
 )
 
 // A player begins in a hotel that blocks UDP, goes on in a network that blocks TCP, and comes back to the hotel: all in one session.

@@ -11,9 +11,9 @@ import (
 
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/internal/link"
-	"github.com/otpd/otpd/internal/link/linktest"
+	"github.com/otpd/otpd/internal/rig/linktest"
+	"github.com/otpd/otpd/internal/rig/tier"
 	"github.com/otpd/otpd/internal/test/testcluster"
-	"github.com/otpd/otpd/internal/test/tier"
 )
 
 // A player's network is gone for a while. What both sides did meanwhile arrives once, in order, at the same Go values.

@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/internal/link"
-	"github.com/otpd/otpd/internal/link/linktest"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/clientcore"
+	"github.com/otpd/otpd/internal/rig/linktest"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -27,7 +27,7 @@ import (
 	"go.uber.org/goleak"
 	"golang.org/x/net/nettest"
 
-	"github.com/otpd/otpd/internal/link/linktest"
+	"github.com/otpd/otpd/internal/rig/linktest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/otpd/otpd/internal/cluster"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/rig/cluster"
 )
 
 // longest is the time after which a test fails because something that it waits for has not happened.

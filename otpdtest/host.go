@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/cluster"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/clientcore"
+	"github.com/otpd/otpd/internal/rig/cluster"
 	"github.com/otpd/otpd/internal/web/routes"
 	"github.com/otpd/otpd/wire"
 )

@@ -14,8 +14,8 @@ import (
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/cluster"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/rig/cluster"
 	"github.com/otpd/otpd/wire"
 )
 

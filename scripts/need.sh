@@ -4,7 +4,7 @@
 # Sees to it that the machine has what the tests need besides Go: a C compiler for the race detector, the server programs of
 # PostgreSQL (initdb, postgres) and PgBouncer, nginx, Caddy, sqlite3, curl, the ACME server Pebble, Chromium, Node.js with npm, which compiles the client for browsers, Python, in
 # which one client is written, ip, by which tests make networks, and systemd-analyze, which checks the unit in deploy. What is missing is installed by apt-get, as root or by sudo without a password. No server is
-# started here: internal/testpg starts its own, in a temporary directory.
+# started here: internal/rig/testpg starts its own, in a temporary directory.
 # --long adds what only the tests of the C# client need: Emscripten, which links the C# client's .jslib.
 set -euo pipefail
 
@@ -15,7 +15,7 @@ have_compiler() {
 	printf '#include <stdlib.h>\nint main(void) { return EXIT_SUCCESS; }\n' | $cc -fsyntax-only -x c - 2>/dev/null && echo "$cc"
 }
 
-# The places that internal/testpg looks at, too: OTPD_PG_BIN, the distribution's folder, PATH.
+# The places that internal/rig/testpg looks at, too: OTPD_PG_BIN, the distribution's folder, PATH.
 have_postgres() {
 	local dir
 	for dir in "${OTPD_PG_BIN:-}" /usr/lib/postgresql/*/bin "$(dirname "$(command -v initdb || echo /nowhere/initdb)")"; do

@@ -75,7 +75,7 @@ stage_format() {
 
 stage_vet() { roomy go vet ./...; }
 
-# The short tests of every package: see internal/test/tier. Go repeats only those that a change may affect, as long as
+# The short tests of every package: see internal/rig/tier. Go repeats only those that a change may affect, as long as
 # no flag such as -shuffle or -exec turns its test cache off. The properties get the same cases each time, so that a
 # change fails here because of what it changed.
 stage_short() {

@@ -22,8 +22,8 @@ import (
 
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/internal/link"
-	"github.com/otpd/otpd/internal/link/linktest"
-	"github.com/otpd/otpd/internal/test/tier"
+	"github.com/otpd/otpd/internal/rig/linktest"
+	"github.com/otpd/otpd/internal/rig/tier"
 )
 
 // loopbackDNS is a name server for which every name is 127.0.0.1.

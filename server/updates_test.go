@@ -13,8 +13,8 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon/migrate"
 	"github.com/otpd/otpd/internal/operator/rollout"
-	"github.com/otpd/otpd/internal/test/tier"
-	"github.com/otpd/otpd/internal/testpg"
+	"github.com/otpd/otpd/internal/rig/testpg"
+	"github.com/otpd/otpd/internal/rig/tier"
 )
 
 // updatesPage returns the manual's pages on updates and migrations as one text.

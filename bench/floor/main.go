@@ -1,4 +1,4 @@
-// Command floor is the server of package internal/floor with the benchmark's states.
+// Command floor is the server of package internal/rig/floor with the benchmark's states.
 package main
 
 import (
@@ -10,8 +10,8 @@ import (
 
 	"github.com/otpd/otpd/bench/world"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/floor"
 	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/rig/floor"
 )
 
 func main() {

@@ -9,7 +9,7 @@ import (
 	"os/exec"
 
 	"github.com/otpd/otpd/bench/realms"
-	"github.com/otpd/otpd/internal/testpg"
+	"github.com/otpd/otpd/internal/rig/testpg"
 )
 
 const auditQuery = `SELECT json_build_object(

@@ -19,9 +19,9 @@ import (
 
 	"github.com/otpd/otpd/bench/realms"
 	"github.com/otpd/otpd/client"
-	"github.com/otpd/otpd/internal/relay"
+	"github.com/otpd/otpd/internal/rig/relay"
+	"github.com/otpd/otpd/internal/rig/testpg"
 	"github.com/otpd/otpd/internal/sys/sleep"
-	"github.com/otpd/otpd/internal/testpg"
 )
 
 const (

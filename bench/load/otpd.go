@@ -15,7 +15,7 @@ import (
 	"github.com/otpd/otpd/bench/world"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/leanlink"
+	"github.com/otpd/otpd/internal/rig/leanlink"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
 )

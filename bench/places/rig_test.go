@@ -33,8 +33,8 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/daemon/collector"
-	"github.com/otpd/otpd/internal/relay"
-	"github.com/otpd/otpd/internal/testpg"
+	"github.com/otpd/otpd/internal/rig/relay"
+	"github.com/otpd/otpd/internal/rig/testpg"
 	"github.com/otpd/otpd/server"
 )
 

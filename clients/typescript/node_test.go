@@ -13,7 +13,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/do/dc"
-	"github.com/otpd/otpd/internal/test/tier"
+	"github.com/otpd/otpd/internal/rig/tier"
 )
 
 // inNode runs the body of a function in Node.js and decodes what it returns. The function has the exports of a library as otpd,

@@ -17,11 +17,11 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/operator/api"
+	"github.com/otpd/otpd/internal/rig/testpg"
+	"github.com/otpd/otpd/internal/rig/tier"
 	"github.com/otpd/otpd/internal/stored/receipt"
 	"github.com/otpd/otpd/internal/sys/sleep"
 	"github.com/otpd/otpd/internal/test/browser"
-	"github.com/otpd/otpd/internal/test/tier"
-	"github.com/otpd/otpd/internal/testpg"
 )
 
 var additionRows = flag.Int("addition.rows", 20_000, "the number of rows in TestAdditionToManyRows")

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/rig/testpg"
 	"github.com/otpd/otpd/internal/test/browser"
-	"github.com/otpd/otpd/internal/testpg"
 )
 
 // walkJS walks to the middle of the street, and tells how many players are there.

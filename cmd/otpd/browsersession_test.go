@@ -19,9 +19,9 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/rig/testpg"
+	"github.com/otpd/otpd/internal/rig/tier"
 	"github.com/otpd/otpd/internal/test/browser"
-	"github.com/otpd/otpd/internal/test/tier"
-	"github.com/otpd/otpd/internal/testpg"
 	"github.com/otpd/otpd/uberdog"
 	"github.com/otpd/otpd/wire"
 )

@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/testpg"
+	"github.com/otpd/otpd/internal/rig/testpg"
 )
 
 // daemons starts several daemons that share a world.

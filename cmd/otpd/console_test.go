@@ -12,7 +12,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/internal/daemon"
-	"github.com/otpd/otpd/internal/link/linktest"
+	"github.com/otpd/otpd/internal/rig/linktest"
 	"github.com/otpd/otpd/internal/test/browser"
 	"github.com/otpd/otpd/uberdog/auth"
 )

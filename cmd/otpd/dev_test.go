@@ -12,8 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/internal/rig/tier"
 	"github.com/otpd/otpd/internal/test/browser"
-	"github.com/otpd/otpd/internal/test/tier"
 )
 
 // project is a game that otpd new has made, with the otpd dev that runs it.

@@ -15,9 +15,9 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/rig/testpg"
 	"github.com/otpd/otpd/internal/stored/messagerow"
 	"github.com/otpd/otpd/internal/test/economy"
-	"github.com/otpd/otpd/internal/testpg"
 	whole "github.com/otpd/otpd/server"
 	"github.com/otpd/otpd/wire"
 )

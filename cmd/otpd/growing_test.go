@@ -16,7 +16,7 @@ import (
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon"
-	"github.com/otpd/otpd/internal/testpg"
+	"github.com/otpd/otpd/internal/rig/testpg"
 )
 
 // The commands and settings come from the page. A porter's bag is in his row, and his hand only in memory.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/internal/daemon"
-	"github.com/otpd/otpd/internal/testpg"
+	"github.com/otpd/otpd/internal/rig/testpg"
 	"github.com/otpd/otpd/uberdog/auth"
 )
 

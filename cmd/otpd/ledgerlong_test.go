@@ -15,8 +15,8 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/operator/api"
+	"github.com/otpd/otpd/internal/rig/testpg"
 	"github.com/otpd/otpd/internal/test/browser"
-	"github.com/otpd/otpd/internal/testpg"
 )
 
 // Fen is #4. Each of its zones is generated with a Thistle.

@@ -14,9 +14,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/rig/tier"
 	"github.com/otpd/otpd/internal/test/browser"
 	"github.com/otpd/otpd/internal/test/fakesteam"
-	"github.com/otpd/otpd/internal/test/tier"
 	whole "github.com/otpd/otpd/server"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/uberdog/auth/accounts"

@@ -13,8 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/test/tier"
-	"github.com/otpd/otpd/internal/testpg"
+	"github.com/otpd/otpd/internal/rig/testpg"
+	"github.com/otpd/otpd/internal/rig/tier"
 )
 
 // programs has the executables under test. Each is built once for each set of build tags, by `go build` and without the race

@@ -16,8 +16,8 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/link"
-	"github.com/otpd/otpd/internal/test/tier"
-	"github.com/otpd/otpd/internal/testpg"
+	"github.com/otpd/otpd/internal/rig/testpg"
+	"github.com/otpd/otpd/internal/rig/tier"
 )
 
 func TestMetricsCountUnknownOutcomes(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/internal/rig/testpg"
 	"github.com/otpd/otpd/internal/test/browser"
-	"github.com/otpd/otpd/internal/testpg"
 )
 
 // A daemon of a cluster ends while a player is connected with it. The session moves to the other one with all that it has: the player's

@@ -22,8 +22,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/internal/link"
-	"github.com/otpd/otpd/internal/test/tier"
-	"github.com/otpd/otpd/internal/testpg"
+	"github.com/otpd/otpd/internal/rig/testpg"
+	"github.com/otpd/otpd/internal/rig/tier"
 )
 
 // proxyPage returns the block of docs/operations/proxy.md in that language.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/link"
-	"github.com/otpd/otpd/internal/link/linktest"
+	"github.com/otpd/otpd/internal/rig/linktest"
 )
 
 // rings waits until the square and its bell exist, and rings the bell for the n-th time.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/test/tier"
-	"github.com/otpd/otpd/internal/testpg"
+	"github.com/otpd/otpd/internal/rig/testpg"
+	"github.com/otpd/otpd/internal/rig/tier"
 )
 
 // TestAsynchronousReplicaIsPromoted fails over to a replica that lacks acknowledged commits, trades and payments. Afterwards it has

@@ -17,8 +17,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/ai"
-	"github.com/otpd/otpd/internal/link/linktest"
-	"github.com/otpd/otpd/internal/testpg"
+	"github.com/otpd/otpd/internal/rig/linktest"
+	"github.com/otpd/otpd/internal/rig/testpg"
 )
 
 // The daemons of a rig, by what they are at its start.

@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"github.com/otpd/otpd/client"
-	"github.com/otpd/otpd/internal/link/linktest"
-	"github.com/otpd/otpd/internal/relay"
-	"github.com/otpd/otpd/internal/test/tier"
+	"github.com/otpd/otpd/internal/rig/linktest"
+	"github.com/otpd/otpd/internal/rig/relay"
+	"github.com/otpd/otpd/internal/rig/tier"
 )
 
 // The route to a daemon falls silent while a player arrives there: during the handshake, before the welcome, or during the login. TestFaults

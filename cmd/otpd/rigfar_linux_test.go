@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/otpd/otpd/internal/link/linktest"
-	"github.com/otpd/otpd/internal/test/tier"
+	"github.com/otpd/otpd/internal/rig/linktest"
+	"github.com/otpd/otpd/internal/rig/tier"
 )
 
 // farFromDatabase is the links of some daemons to the database, with any delay.

@@ -14,8 +14,8 @@ import (
 
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/internal/daemon"
-	"github.com/otpd/otpd/internal/link/linktest"
-	"github.com/otpd/otpd/internal/test/tier"
+	"github.com/otpd/otpd/internal/rig/linktest"
+	"github.com/otpd/otpd/internal/rig/tier"
 )
 
 // promised is the longest pause of any player after one fault.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/testpg"
+	"github.com/otpd/otpd/internal/rig/testpg"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/internal/rig/tier"
 	"github.com/otpd/otpd/internal/test/browser"
-	"github.com/otpd/otpd/internal/test/tier"
 )
 
 // produce runs the program that go build has made, outside of dev mode. Only its database outlives it.

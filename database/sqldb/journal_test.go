@@ -14,7 +14,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/test/tier"
+	"github.com/otpd/otpd/internal/rig/tier"
 )
 
 // SQLite's journal does not grow without end while somebody always reads, and readers miss nothing by that.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/testpg"
+	"github.com/otpd/otpd/internal/rig/testpg"
 )
 
 // The read ends only after the writes, so this hangs if they wait for it.

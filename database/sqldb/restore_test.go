@@ -13,8 +13,8 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/rig/testpg"
 	"github.com/otpd/otpd/internal/stored/migration"
-	"github.com/otpd/otpd/internal/testpg"
 )
 
 // story runs a test on each kind of database, which has the first schema and a row for each text such as A=1|B="x".

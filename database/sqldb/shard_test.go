@@ -10,7 +10,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/testpg"
+	"github.com/otpd/otpd/internal/rig/testpg"
 )
 
 func entered(t *testing.T, b *Backend, n uint64, shards int) *Daemons {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/database/databasetest"
-	"github.com/otpd/otpd/internal/testpg"
+	"github.com/otpd/otpd/internal/rig/testpg"
 )
 
 func TestMain(m *testing.M) { os.Exit(testpg.Main(m)) }

@@ -12,7 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/test/tier"
+	"github.com/otpd/otpd/internal/rig/tier"
 )
 
 // schemaOf reads one text.

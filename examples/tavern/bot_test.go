@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/test/tier"
+	"github.com/otpd/otpd/internal/rig/tier"
 )
 
 // play lets bots play until enough says so, then brings them to rest.

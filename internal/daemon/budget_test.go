@@ -18,8 +18,8 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/operator/api"
-	"github.com/otpd/otpd/internal/relay"
-	"github.com/otpd/otpd/internal/test/tier"
+	"github.com/otpd/otpd/internal/rig/relay"
+	"github.com/otpd/otpd/internal/rig/tier"
 )
 
 func TestTheSettingBudget(t *testing.T) {

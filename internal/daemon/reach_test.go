@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/database/sqldb"
-	"github.com/otpd/otpd/internal/link/linktest"
+	"github.com/otpd/otpd/internal/rig/linktest"
 	"github.com/otpd/otpd/internal/sys/authority"
 	"github.com/otpd/otpd/messagedirector"
 )

@@ -11,7 +11,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/database/sqldb"
-	"github.com/otpd/otpd/internal/testpg"
+	"github.com/otpd/otpd/internal/rig/testpg"
 )
 
 // madeWith returns the configuration for a database that was created with 16 partitions.

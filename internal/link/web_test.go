@@ -16,7 +16,7 @@ import (
 	"github.com/quic-go/webtransport-go"
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/link/linktest"
+	"github.com/otpd/otpd/internal/rig/linktest"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -13,7 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/test/tier"
+	"github.com/otpd/otpd/internal/rig/tier"
 	"github.com/otpd/otpd/wire"
 )
 

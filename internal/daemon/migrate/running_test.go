@@ -15,8 +15,8 @@ import (
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/rig/testpg"
 	"github.com/otpd/otpd/internal/stored/migration"
-	"github.com/otpd/otpd/internal/testpg"
 )
 
 const (

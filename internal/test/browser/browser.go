@@ -20,8 +20,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/internal/rig/tier"
 	"github.com/otpd/otpd/internal/sys/subprocess"
-	"github.com/otpd/otpd/internal/test/tier"
 )
 
 // patience is how long a browser may take for anything: tests share the processors.

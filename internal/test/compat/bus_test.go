@@ -16,7 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/test/tier"
+	"github.com/otpd/otpd/internal/rig/tier"
 )
 
 // AI processes of the latest release join today's daemons. So what they send and receive only grows, and BusProtocol rises when it does.

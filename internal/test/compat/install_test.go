@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/test/tier"
+	"github.com/otpd/otpd/internal/rig/tier"
 )
 
 var installInReadme = regexp.MustCompile("(?s)```sh\n(go install " + module + "/cmd/otpd@latest\n[^`]*)otpd dev\n```")

@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/test/tier"
+	"github.com/otpd/otpd/internal/rig/tier"
 )
 
 // mark, in the first sentence of a comment, keeps a package, type, function or constant out of a release's promise, with all that it contains.

@@ -29,15 +29,15 @@ internal/repository/clientcore : internal/repository wire do fields # the client
 internal/repository : wire do fields                    # the object repository that ai and client share: a pure core, no transport, no role
 internal/link       : wire do fields                    # the client link's Conn: frames, no session
 link                : internal/link wire                # the same listeners and connections, for servers of one's own
-internal/leanlink   : internal/link wire fields         # a QUIC client for load generators
-internal/floor      : internal/link wire do fields      # the barest server for them
+internal/rig/leanlink   : internal/link wire fields         # a QUIC client for load generators
+internal/rig/floor      : internal/link wire do fields      # the barest server for them
 bench/...           : *                                 # the comparison with Colyseus
 internal/messagedirector : internal/messagedirector/registry wire do fields          # routes by channel: knows no game and no role
 messagedirector     : internal/messagedirector wire do  # its public names, and the NATS server
 internal/web/routes     : internal/messagedirector wire do  # HTTP requests between daemons and AI processes
 stateserver/...     : internal/messagedirector wire do fields    # siblings meet on channels, never by import
 clientagent/...     : internal/messagedirector internal/link wire do do/dc fields            # siblings meet on channels, never by import
-database/databasetest : database internal/testpg do fields wire                     # the suite over all backends
+database/databasetest : database internal/rig/testpg do fields wire                     # the suite over all backends
 database/...        : internal/messagedirector internal/stored/migration wire do fields    # siblings meet on channels, never by import
 ai                  : internal/repository internal/repository/aicore internal/messagedirector internal/web/routes wire do fields # joins the cluster's bus; no server role
 tracing             : ai internal/repository wire do    # OpenTelemetry, for otpd and the games that import it
@@ -48,12 +48,12 @@ uberdog/...         : ai internal/operator/belongings internal/repository intern
 clients/godot       :                                   # carries files
 clients/typescript  :                                   # carries a file
 examples/...        : link server do migrate ai ai/jobs ai/groups client clients/typescript uberdog/...  # a game needs only what games import
-internal/cluster    : stateserver clientagent database internal/messagedirector wire do # a daemon's cores in one goroutine, for tests
+internal/rig/cluster    : stateserver clientagent database internal/messagedirector wire do # a daemon's cores in one goroutine, for tests
 migrate             : internal/stored/migration do             # a game's steps: links no database
 internal/operator/rollout    : database internal/stored/migration do    # what a deployment needs, from the code that decides it
-otpdtest            : ai client database stateserver internal/cluster internal/operator/rollout internal/web/routes internal/repository/... wire do fields # a world in a game's test: every role
-internal/testpg     :                                   # starts a PostgreSQL for tests and the demo: exempt, no role's dependency
-internal/testpg/cmd/... : internal/testpg               # runs a command beside one
+otpdtest            : ai client database stateserver internal/rig/cluster internal/operator/rollout internal/web/routes internal/repository/... wire do fields # a world in a game's test: every role
+internal/rig/testpg     :                                   # starts a PostgreSQL for tests and the demo: exempt, no role's dependency
+internal/rig/testpg/cmd/... : internal/rig/testpg               # runs a command beside one
 internal/test/sim/...    : *                                 # simulates the whole cluster in one goroutine
 internal/test/games :                                   # generates game code; it has only tests
 internal/test/waking :                                  # plays games at the edge of what is awake; it has only tests
@@ -78,8 +78,8 @@ cmd/...             : *                                 # the commands
 const externalMap = `
 github.com/nats-io/nats-server : messagedirector                                       # whoever imports it links the whole server
 github.com/nats-io        : messagedirector internal/messagedirector internal/daemon/... cmd/... internal/test/sim/... # one carrier between processes
-github.com/quic-go        : internal/leanlink internal/link/... clientagent/... client/... internal/daemon/... cmd/... internal/test/sim/... # the client link only
-github.com/jackc/pgx      : database/... internal/testpg internal/daemon/... cmd/...                       # SQL stays behind database.Backend
+github.com/quic-go        : internal/rig/leanlink internal/link/... clientagent/... client/... internal/daemon/... cmd/... internal/test/sim/... # the client link only
+github.com/jackc/pgx      : database/... internal/rig/testpg internal/daemon/... cmd/...                       # SQL stays behind database.Backend
 modernc.org/sqlite        : database/... internal/daemon/... cmd/...                                       # SQL stays behind database.Backend
 github.com/alecthomas/kong : server internal/daemon/... cmd/...                                                   # flags are the command's
 go.opentelemetry.io       : tracing                                                                        # with gRPC and protobuf: nobody else links them

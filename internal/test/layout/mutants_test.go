@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/test/tier"
+	"github.com/otpd/otpd/internal/rig/tier"
 )
 
 var mutantHeader = regexp.MustCompile(`^Rule: (\d+)\nFails: (\S+) (\w+)(?:/(\w+))?\nWrong: .+\n\n--- `)

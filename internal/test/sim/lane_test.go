@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/test/tier"
+	"github.com/otpd/otpd/internal/rig/tier"
 )
 
 // TestLane simulates clusters until sets in an AI's lane have met each other, a refusal, a change of AI and a failover.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/test/tier"
+	"github.com/otpd/otpd/internal/rig/tier"
 )
 
 // TestSecrets simulates worlds with hidden objects and watched fields. Every other one has no failures.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/test/tier"
+	"github.com/otpd/otpd/internal/rig/tier"
 )
 
 var towns = flag.Int("towns", 10, "how many towns to simulate")

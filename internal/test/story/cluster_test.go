@@ -11,7 +11,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/cluster"
+	"github.com/otpd/otpd/internal/rig/cluster"
 	"github.com/otpd/otpd/internal/test/scenario"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"

@@ -14,8 +14,8 @@ import (
 
 	"github.com/quic-go/quic-go"
 
-	"github.com/otpd/otpd/internal/floor"
 	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/rig/floor"
 )
 
 const floorMethod = "What the machine can do at all, in the same run: copying 16 MB in memory; a loopback TCP connection written with writev (64 " +

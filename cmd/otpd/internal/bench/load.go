@@ -15,8 +15,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/leanlink"
 	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/rig/leanlink"
 	"github.com/otpd/otpd/internal/sys/cputime"
 	"github.com/otpd/otpd/internal/sys/sleep"
 	"github.com/otpd/otpd/wire"

@@ -11,8 +11,8 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/leanlink"
 	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/rig/leanlink"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/cmd/otpd/internal/conform/godriver"
-	"github.com/otpd/otpd/internal/test/tier"
+	"github.com/otpd/otpd/internal/rig/tier"
 )
 
 // patience is the timeout of a step: tests share the processors.

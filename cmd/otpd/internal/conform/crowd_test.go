@@ -17,9 +17,9 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/cmd/otpd/internal/conform/game"
-	"github.com/otpd/otpd/internal/relay"
+	"github.com/otpd/otpd/internal/rig/relay"
+	"github.com/otpd/otpd/internal/rig/tier"
 	"github.com/otpd/otpd/internal/test/browser"
-	"github.com/otpd/otpd/internal/test/tier"
 )
 
 // crowdPage draws each walker twice: on the left as a game does, and on the right with a fixed delay. A dot is a frame,

@@ -16,7 +16,7 @@ import (
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/cmd/otpd/internal/conform/godriver"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/test/tier"
+	"github.com/otpd/otpd/internal/rig/tier"
 )
 
 const checkout = "../../../../"

@@ -7,7 +7,7 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/otpd/otpd/internal/relay"
+	"github.com/otpd/otpd/internal/rig/relay"
 )
 
 // maxParked is how many UDP packets a network holds. More are lost.

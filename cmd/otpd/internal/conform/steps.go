@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/relay"
+	"github.com/otpd/otpd/internal/rig/relay"
 	"github.com/otpd/otpd/internal/sys/sleep"
 )
 

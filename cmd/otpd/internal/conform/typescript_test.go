@@ -11,8 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/internal/rig/tier"
 	"github.com/otpd/otpd/internal/test/browser"
-	"github.com/otpd/otpd/internal/test/tier"
 )
 
 // dist has the TypeScript client and its driver, compiled.

@@ -15,7 +15,7 @@ import (
 	"github.com/otpd/otpd/cmd/otpd/internal/conform/game"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon"
-	"github.com/otpd/otpd/internal/relay"
+	"github.com/otpd/otpd/internal/rig/relay"
 	"github.com/otpd/otpd/uberdog"
 )
 

@@ -6,7 +6,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/otpd/otpd/internal/testpg"
+	"github.com/otpd/otpd/internal/rig/testpg"
 )
 
 // startDatabase starts a PostgreSQL that is removed at the end.

@@ -19,7 +19,7 @@ import (
 	"github.com/otpd/otpd/cmd/otpd/internal/scaffold"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/daemon/logging"
-	"github.com/otpd/otpd/internal/relay"
+	"github.com/otpd/otpd/internal/rig/relay"
 	"github.com/otpd/otpd/internal/web/devlink"
 )
 

@@ -3,7 +3,7 @@ package dev
 import (
 	"math/rand/v2"
 
-	"github.com/otpd/otpd/internal/relay"
+	"github.com/otpd/otpd/internal/rig/relay"
 )
 
 // A port is chosen here, and opened later by the daemon or by Vite. Meanwhile the system could give it to any new

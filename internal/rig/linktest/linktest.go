@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/relay"
+	"github.com/otpd/otpd/internal/rig/relay"
 )
 
 // FreeAddr returns an unused address on loopback, for a test that needs it before or after it is bound. No other test gets it until this one

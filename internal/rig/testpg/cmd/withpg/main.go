@@ -1,6 +1,6 @@
 // Command withpg runs a command beside a throw-away PostgreSQL that flushes each commit to the disk, as servers do.
 //
-//	go run ./internal/testpg/cmd/withpg otpd bench db --db {}
+//	go run ./internal/rig/testpg/cmd/withpg otpd bench db --db {}
 //
 // {} in the arguments stands for the address of an empty database. The server and all that is in it are gone when the
 // command has ended, whose exit status is withpg's.
@@ -16,7 +16,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/otpd/otpd/internal/testpg"
+	"github.com/otpd/otpd/internal/rig/testpg"
 )
 
 func main() {
