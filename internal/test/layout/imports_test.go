@@ -1,6 +1,8 @@
 package layout
 
 import (
+	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -10,71 +12,67 @@ import (
 
 const module = "github.com/otpd/otpd"
 
-// importMap says what each package may import of this module: package, colon, what it may import, and after # why.
+// importMap says what each folder may import of this module: folder, colon, what it may import, and after # why.
 // The first line that fits a package holds for it. "a/..." is a and everything below it; "*" is everything.
-// A package may always import what is below it, and packages that fall under the line "internal/..." here; those
-// can carry nothing past the map, since they know only what that line allows.
-// Files of tests are exempt.
+// The packages of one line may import each other, and what is below them. Files of tests are exempt.
 //
 //nolint:lll // a rule is one line
 const importMap = `
+# The folders of internal, from the bottom up. ARCHITECTURE.md says what belongs into each.
+internal/sys/...             :                          # knows nothing of otpd
+internal/messagekind/...     :                          # package do imports it
+internal/rules/...           : internal/sys/... wire do fields # what several roles agree on, and no role
+internal/stored/...          : internal/rules/... internal/messagekind internal/sys/... wire do fields # the meaning of rows, in any database
+internal/messagedirector/... : internal/rules/... internal/sys/... wire do fields # routes by channel: knows no game and no role
+internal/link/...            : internal/sys/... wire do fields # frames, no session
+internal/web/...             : internal/messagedirector internal/sys/... wire do # HTTP, also between daemons and AI processes
+internal/repository/...      : internal/stored/... internal/rules/... internal/messagekind internal/sys/... wire do fields # pure cores: no transport, no role
+internal/operator/...        : database internal/stored/... internal/rules/... internal/sys/... wire do fields # works without a daemon
+internal/admin/...           : stateserver clientagent database/... uberdog/auth internal/operator/... internal/link internal/messagedirector internal/stored/... internal/rules/... internal/sys/... wire do do/dc fields # looks into every role
+internal/daemon/...          : stateserver clientagent database/... messagedirector ai clients/typescript internal/admin/... internal/operator/... internal/repository/... internal/web/... internal/link internal/messagedirector/... internal/stored/... internal/rules/... internal/sys/... wire do do/dc fields # wires the roles together
+internal/rig/...             : stateserver clientagent database internal/link internal/messagedirector internal/stored/... internal/sys/... wire do fields # needs neither a daemon nor a game
+internal/test/...            : *                        # tests may look anywhere
+
+# The public packages.
 fields              :                                   # value types are vocabulary for everybody
 do/internal/lex     : fields                            # tokens, for both parsers of schemas
 do/internal/shadow  :                                   # copies of Go values, to find changes
-do                  : do/internal/lex do/internal/shadow fields            # ids, channels, classes, schema: no message, no role
+do                  : internal/messagekind fields       # ids, channels, classes, schema: no message, no role
 do/dc               : do do/internal/lex fields         # reads .dc files into a schema, and writes its Go
 wire                : do fields                         # the protocol in one place, for both ends
-internal/repository/aicore : internal/repository wire do fields     # the AI's pure core
-internal/repository/clientcore : internal/repository wire do fields # the client's pure core
-internal/repository : wire do fields                    # the object repository that ai and client share: a pure core, no transport, no role
-internal/link       : wire do fields                    # the client link's Conn: frames, no session
 link                : internal/link wire                # the same listeners and connections, for servers of one's own
-internal/rig/leanlink   : internal/link wire fields         # a QUIC client for load generators
-internal/rig/floor      : internal/link wire do fields      # the barest server for them
-bench/...           : *                                 # the comparison with Colyseus
-internal/messagedirector : internal/messagedirector/registry wire do fields          # routes by channel: knows no game and no role
-messagedirector     : internal/messagedirector wire do  # its public names, and the NATS server
-internal/web/routes     : internal/messagedirector wire do  # HTTP requests between daemons and AI processes
-stateserver/...     : internal/messagedirector wire do fields    # siblings meet on channels, never by import
-clientagent/...     : internal/messagedirector internal/link wire do do/dc fields            # siblings meet on channels, never by import
-database/databasetest : database internal/rig/testpg do fields wire                     # the suite over all backends
-database/...        : internal/messagedirector internal/stored/migration wire do fields    # siblings meet on channels, never by import
-ai                  : internal/repository internal/repository/aicore internal/messagedirector internal/web/routes wire do fields # joins the cluster's bus; no server role
-tracing             : ai internal/repository wire do    # OpenTelemetry, for otpd and the games that import it
-ai/jobs             : ai internal/repository wire do fields # durable jobs; the repository says what a run has done
+messagedirector     : internal/messagedirector internal/sys/... wire do # its public names, and the NATS server
+stateserver/...     : internal/messagedirector internal/stored/... internal/rules/... internal/sys/... wire do fields # siblings meet on channels, never by import
+clientagent/...     : internal/messagedirector internal/link internal/rules/... internal/sys/... wire do do/dc fields # the same
+database/...        : internal/messagedirector internal/stored/... internal/rules/... internal/sys/... wire do fields # the same
+ai                  : internal/repository/... internal/web/... internal/messagedirector internal/stored/... internal/sys/... wire do fields # joins the cluster's bus; no server role
+ai/jobs             : ai internal/repository/... internal/sys/... wire do fields # durable jobs; the repository says what a run has done
 ai/groups           : ai do                             # groups of accounts, as a game could have written them
-client              : internal/repository internal/repository/clientcore internal/link wire do fields              # a game client carries no bus and no server
-uberdog/...         : ai internal/operator/belongings internal/repository internal/messagedirector wire do fields         # global objects, served by an AI process
-clients/godot       :                                   # carries files
-clients/typescript  :                                   # carries a file
+tracing             : ai internal/repository internal/rules/... wire do # OpenTelemetry, for otpd and the games that import it
+client              : internal/repository/... internal/link internal/sys/... wire do fields # a game client carries no bus and no server
+uberdog/...         : ai internal/operator/... internal/repository internal/stored/... internal/sys/... wire do fields # global objects, served by an AI process
+migrate             : internal/stored/... do            # a game's steps: links no database
+server              : ai messagedirector internal/daemon/... internal/repository internal/web/... internal/stored/... internal/sys/... do # a game's main, and the daemon in its process
+otpdtest            : ai client database stateserver internal/rig/... internal/operator/... internal/repository/... internal/web/... internal/stored/... internal/sys/... wire do fields # a world in a game's test: every role
+clients/...         :                                   # carry files
+
+# The programs.
 examples/...        : link server do migrate ai ai/jobs ai/groups client clients/typescript uberdog/...  # a game needs only what games import
-internal/rig/cluster    : stateserver clientagent database internal/messagedirector wire do # a daemon's cores in one goroutine, for tests
-migrate             : internal/stored/migration do             # a game's steps: links no database
-internal/operator/rollout    : database internal/stored/migration do    # what a deployment needs, from the code that decides it
-otpdtest            : ai client database stateserver internal/rig/cluster internal/operator/rollout internal/web/routes internal/repository/... wire do fields # a world in a game's test: every role
-internal/rig/testpg     :                                   # starts a PostgreSQL for tests and the demo: exempt, no role's dependency
-internal/rig/testpg/cmd/... : internal/rig/testpg               # runs a command beside one
-internal/test/sim/...    : *                                 # simulates the whole cluster in one goroutine
-internal/test/games :                                   # generates game code; it has only tests
-internal/test/waking :                                  # plays games at the edge of what is awake; it has only tests
-internal/test/economy : ai do                            # the game of the page on messages
-internal/test/coretest : internal/repository do fields  # the game that the tests of both cores share
-internal/test/testcluster : *                                # every role in one process, for tests alone: nobody's dependency
-internal/test/compat/game : ai ai/jobs client uberdog/... wire do fields              # a game as its author wrote it for the released commit
-internal/test/compat/places : ai do server               # a game with persistent objects, which compiles with 0.4.0
-internal/test/compat/manor : ai ai/jobs client uberdog/... do server # a game that compiles with 0.5.0
-internal/test/compat/roles : ai clientagent database/... messagedirector stateserver wire do fields # a cluster made of the public packages alone
-server              : internal/daemon/... internal/repository ai messagedirector do # a game's main, and the daemon in its process
-internal/operator/api  : do                                # the JSON shapes, for daemon and commands
-internal/operator/belongings : internal/operator/api wire do fields # one account's rows, and their export
-internal/admin/...  : internal/operator/belongings internal/link stateserver clientagent database/... internal/messagedirector uberdog/auth wire do do/dc fields # the admin API looks into every role
-internal/daemon/... : *                                 # the only place where roles are wired together
-internal/...        : wire do fields                    # what several roles share; no role
 cmd/otpd/internal/scaffold/templates/... : do ai server uberdog/... # a game needs only what games import
 cmd/...             : *                                 # the commands
+bench/...           : *                                 # the comparison with Colyseus
+`
+
+// usersCode narrows the rule of internal/test for the packages that stand for what users write.
+const usersCode = `
+internal/test/economy      : ai do
+internal/test/compat/roles : ai clientagent database/... messagedirector stateserver wire do fields
+internal/test/compat/...   : ai ai/jobs client server uberdog/... wire do fields
 `
 
 // externalMap says which packages may import a module from outside: what is not named here is free.
+//
+//nolint:lll // a rule is one line
 const externalMap = `
 github.com/nats-io/nats-server : messagedirector                                       # whoever imports it links the whole server
 github.com/nats-io        : messagedirector internal/messagedirector internal/daemon/... cmd/... internal/test/sim/... # one carrier between processes
@@ -84,7 +82,7 @@ modernc.org/sqlite        : database/... internal/daemon/... cmd/...            
 github.com/alecthomas/kong : server internal/daemon/... cmd/...                                                   # flags are the command's
 go.opentelemetry.io       : tracing                                                                        # with gRPC and protobuf: nobody else links them
 github.com/coreos/go-oidc : uberdog/auth/oidc # only games with OpenID Connect link it
-github.com/prometheus     : internal/daemon/... cmd/... internal/metrics/...                               # cores count in plain integers
+github.com/prometheus     : internal/daemon/... cmd/...                                                    # cores count in plain integers
 `
 
 // allowedOutside lists, for the packages at the bottom, all that they may import from outside the standard library.
@@ -100,12 +98,19 @@ client              : internal/messagedirector                 # a game client c
 ai                  : stateserver clientagent database  # an AI needs no server role
 client              : stateserver clientagent database internal/repository/aicore
 ai                  : internal/repository/clientcore
-internal/repository : stateserver clientagent database internal/messagedirector internal/link
+client              : internal/repository/courier
+internal/repository/... : stateserver clientagent database internal/messagedirector internal/link
+internal/repository/aicore     : internal/repository/clientcore
+internal/repository/clientcore : internal/repository/aicore
+uberdog/...         : stateserver clientagent database
+migrate             : database
 stateserver         : clientagent database ai client uberdog
 clientagent         : stateserver database ai client uberdog
 database            : stateserver clientagent ai client uberdog
 messagedirector     : stateserver clientagent database ai client uberdog internal/repository
-server              : uberdog/auth/oidc
+server              : uberdog/auth/oidc internal/rig/...
+cmd/...             : internal/test/...
+bench/...           : internal/test/...
 wire                : internal/messagedirector
 do                  : wire
 fields              : do
@@ -157,11 +162,11 @@ func brokenImports(rules []rule, packages map[string]*pkg) (broken []string) {
 	for _, path := range sortedPaths(packages) {
 		r, ok := ruleFor(rules, path)
 		if !ok {
-			broken = append(broken, path+": not in the import map; add a line with a reason")
+			broken = append(broken, path+": not in the import map; ARCHITECTURE.md says where a package belongs")
 			continue
 		}
 		for _, to := range packages[path].inside {
-			if !mayImport(rules, r, path, to) {
+			if !mayImport(r, path, to) {
 				broken = append(broken, path+" imports "+to+", but may import only ["+strings.Join(r.names, " ")+"]: "+r.reason)
 			}
 		}
@@ -169,28 +174,20 @@ func brokenImports(rules []rule, packages map[string]*pkg) (broken []string) {
 	return broken
 }
 
-func mayImport(rules []rule, r rule, path, to string) bool {
-	if strings.HasPrefix(to, path+"/") {
-		return true
-	}
-	root := strings.TrimSuffix(r.pattern, "/...")
-	if root != "internal" && root != "examples" && root != "cmd" && (to == root || strings.HasPrefix(to, root+"/")) {
-		return true
-	}
-	if root == "examples" && strings.HasPrefix(to, "examples/") {
-		return true
-	}
-	if target, ok := ruleFor(rules, to); ok && target.pattern == "internal/..." {
-		return true
-	}
-	return slices.ContainsFunc(r.names, func(name string) bool { return fits(name, to) })
+func mayImport(r rule, path, to string) bool {
+	return fits(path+"/...", to) || fits(r.pattern, to) || r.lists(to)
+}
+
+// lists tells whether one of the patterns after the colon means a package.
+func (r rule) lists(path string) bool {
+	return slices.ContainsFunc(r.names, func(name string) bool { return fits(name, path) })
 }
 
 func brokenExternals(free, closed []rule, packages map[string]*pkg) (broken []string) {
 	for _, path := range sortedPaths(packages) {
 		for _, to := range packages[path].outside {
 			for _, r := range free {
-				if strings.HasPrefix(to, r.pattern) && !slices.ContainsFunc(r.names, func(n string) bool { return fits(n, path) }) {
+				if strings.HasPrefix(to, r.pattern) && !r.lists(path) {
 					broken = append(broken, path+" imports "+to+", which is for ["+strings.Join(r.names, " ")+"]: "+r.reason)
 				}
 			}
@@ -224,11 +221,12 @@ func reach(packages map[string]*pkg, path string) map[string]bool {
 }
 
 func brokenNever(rules []rule, packages map[string]*pkg) (broken []string) {
-	for _, r := range rules {
-		got := reach(packages, r.pattern)
-		for _, name := range r.names {
-			if got[name] {
-				broken = append(broken, r.pattern+" reaches "+name+": "+r.reason)
+	for _, path := range sortedPaths(packages) {
+		for _, to := range slices.Sorted(maps.Keys(reach(packages, path))) {
+			for _, r := range rules {
+				if fits(r.pattern, path) && r.lists(to) {
+					broken = append(broken, path+" reaches "+to+": "+r.reason)
+				}
 			}
 		}
 	}
@@ -237,13 +235,36 @@ func brokenNever(rules []rule, packages map[string]*pkg) (broken []string) {
 
 func TestImportsFollowTheMap(t *testing.T) {
 	packages := readPackages(t)
-	require.Empty(t, brokenImports(parseRules(t, importMap), packages))
+	require.Empty(t, brokenImports(parseRules(t, usersCode+importMap), packages))
 	require.Empty(t, brokenExternals(parseRules(t, externalMap), parseRules(t, allowedOutside), packages))
 	require.Empty(t, brokenNever(parseRules(t, never), packages))
 }
 
+var folderRow = regexp.MustCompile("(?m)^\\| `(internal/\\w+)` \\|")
+
+func TestArchitectureListsFoldersAboveWhatTheyImport(t *testing.T) {
+	var listed []string
+	for _, row := range folderRow.FindAllStringSubmatch(textOf(t, "ARCHITECTURE.md"), -1) {
+		listed = append(listed, row[1]+"/...")
+	}
+
+	var ruled []string
+	for _, r := range slices.Backward(parseRules(t, importMap)) {
+		if strings.HasPrefix(r.pattern, "internal/") {
+			ruled = append(ruled, r.pattern)
+		}
+	}
+	require.Equal(t, ruled, listed, "each folder has one rule, and one row in ARCHITECTURE.md")
+
+	packages := readPackages(t)
+	for i, folder := range listed {
+		above := rule{folder, listed[:i], "that is above it in ARCHITECTURE.md"}
+		require.Empty(t, brokenNever([]rule{above}, packages))
+	}
+}
+
 func TestMapRefusesWhatItShould(t *testing.T) {
-	rules := parseRules(t, importMap)
+	rules := parseRules(t, usersCode+importMap)
 	for _, c := range []struct {
 		path, to string
 		ok       bool
@@ -256,6 +277,16 @@ func TestMapRefusesWhatItShould(t *testing.T) {
 		{"client", "internal/repository", true},
 		{"client", "internal/repository/aicore", false},
 		{"internal/repository/clientcore", "internal/repository/aicore", false},
+		{"internal/repository/aicore", "internal/repository/clientcore", false},
+		{"internal/sys/sleep", "do", false},
+		{"internal/rules/secret", "internal/stored/ledger", false},
+		{"internal/stored/ledger", "internal/rules/secret", true},
+		{"internal/stored/ledger", "internal/stored/record", true},
+		{"internal/daemon", "internal/rig/relay", false},
+		{"internal/homeless", "do", false},
+		{"internal/test/compat/game", "internal/sys/sleep", false},
+		{"examples/tavern", "internal/sys/sleep", false},
+		{"cmd/otpd", "internal/test/sim", false},
 		{"ai", "stateserver", false},
 		{"ai", "internal/messagedirector", true},
 		{"ai", "messagedirector", false},
@@ -264,8 +295,7 @@ func TestMapRefusesWhatItShould(t *testing.T) {
 		{"fields", "do", false},
 		{"do", "wire", false},
 		{"do", "fields", true},
-		{"wire", "internal/test/scenario", true},
-		{"internal/test/scenario", "stateserver", false},
+		{"wire", "internal/test/scenario", false},
 		{"internal/repository", "messagedirector", false},
 		{"internal/test/sim", "stateserver", true},
 		{"cmd/otpd", "stateserver", true},
@@ -279,7 +309,8 @@ func TestMapRefusesWhatItShould(t *testing.T) {
 		{"stateserver", "internal/repository", false},
 		{"elsewhere", "do", false},
 	} {
-		broken := brokenImports(rules, map[string]*pkg{c.path: {inside: []string{c.to}}})
+		packages := map[string]*pkg{c.path: {inside: []string{c.to}}}
+		broken := append(brokenImports(rules, packages), brokenNever(parseRules(t, never), packages)...)
 		require.Equal(t, c.ok, len(broken) == 0, "%s imports %s: %v", c.path, c.to, broken)
 	}
 	over := map[string]*pkg{"client": {inside: []string{"internal/x"}}, "internal/x": {inside: []string{"internal/messagedirector"}}}
