@@ -7,7 +7,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
-	"github.com/otpd/otpd/internal/repository/aicore"
+	"github.com/otpd/otpd/internal/repository/courier"
 	"github.com/otpd/otpd/internal/stored/messagerow"
 )
 
@@ -48,7 +48,7 @@ func prefersRows(host repository.Host) bool {
 }
 
 // logUndelivered logs a message that stays in the database. An unknown kind is expected during an update.
-func (r *Repository) logUndelivered(e *aicore.UndeliveredError) {
+func (r *Repository) logUndelivered(e *courier.UndeliveredError) {
 	level := slog.LevelError
 	if e.State == messagerow.Unknown {
 		level = slog.LevelWarn

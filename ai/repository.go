@@ -17,6 +17,7 @@ import (
 	"github.com/otpd/otpd/internal/messagedirector"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/aicore"
+	"github.com/otpd/otpd/internal/repository/courier"
 	"github.com/otpd/otpd/internal/web/routes"
 	"github.com/otpd/otpd/wire"
 )
@@ -314,7 +315,7 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 // so if the caller of a handler got the error as its answer, if the database is away, or if the link is lost, which is
 // logged once and not for each handler that fails by it.
 func (r *Repository) report(err error) {
-	if undelivered, ok := errors.AsType[*aicore.UndeliveredError](err); ok {
+	if undelivered, ok := errors.AsType[*courier.UndeliveredError](err); ok {
 		r.logUndelivered(undelivered)
 		return
 	}

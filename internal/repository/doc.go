@@ -1,5 +1,6 @@
-// Package repository is what the cores of AIs and clients share: the objects that a process sees, owns or runs, its open requests, and the
-// game's handlers. It is a pure core: no I/O, no clock, no randomness of its own.
+// Package repository is the engine of an AI process, of which clients use a part: the objects that a process sees, owns
+// or runs, its open requests, and the game's handlers. It is a pure core: no I/O, no clock, no randomness of its own.
+// Build a new feature as a package on top of it, as package courier is.
 //
 // [State] has the common part. Package aicore connects it to a director, by wire messages, and package clientcore to an agent, by frames.
 // Neither imports the other. Both are driven in the same way, by a process or by a simulation:

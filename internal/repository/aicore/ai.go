@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/courier"
 	"github.com/otpd/otpd/internal/rules/serials"
 	"github.com/otpd/otpd/wire"
 )
@@ -75,7 +76,7 @@ type AI struct {
 	mistakes   mistakes
 	farGrids   farGrids
 	unstored   unstored
-	courier    courier
+	courier    *courier.Courier
 	pool       pool
 }
 
@@ -91,7 +92,8 @@ func NewAI(cfg repository.Config, ac AIConfig) *AI {
 	a.inherited.a = a
 	a.pool.a = a
 	a.SharedGrids = make(map[do.ID]do.Grid)
-	a.courier.a, a.MessageSender = a, a
+	a.courier = courier.New(&a.State, courierHost{a}, courier.Config{Guest: ac.Guest, PreferRows: ac.PreferRows})
+	a.MessageSender = a.courier
 	a.mistakes = mistakes{a: a, warned: make(map[*do.Behaviour]bool), placed: make(map[*do.Class]bool), parents: make(map[do.ID]int64)}
 	a.takeovers, a.farGrids.byParent = takeovers{a: a, byRoot: make(map[do.ID]*takeover)}, make(map[do.ID]*farGrid)
 	a.view = zoneView{
@@ -240,7 +242,7 @@ func (a *AI) Step(m wire.Message, now int64) {
 
 // TakeOutput ends a round, and returns the messages to send, in order; they are the caller's.
 func (a *AI) TakeOutput() []wire.Message {
-	a.courier.notices = nil
+	a.courier.EndRound()
 	a.Writes.ReportDue(len(a.steps.messages) > 0)
 	a.sendSteps()
 	return a.clusterLink.TakeOutput()
@@ -349,9 +351,9 @@ func (a *AI) handle(m wire.Message) {
 	case *wire.Unserved:
 		a.handle(b.Message)
 	case *wire.Dispatching:
-		a.courier.receiveClaim(m.From, b)
+		a.courier.ReceiveClaim(m.From, b)
 	case *wire.MessagesDue:
-		a.courier.receiveNotices(m.From, b)
+		a.courier.ReceiveNotices(m.From, b)
 	case *wire.TakeRole:
 		a.role.claim()
 	case *wire.StateDone:
@@ -487,7 +489,7 @@ func (a *AI) receiveFailed(b *wire.Failed) {
 		if len(r.Expect) > 0 && b.Code == wire.CodeConflict {
 			a.takePresentValues(b)
 		}
-		a.courier.noteRefusal(r, b)
+		a.courier.NoteRefusal(r, b)
 		a.Writes.Refuse(r, repository.Refusal{Err: err, ID: b.DO, Fields: b.Fields})
 		if r.Commit != nil && keptInMemory(b.Code) {
 			a.reloads.reloadWritten(r)
@@ -580,7 +582,7 @@ func (a *AI) Close() {
 	open := !a.Scheduler.Closed.Load() && a.failure == nil
 	if open {
 		a.saveAll()
-		a.courier.resign()
+		a.courier.Resign()
 	}
 	a.State.Close()
 	if open {

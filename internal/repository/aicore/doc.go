@@ -13,5 +13,6 @@
 //	lastWrites     writes what the AI has changed on objects that are gone
 //	reloads        asks States again after a link was lost
 //	restorer       lets the game create lost objects again
+//	courier        sends and delivers durable messages, in a package of its own
 //	mistakes       finds code that compiles and does nothing
 package aicore

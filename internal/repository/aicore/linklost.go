@@ -155,7 +155,7 @@ func (a *AI) rejoined() {
 		channels = append(channels, do.UberDOG(id))
 	}
 	a.enterCluster(channels)
-	a.courier.join()
+	a.courier.Join()
 	for _, c := range channels[1:] {
 		a.role.serve(c.ID)
 	}

@@ -145,7 +145,7 @@ func (ts *transactions) entered(o *repository.Object) {
 func (ts *transactions) decided(t *transaction, committed bool) {
 	if committed {
 		ts.apply(t)
-		ts.a.courier.announceAll(ts.a.courier.insertedBy(t.rows.Ops))
+		ts.a.courier.Committed(t.rows.Ops)
 	}
 	ts.open = slices.DeleteFunc(ts.open, func(x *transaction) bool { return x == t })
 	for i := range t.parts {

@@ -30,7 +30,7 @@ func (a *AI) SendWrite(w *repository.Write) {
 		return
 	}
 	a.unstored.note(a, w)
-	a.courier.watch(w)
+	a.courier.Watch(w)
 	alone := w.Reply == nil && len(w.After)+len(w.Expect) == 0 && len(w.Ops) == 1 && len(w.Ops[0].Listeners()) == 0
 	if alone && hasPlainMessage(w, &w.Ops[0]) && !a.CreatesEntries(&w.Ops[0]) {
 		a.writeOne(w, &w.Ops[0])

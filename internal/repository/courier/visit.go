@@ -1,4 +1,4 @@
-package aicore
+package courier
 
 import (
 	"context"
@@ -37,7 +37,7 @@ const (
 // visit delivers the messages that are due for one target. A process has one at a time for each target, so they do not
 // conflict with each other.
 type visit struct {
-	c      *courier
+	c      *Courier
 	target do.ID
 	queue  *classQueue
 
@@ -78,7 +78,7 @@ func (v *visit) start() {
 	v.started = true
 	c.running++
 	q.running++
-	c.a.Spawn(&repository.Handler{What: "deliver messages", Task: v.run, After: func(err error) {
+	c.repo.Spawn(&repository.Handler{What: "deliver messages", Task: v.run, After: func(err error) {
 		c.running--
 		q.running--
 		delete(c.visits, v.target)
@@ -101,7 +101,7 @@ func (v *visit) run(ctx context.Context) error {
 		}
 
 		v.forward = true
-		if err := v.c.a.Sleep(ctx, conflictPause<<min(v.conflicts, maxConflicts)); err != nil {
+		if err := v.c.repo.Sleep(ctx, conflictPause<<min(v.conflicts, maxConflicts)); err != nil {
 			return err
 		}
 		v.conflicts++
@@ -120,7 +120,7 @@ func (v *visit) deliverPage(ctx context.Context) error {
 	}
 
 	limit := max(leastPage, pageBudget/c.running)
-	page, err := c.selectMessages(ctx, nil, limit, messagerow.To(v.target), messagerow.Until(time.Unix(0, c.a.Now())))
+	page, err := c.selectMessages(ctx, nil, limit, messagerow.To(v.target), messagerow.Until(time.Unix(0, c.repo.Now())))
 	if err != nil {
 		return err
 	}
@@ -157,7 +157,7 @@ func (v *visit) locate(ctx context.Context) (place, error) {
 		return place{}, err
 	}
 
-	class, stored := v.c.a.ClusterSchema.ByNumber(row.Class), wire.StoredAt(row.Fields)
+	class, stored := v.c.repo.ClusterSchema.ByNumber(row.Class), wire.StoredAt(row.Fields)
 	if class == nil || !class.ComesWithZone() || stored.IsZero() {
 		return place{whereabouts: inRow, row: row}, nil
 	}
@@ -166,9 +166,9 @@ func (v *visit) locate(ctx context.Context) (place, error) {
 
 // locateActive is locate for a target that is in memory. found is false if it has to be looked for in the database.
 func (v *visit) locateActive(ctx context.Context) (at place, found bool, err error) {
-	c, a := v.c, v.c.a
-	if o := a.Objects[v.target]; o.TakesMessages() {
-		if a.ac.PreferRows && !v.inMemory && fitsRow(o) {
+	c := v.c
+	if o := c.repo.Objects[v.target]; o.TakesMessages() {
+		if c.cfg.PreferRows && !v.inMemory && fitsRow(o) {
 			if at, err := v.activeRow(ctx); !errors.Is(err, wire.CodeNoObject) && !errors.Is(err, wire.CodeNotDB) {
 				return at, true, err
 			}
@@ -180,7 +180,7 @@ func (v *visit) locateActive(ctx context.Context) (at place, found bool, err err
 		return place{}, true, nil
 	}
 
-	answer, err := askFor[*wire.GetAIResp](ctx, a, do.ObjectChannel(v.target), func(context uint32) wire.Body {
+	answer, err := askFor[*wire.GetAIResp](ctx, c, do.ObjectChannel(v.target), func(context uint32) wire.Body {
 		return &wire.GetAI{Context: context, DO: v.target}
 	})
 	switch {
@@ -188,7 +188,7 @@ func (v *visit) locateActive(ctx context.Context) (at place, found bool, err err
 		return place{}, false, nil
 	case err != nil:
 		return place{}, true, err
-	case answer.AI == a.channel: // it has just arrived, or is being deleted
+	case answer.AI == c.host.Channel(): // it has just arrived, or is being deleted
 		return place{}, true, errStartAnew
 	case answer.AI.IsZero():
 		at, err = v.activeRow(ctx)
@@ -224,7 +224,7 @@ func fitsRow(o *repository.Object) bool {
 
 // activeRow reads the row of a target that is in memory, once the database has all its changes.
 func (v *visit) activeRow(ctx context.Context) (place, error) {
-	err := v.c.a.ask(ctx, "deliver messages", do.ObjectChannel(v.target), func(context uint32) wire.Body {
+	err := v.c.ask(ctx, do.ObjectChannel(v.target), func(context uint32) wire.Body {
 		return &wire.Bundle{Context: context, DO: v.target, Durable: true}
 	})
 	if err != nil {
@@ -240,25 +240,25 @@ func (v *visit) activeRow(ctx context.Context) (place, error) {
 
 // wake brings a target into memory by waking the zone in which its row is stored.
 func (v *visit) wake(ctx context.Context, row *wire.DBObject, stored do.Location) (place, error) {
-	c, a := v.c, v.c.a
+	c := v.c
 	chain, top, err := v.placesAbove(ctx, stored)
 	if err != nil || top != asleep {
 		return place{whereabouts: top, row: row}, err
 	}
 
-	c.nextWake = max(c.nextWake+int64(wakeEvery), a.Now())
-	if wait := time.Duration(c.nextWake - a.Now()); wait > 0 {
-		if err := a.Sleep(ctx, wait); err != nil {
+	c.nextWake = max(c.nextWake+int64(wakeEvery), c.repo.Now())
+	if wait := time.Duration(c.nextWake - c.repo.Now()); wait > 0 {
+		if err := c.repo.Sleep(ctx, wait); err != nil {
 			return place{}, err
 		}
 	}
 
 	v.forward = true
-	for began := a.Now(); a.Now()-began < int64(wakePatience); {
+	for began := c.repo.Now(); c.repo.Now()-began < int64(wakePatience); {
 		for _, at := range chain {
-			a.HoldZones(at.Parent, []do.Zone{at.Zone})
+			c.host.HoldZones(at.Parent, []do.Zone{at.Zone})
 		}
-		if err := a.Sleep(ctx, 5*time.Millisecond+time.Duration(a.Now()-began)/4); err != nil {
+		if err := c.repo.Sleep(ctx, 5*time.Millisecond+time.Duration(c.repo.Now()-began)/4); err != nil {
 			return place{}, err
 		}
 		if at, found, err := v.locateActive(ctx); found || err != nil {
@@ -274,10 +274,10 @@ func (v *visit) wake(ctx context.Context, row *wire.DBObject, stored do.Location
 func (v *visit) placesAbove(ctx context.Context, at do.Location) (chain []do.Location, top whereabouts, err error) {
 	const deepest = 64
 
-	a := v.c.a
+	c := v.c
 	for len(chain) < deepest {
 		chain = append(chain, at)
-		parent, err := askFor[*wire.GetAllResp](ctx, a, do.ObjectChannel(at.Parent), func(context uint32) wire.Body {
+		parent, err := askFor[*wire.GetAllResp](ctx, c, do.ObjectChannel(at.Parent), func(context uint32) wire.Body {
 			return &wire.GetAll{Context: context, DO: at.Parent}
 		})
 		switch {
@@ -291,7 +291,7 @@ func (v *visit) placesAbove(ctx context.Context, at do.Location) (chain []do.Loc
 			return nil, inRow, nil
 		}
 
-		class := a.ClusterSchema.ByNumber(parent.Entry.Class)
+		class := c.repo.ClusterSchema.ByNumber(parent.Entry.Class)
 		at = parent.Entry.Location
 		if class == nil || !class.ComesWithZone() || at.IsZero() {
 			break
@@ -310,7 +310,7 @@ func (v *visit) deliverSome(
 	case nowhere:
 		return page[1:], 0, c.postpone(ctx, &page[0], messagerow.Gone, errors.New("there is no such object"))
 	case asleep:
-		if c.a.Now()-page[0].Next.UnixNano() < int64(asleepFor) {
+		if c.repo.Now()-page[0].Next.UnixNano() < int64(asleepFor) {
 			v.again = false
 			return nil, 0, nil
 		}
@@ -340,7 +340,7 @@ func (v *visit) deliverSome(
 		return nil, 0, err
 	case isRace(err) && v.conflicts < maxConflicts:
 		return nil, 0, errStartAnew
-	case isRace(err) && at.active && !v.inMemory && c.a.Objects[v.target].TakesMessages(): // a test has chosen its row
+	case isRace(err) && at.active && !v.inMemory && c.repo.Objects[v.target].TakesMessages(): // a test has chosen its row
 		v.inMemory = true
 		v.conflicts = 0
 		return nil, 0, errStartAnew
@@ -379,8 +379,8 @@ func isRace(err error) bool {
 }
 
 // reportTrouble reports why the courier could not work, unless that is an outage, which others report.
-func (c *courier) reportTrouble(what string, err error) {
-	if !isOutage(err) && c.failures.mayReport(c.a.Now(), "") {
-		c.a.Report(fmt.Errorf("repository: %s: %w", what, err))
+func (c *Courier) reportTrouble(what string, err error) {
+	if !isOutage(err) && c.failures.mayReport(c.repo.Now(), "") {
+		c.repo.Report(fmt.Errorf("repository: %s: %w", what, err))
 	}
 }

@@ -1,4 +1,4 @@
-package aicore
+package courier
 
 import (
 	"bytes"
@@ -19,7 +19,7 @@ import (
 
 // batch is some messages to one target that share a handler and its transaction.
 type batch struct {
-	a         *AI
+	c         *Courier
 	at        place
 	class     *do.Class // of the target
 	behaviour *do.Behaviour
@@ -39,12 +39,12 @@ type batch struct {
 
 // newBatch takes the first messages of a page. It fails, with the state for it, if the very first has no method.
 func (v *visit) newBatch(at place, page []messagerow.Row) (*batch, messagerow.State, error) {
-	a := v.c.a
-	b := &batch{a: a, at: at, rowClass: v.c.rowClass(), blamed: -1}
+	c := v.c
+	b := &batch{c: c, at: at, rowClass: c.rowClass(), blamed: -1}
 	if at.whereabouts == inProcess {
 		b.class, b.behaviour = at.object.Class, at.object.Behaviour
-	} else if b.class = a.ClusterSchema.ByNumber(at.row.Class); b.class != nil {
-		b.behaviour = a.Config.Registry.Behaviour(b.class.Name(), a.Config.Side)
+	} else if b.class = c.repo.ClusterSchema.ByNumber(at.row.Class); b.class != nil {
+		b.behaviour = c.repo.Config.Registry.Behaviour(b.class.Name(), c.repo.Config.Side)
 	}
 
 	for i := range page {
@@ -63,7 +63,7 @@ func (v *visit) newBatch(at place, page []messagerow.Row) (*batch, messagerow.St
 // mayShare reports whether the ledger can name the senders of two messages in one transaction.
 func (b *batch) mayShare(x, y *messagerow.Row) bool {
 	sameSender := x.Sender == y.Sender && x.SenderHandler == y.SenderHandler && x.SenderAccount == y.SenderAccount
-	return !b.a.ClusterSchema.HasLedger() || (sameSender && x.Kind == y.Kind)
+	return !b.c.repo.ClusterSchema.HasLedger() || (sameSender && x.Kind == y.Kind)
 }
 
 // methodFor returns the method of a message, or the state of a message without one.
@@ -79,7 +79,7 @@ func (b *batch) methodFor(m *messagerow.Row) (*messagekind.Method, messagerow.St
 	}
 
 	// A class that is not in the schema has been renamed by another release.
-	if b.class != nil && b.a.ClusterSchema.Class(m.TargetClass) != nil && !repository.IsA(b.class, m.TargetClass) {
+	if b.class != nil && b.c.repo.ClusterSchema.Class(m.TargetClass) != nil && !repository.IsA(b.class, m.TargetClass) {
 		return nil, messagerow.Gone, fmt.Errorf("the object with that id is a %s", b.class)
 	}
 	return nil, messagerow.Unknown, fmt.Errorf("this program has no method On%s for a %s", m.Kind, b.class)
@@ -92,7 +92,7 @@ func (b *batch) deliver(ctx context.Context) error {
 	ended := false
 	end := func(err error) {
 		result, ended = err, true
-		waiting.Wake(&b.a.State)
+		waiting.Wake(b.c.repo)
 	}
 
 	b.handler = &repository.Handler{Object: b.at.object, Task: b.runOnRow, After: end}
@@ -102,9 +102,9 @@ func (b *batch) deliver(ctx context.Context) error {
 		b.handler.Refused = end // like a call, it waits for a change of map, and does not start if its object goes
 	}
 	b.actFor(0)
-	b.a.Spawn(b.handler)
+	b.c.repo.Spawn(b.handler)
 
-	if err := b.a.courier.await(ctx, &waiting, func() bool { return ended }); err != nil {
+	if err := b.c.await(ctx, &waiting, func() bool { return ended }); err != nil {
 		return err
 	}
 	return result
@@ -158,7 +158,7 @@ func (b *batch) runMethods(ctx context.Context, target, row *do.Instance, check 
 		}
 
 		b.ran++
-		if err := b.a.RemoveRow(m.ID, b.rowClass, m.Version); err != nil {
+		if err := b.c.repo.RemoveRow(m.ID, b.rowClass, m.Version); err != nil {
 			return err
 		}
 	}
@@ -192,7 +192,7 @@ var errRowChanged = &wire.Error{Code: wire.CodeConflict, Text: "the target was c
 // runOnRow calls the methods on a Go object with the values of the row, and then commits what they did by Transact.
 // They do not run inside of that, because one may query first.
 func (b *batch) runOnRow(ctx context.Context) error {
-	a, h := b.a, b.handler
+	c, h := b.c, b.handler
 	if repository.Again(ctx) { // only the visit can read the row again
 		b.blamed = -1
 		return errRowChanged
@@ -227,23 +227,23 @@ func (b *batch) runOnRow(ctx context.Context) error {
 		}
 		return b.addRows(rows)
 	}
-	if err := a.Transact(ctx, repeat, []*do.Object{in.Object()}); err != nil {
+	if err := c.host.Transact(ctx, repeat, []*do.Object{in.Object()}); err != nil {
 		return err
 	}
 
-	a.AddOps(nil, sends...)
+	c.repo.AddOps(nil, sends...)
 	return nil
 }
 
 // instance makes a Go object of the target's behaviour, with the values of its row.
 func (b *batch) instance() (*do.Instance, error) {
-	in, err := b.a.NewInstance(b.behaviour)
+	in, err := b.c.repo.NewInstance(b.behaviour)
 	if err != nil {
 		return nil, err
 	}
 
 	row := b.at.row
-	b.a.AttachCopy(in, row.DO, b.class)
+	b.c.host.AttachCopy(in, row.DO, b.class)
 	in.Attach(row.DO, b.class, rowLink{b})
 	in.SetLocation(wire.StoredAt(row.Fields))
 	for it := row.Fields.Iter(); it.Next(); {
@@ -290,11 +290,11 @@ func (b *batch) addRows(rows []repository.Op) (err error) {
 	for _, p := range rows {
 		switch id := p.Object.ID; {
 		case p.Kind == repository.OpInsert:
-			err = b.a.InsertRow(id, p.Object.Class, p.Fields, nil)
+			err = b.c.repo.InsertRow(id, p.Object.Class, p.Fields, nil)
 		case id == b.at.row.DO:
-			err = b.a.RemoveRow(id, b.class, b.at.row.Row)
+			err = b.c.repo.RemoveRow(id, b.class, b.at.row.Row)
 		default:
-			err = b.a.RemoveRow(id, b.a.ClusterSchema.ByNumber(p.Class), p.Row)
+			err = b.c.repo.RemoveRow(id, b.c.repo.ClusterSchema.ByNumber(p.Class), p.Row)
 		}
 		if err != nil {
 			return err
@@ -321,7 +321,7 @@ func (rowLink) Call(_ context.Context, x *do.Object, f *do.Field, _ []byte) ([]b
 func (l rowLink) Save(x *do.Object) error { return l.checkRunning("save", x) }
 
 func (l rowLink) checkRunning(verb string, x *do.Object) error {
-	if h, _ := l.b.a.Scheduler.Handler(); h != l.b.handler {
+	if h, _ := l.b.c.repo.Scheduler.Handler(); h != l.b.handler {
 		return fmt.Errorf("repository: %s %s: %w: it was a row in the method of a message",
 			verb, x.ID(), do.ErrDetached)
 	}
@@ -338,12 +338,12 @@ func (l rowLink) Delete(x *do.Object) error {
 	value, _ := b.at.row.Fields.Get(do.ParentField)
 	hasChildren, _, _ := fields.ReadBool(value)
 	b.deleted = true
-	b.needsMemory = b.at.active && b.a.Objects[x.ID()].TakesMessages()
+	b.needsMemory = b.at.active && b.c.repo.Objects[x.ID()].TakesMessages()
 	switch {
 	case b.at.active || hasChildren || b.behaviour.Deletes():
 		return needsObject("delete", x)
 	case b.class.Traits().Persistent:
-		return b.a.RemoveRow(x.ID(), b.class, b.at.row.Row)
+		return b.c.repo.RemoveRow(x.ID(), b.class, b.at.row.Row)
 	}
 	return nil
 }
@@ -356,5 +356,5 @@ func (l rowLink) SendEvent(x *do.Object, f *do.Field, arg []byte, to do.Channel)
 	if f.HasValue() || (to.IsZero() && !l.b.at.active) {
 		return nil
 	}
-	return remote{l.b.a}.SendEvent(x, f, arg, to)
+	return l.b.c.host.CopyLink().SendEvent(x, f, arg, to)
 }

@@ -1,4 +1,4 @@
-package aicore
+package courier
 
 import (
 	"context"
@@ -33,36 +33,36 @@ type sweep struct {
 }
 
 // sweepAt has a class swept at a time, or earlier.
-func (c *courier) sweepAt(q *classQueue, at int64) {
+func (c *Courier) sweepAt(q *classQueue, at int64) {
 	s := &q.sweep
 	if !c.dispatches(q) || (s.at != 0 && s.at <= at) {
 		return
 	}
 
-	c.a.Timers.Stop(s.timer)
+	c.repo.Timers.Stop(s.timer)
 	s.at = at
-	s.timer = c.a.Timers.Add(at, 0, func() { c.sweepIfDue(q) })
+	s.timer = c.repo.Timers.Add(at, 0, func() { c.sweepIfDue(q) })
 }
 
 // sweepIfDue starts a sweep if one is needed. It waits for Restore, whose objects the methods may rely on.
-func (c *courier) sweepIfDue(q *classQueue) {
-	a, s := c.a, &q.sweep
-	began := a.Now()
+func (c *Courier) sweepIfDue(q *classQueue) {
+	s := &q.sweep
+	began := c.repo.Now()
 	whole, timed := s.whole <= began, s.at != 0 && s.at <= began
-	if s.running || (!whole && !timed) || !c.works() || !c.dispatches(q) || a.Restores() {
+	if s.running || (!whole && !timed) || !c.works() || !c.dispatches(q) || c.host.Restores() {
 		return
 	}
 
-	a.Timers.Stop(s.timer)
+	c.repo.Timers.Stop(s.timer)
 	s.running, s.at = true, 0
 	if whole {
 		s.last = nil
 	}
 	task := func(ctx context.Context) error { return c.readDue(ctx, q) }
-	a.Spawn(&repository.Handler{What: "find messages", Task: task, After: func(err error) {
+	c.repo.Spawn(&repository.Handler{What: "find messages", Task: task, After: func(err error) {
 		s.running = false
 		if whole && err == nil { // a backlog that nobody takes must not keep the process busy
-			s.whole = max(began+int64(sweepEvery-sweepGap), 2*a.Now()-began)
+			s.whole = max(began+int64(sweepEvery-sweepGap), 2*c.repo.Now()-began)
 		}
 		if err != nil {
 			s.whole = 0
@@ -72,23 +72,23 @@ func (c *courier) sweepIfDue(q *classQueue) {
 
 		if at := s.at; at != 0 {
 			s.at = 0
-			c.sweepAt(q, max(at, a.Now()+1, began+int64(sweepGap)))
+			c.sweepAt(q, max(at, c.repo.Now()+1, began+int64(sweepGap)))
 		}
 	}})
 }
 
 // readDue has the targets of the messages visited that are due. It reads no faster than they are.
-func (c *courier) readDue(ctx context.Context, q *classQueue) error {
-	a, s := c.a, &q.sweep
+func (c *Courier) readDue(ctx context.Context, q *classQueue) error {
+	s := &q.sweep
 	for c.works() && c.dispatches(q) {
-		soon := messagerow.Until(time.Unix(0, a.Now()).Add(sweepEvery + claimEvery))
+		soon := messagerow.Until(time.Unix(0, c.repo.Now()).Add(sweepEvery + claimEvery))
 		page, err := c.selectMessages(ctx, s.last, sweepPage, messagerow.Of(q.class), soon)
 		if err != nil {
 			return err
 		}
 
 		for i := range page {
-			if at := page[i].Next.UnixNano(); at > a.Now() {
+			if at := page[i].Next.UnixNano(); at > c.repo.Now() {
 				c.sweepAt(q, at)
 				return nil
 			}
@@ -107,9 +107,9 @@ func (c *courier) readDue(ctx context.Context, q *classQueue) error {
 }
 
 // await waits without a deadline until done returns true.
-func (c *courier) await(ctx context.Context, list *repository.Waitlist, done func() bool) error {
+func (c *Courier) await(ctx context.Context, list *repository.Waitlist, done func() bool) error {
 	for {
-		err := list.Until(&c.a.State, ctx, "deliver messages", done)
+		err := list.Until(c.repo, ctx, "deliver messages", done)
 		if !errors.Is(err, repository.ErrUnanswered) {
 			return err
 		}
@@ -117,7 +117,7 @@ func (c *courier) await(ctx context.Context, list *repository.Waitlist, done fun
 }
 
 // selectMessages reads a page of messages in the order of their next attempts. last is nil for the first page.
-func (c *courier) selectMessages(
+func (c *Courier) selectMessages(
 	ctx context.Context, last *messagerow.Row, limit int, where ...wire.DBCondition,
 ) ([]messagerow.Row, error) {
 	q := &wire.DBSelect{Where: where, Order: []wire.DBOrder{{Field: messagerow.FieldNext}}, Limit: uint32(limit)}
@@ -137,27 +137,35 @@ func (c *courier) selectMessages(
 }
 
 // askOfMessages sends a query about the class of messages.
-func askOfMessages[T wire.Body](ctx context.Context, c *courier, q *wire.DBSelect) (answer T, err error) {
+func askOfMessages[T wire.Body](ctx context.Context, c *Courier, q *wire.DBSelect) (answer T, err error) {
 	class := c.rowClass()
 	if class == nil {
 		return answer, repository.ErrSchema
 	}
-	return askFor[T](ctx, c.a, do.Control(do.RoleDatabase), func(context uint32) wire.Body {
+	return askFor[T](ctx, c, do.Control(do.RoleDatabase), func(context uint32) wire.Body {
 		q.Context, q.Class = context, class.Number()
 		return q
 	})
 }
 
 // load reads a row.
-func (c *courier) load(ctx context.Context, id do.ID) (*wire.DBObject, error) {
-	return askFor[*wire.DBObject](ctx, c.a, do.Control(do.RoleDatabase), func(context uint32) wire.Body {
+func (c *Courier) load(ctx context.Context, id do.ID) (*wire.DBObject, error) {
+	return askFor[*wire.DBObject](ctx, c, do.Control(do.RoleDatabase), func(context uint32) wire.Body {
 		return &wire.DBGet{Context: context, DO: id}
 	})
 }
 
+// ask sends a request of the courier, and waits until it is carried out.
+func (c *Courier) ask(ctx context.Context, to do.Channel, body func(uint32) wire.Body) error {
+	_, err := c.host.Request(ctx, "deliver messages", to, body)
+	return err
+}
+
 // askFor sends a request of the courier, and waits for an answer of the type T.
-func askFor[T wire.Body](ctx context.Context, a *AI, to do.Channel, body func(uint32) wire.Body) (answer T, err error) {
-	b, err := a.Request(ctx, "deliver messages", to, body)
+func askFor[T wire.Body](
+	ctx context.Context, c *Courier, to do.Channel, body func(uint32) wire.Body,
+) (answer T, err error) {
+	b, err := c.host.Request(ctx, "deliver messages", to, body)
 	if err != nil {
 		return answer, err
 	}

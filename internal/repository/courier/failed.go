@@ -1,4 +1,4 @@
-package aicore
+package courier
 
 import (
 	"context"
@@ -27,8 +27,8 @@ const (
 	countEvery = 15 * time.Second
 )
 
-// MessageCounts are the numbers of durable messages.
-type MessageCounts struct {
+// Counts are the numbers of durable messages.
+type Counts struct {
 	Delivered atomic.Uint64 // by this process
 	Failures  atomic.Uint64 // its attempts that have failed
 
@@ -36,9 +36,6 @@ type MessageCounts struct {
 	Failed, Gone, Unknown atomic.Uint64
 	Overdue               atomic.Int64 // nanoseconds by which the oldest attempt is late
 }
-
-// MessageCounts returns the numbers of durable messages, which any goroutine may read.
-func (a *AI) MessageCounts() *MessageCounts { return &a.courier.Counts }
 
 // UndeliveredError reports a message that stays in the database.
 type UndeliveredError struct {
@@ -75,13 +72,12 @@ func (f *failures) mayReport(now int64, subject string) bool {
 }
 
 // postpone records a failed attempt, after which the message no longer stands before the others of its target.
-func (c *courier) postpone(ctx context.Context, m *messagerow.Row, state messagerow.State, cause error) error {
-	a := c.a
+func (c *Courier) postpone(ctx context.Context, m *messagerow.Row, state messagerow.State, cause error) error {
 	pause := min(firstRetry<<min(m.Tries, 20), longestRetry)
 	if state == messagerow.Gone {
 		pause = min(firstRetry<<min(m.Tries, 20), longestRetryIfGone)
 	}
-	next := time.Unix(0, a.Now()).Add(pause)
+	next := time.Unix(0, c.repo.Now()).Add(pause)
 
 	why := cause.Error()
 	if m.Secret() && state == messagerow.Failed { // the game's error may quote the argument
@@ -97,9 +93,9 @@ func (c *courier) postpone(ctx context.Context, m *messagerow.Row, state message
 
 	c.Counts.Failures.Add(1)
 	c.announce(m.Target, m.TargetClass, next.UnixNano())
-	if (state == messagerow.Failed || state != m.State) && c.failures.mayReport(a.Now(), m.Name()+string(state)) {
+	if (state == messagerow.Failed || state != m.State) && c.failures.mayReport(c.repo.Now(), m.Name()+string(state)) {
 		c.failures.nextCount = 0
-		a.Report(&UndeliveredError{
+		c.repo.Report(&UndeliveredError{
 			Message: m.ID, Name: m.Name(), Target: m.Target, State: state, Retry: pause, Cause: cause,
 		})
 	}
@@ -107,22 +103,22 @@ func (c *courier) postpone(ctx context.Context, m *messagerow.Row, state message
 }
 
 // write changes the row of a message.
-func (c *courier) write(ctx context.Context, set *wire.DBSet) error {
-	return c.a.ask(ctx, "deliver messages", do.Control(do.RoleDatabase), func(context uint32) wire.Body {
+func (c *Courier) write(ctx context.Context, set *wire.DBSet) error {
+	return c.ask(ctx, do.Control(do.RoleDatabase), func(context uint32) wire.Body {
 		set.Context = context
 		return set
 	})
 }
 
 // reviewFailures revives and counts the messages that could not be delivered, when it is time for that.
-func (c *courier) reviewFailures() {
-	a, f := c.a, &c.failures
+func (c *Courier) reviewFailures() {
+	f := &c.failures
 	dispatches := slices.ContainsFunc(c.ordered, c.dispatches)
 	if !dispatches {
 		c.Counts.setStored(0, 0, 0, 0)
 	}
-	count := dispatches && f.nextCount <= a.Now()
-	if f.reviewing || (f.revived && !count) || a.Restores() || a.ac.Guest {
+	count := dispatches && f.nextCount <= c.repo.Now()
+	if f.reviewing || (f.revived && !count) || c.host.Restores() || c.cfg.Guest {
 		return
 	}
 
@@ -137,10 +133,10 @@ func (c *courier) reviewFailures() {
 		if !count {
 			return nil
 		}
-		f.nextCount = a.Now() + int64(countEvery)
+		f.nextCount = c.repo.Now() + int64(countEvery)
 		return c.count(ctx)
 	}
-	a.Spawn(&repository.Handler{What: "count messages", Task: task, After: func(err error) {
+	c.repo.Spawn(&repository.Handler{What: "count messages", Task: task, After: func(err error) {
 		f.reviewing = false
 		if err != nil {
 			c.reportTrouble("count messages", err)
@@ -150,7 +146,7 @@ func (c *courier) reviewFailures() {
 
 // revive lets the messages that have failed before this process started be tried at once, since it may be a release
 // that can deliver them.
-func (c *courier) revive(ctx context.Context) error {
+func (c *Courier) revive(ctx context.Context) error {
 	for _, state := range []messagerow.State{messagerow.Unknown, messagerow.Failed} {
 		q := &wire.DBSelect{Where: []wire.DBCondition{messagerow.In(state)}, Limit: sweepPage}
 		for more := true; more; {
@@ -174,7 +170,7 @@ func (c *courier) revive(ctx context.Context) error {
 }
 
 // retry makes a message due again, if this process has a method for it, and may not have tried it itself.
-func (c *courier) retry(ctx context.Context, m *messagerow.Row) error {
+func (c *Courier) retry(ctx context.Context, m *messagerow.Row) error {
 	if !c.known[m.Name()] || m.Due.UnixNano() >= c.since {
 		return nil
 	}
@@ -187,7 +183,7 @@ func (c *courier) retry(ctx context.Context, m *messagerow.Row) error {
 }
 
 // count updates the numbers of the messages in the database.
-func (c *courier) count(ctx context.Context) error {
+func (c *Courier) count(ctx context.Context) error {
 	var counts []uint64
 	for _, state := range []messagerow.State{messagerow.Failed, messagerow.Gone, messagerow.Unknown} {
 		q := &wire.DBSelect{Where: []wire.DBCondition{messagerow.In(state)}, Count: true}
@@ -204,13 +200,13 @@ func (c *courier) count(ctx context.Context) error {
 	}
 	var overdue int64
 	if len(oldest) > 0 {
-		overdue = max(0, c.a.Now()-oldest[0].Next.UnixNano())
+		overdue = max(0, c.repo.Now()-oldest[0].Next.UnixNano())
 	}
 	c.Counts.setStored(counts[0], counts[1], counts[2], overdue)
 	return nil
 }
 
-func (n *MessageCounts) setStored(failed, gone, unknown uint64, overdue int64) {
+func (n *Counts) setStored(failed, gone, unknown uint64, overdue int64) {
 	n.Failed.Store(failed)
 	n.Gone.Store(gone)
 	n.Unknown.Store(unknown)

@@ -1,4 +1,4 @@
-package aicore
+package courier
 
 import (
 	"context"
@@ -18,31 +18,19 @@ import (
 )
 
 // SendMessage implements messagekind.Sender.
-func (a *AI) SendMessage(to [16]byte, kind *messagekind.Kind, arg any, at time.Time) ([16]byte, error) {
-	id, err := a.courier.insert(to, kind, arg, at)
+func (c *Courier) SendMessage(to [16]byte, kind *messagekind.Kind, arg any, at time.Time) ([16]byte, error) {
+	id, err := c.insert(to, kind, arg, at)
 	if err != nil {
 		return do.ID{}, fmt.Errorf("repository: send %s to %s: %w", kind, do.ID(to), err)
 	}
 	return id, nil
 }
 
-// SendMessage lets messages be sent through the copy of an object.
-func (r remote) SendMessage(to [16]byte, kind *messagekind.Kind, arg any, at time.Time) ([16]byte, error) {
-	return r.a.SendMessage(to, kind, arg, at)
-}
-
-// AttachCopy gives an id to a Go object that stays outside of the repository. Only messages can be sent through it.
-func (a *AI) AttachCopy(in *do.Instance, id do.ID, class *do.Class) {
-	in.Attach(id, class, remote{a})
-	in.Detach()
-}
-
 // lastDue is a little before unix nanoseconds overflow, in 2262.
 var lastDue = time.Unix(0, math.MaxInt64).AddDate(-1, 0, 0)
 
 // insert adds the row of a message to the running handler.
-func (c *courier) insert(to do.ID, kind *messagekind.Kind, arg any, at time.Time) (do.ID, error) {
-	a := c.a
+func (c *Courier) insert(to do.ID, kind *messagekind.Kind, arg any, at time.Time) (do.ID, error) {
 	h, class, err := c.handlerFor("send messages")
 	if err != nil {
 		return do.ID{}, err
@@ -63,7 +51,7 @@ func (c *courier) insert(to do.ID, kind *messagekind.Kind, arg any, at time.Time
 			wire.CodeValue, len(text), messagekind.MaxArgs)
 	}
 
-	if now := time.Unix(0, a.Now()); at.Before(now) {
+	if now := time.Unix(0, c.repo.Now()); at.Before(now) {
 		at = now
 	} else { // databases keep microseconds, and the message must not come early
 		at = at.Add(time.Microsecond - 1).Truncate(time.Microsecond)
@@ -78,21 +66,20 @@ func (c *courier) insert(to do.ID, kind *messagekind.Kind, arg any, at time.Time
 	c.nameSender(h, &row)
 	c.adviseOfMethod(kind)
 
-	id := c.sent.next(to, a.Now(), a.Config.Random())
-	return id, a.InsertRow(id, class, row.Fields(), nil)
+	id := c.sent.next(to, c.repo.Now(), c.repo.Config.Random())
+	return id, c.repo.InsertRow(id, class, row.Fields(), nil)
 }
 
 // handlerFor returns the running handler and the class of messages, if the handler may change such rows.
-func (c *courier) handlerFor(what string) (*repository.Handler, *do.Class, error) {
-	a := c.a
-	if err := a.CheckLoop(what, do.ID{}); err != nil {
+func (c *Courier) handlerFor(what string) (*repository.Handler, *do.Class, error) {
+	if err := c.repo.CheckLoop(what, do.ID{}); err != nil {
 		return nil, nil, err
 	}
-	h, err := a.Scheduler.Handler()
+	h, err := c.repo.Scheduler.Handler()
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := a.NotInTick(what); err != nil {
+	if err := c.repo.NotInTick(what); err != nil {
 		return nil, nil, err
 	}
 
@@ -105,11 +92,11 @@ func (c *courier) handlerFor(what string) (*repository.Handler, *do.Class, error
 }
 
 // checkTarget refuses an id that no stored object can have.
-func (c *courier) checkTarget(id do.ID) error {
-	if id.IsZero() || uint16(id.Partition()) > c.a.partitions {
+func (c *Courier) checkTarget(id do.ID) error {
+	if id.IsZero() || uint16(id.Partition()) > c.host.Partitions() {
 		return fmt.Errorf("%w: no object has that id", &wire.Error{Code: wire.CodeNoObject})
 	}
-	for _, b := range c.a.ClusterSchema.UberDOGs() {
+	for _, b := range c.repo.ClusterSchema.UberDOGs() {
 		if b.ID == id {
 			return fmt.Errorf("%w: an UberDOG is not stored", &wire.Error{Code: wire.CodeNotDB})
 		}
@@ -121,23 +108,23 @@ func (c *courier) checkTarget(id do.ID) error {
 const sentBy = " from "
 
 // nameSender records in a row who sends it.
-func (c *courier) nameSender(h *repository.Handler, row *messagerow.Row) {
+func (c *Courier) nameSender(h *repository.Handler, row *messagerow.Row) {
 	cause := h.AsCause()
 	row.SenderHandler, _, _ = strings.Cut(cause.Handler, sentBy)
 	row.SenderAccount = cause.Account
-	row.Sender = c.a.MessageRow()
+	row.Sender = c.repo.MessageRow()
 	if h.Object != nil {
 		row.Sender = h.Object.ID
 	}
 }
 
 // adviseOfMethod says in dev mode that no process would even try to deliver a message.
-func (c *courier) adviseOfMethod(kind *messagekind.Kind) {
-	if !c.a.Config.Dev || c.since == 0 {
+func (c *Courier) adviseOfMethod(kind *messagekind.Kind) {
+	if !c.repo.Config.Dev || c.since == 0 {
 		return
 	}
-	if q := c.queue(kind.Class); q.methods == 0 && q.leader.IsZero() && c.a.Now() > c.since+int64(claimLasts) {
-		c.a.Advise(fmt.Sprintf("the message %s waits, because no running process has a method On%s", kind, kind.Name))
+	if q := c.queue(kind.Class); q.methods == 0 && q.leader.IsZero() && c.repo.Now() > c.since+int64(claimLasts) {
+		c.repo.Advise(fmt.Sprintf("the message %s waits, because no running process has a method On%s", kind, kind.Name))
 	}
 }
 
@@ -159,8 +146,8 @@ func (s *sequence) next(target do.ID, now int64, random uint64) do.ID {
 	return do.NewID(max(target.Partition(), 1), s.milli, s.count<<randomBits|random>>(64-randomBits))
 }
 
-// watch announces the messages that a write inserts, once it is applied.
-func (c *courier) watch(w *repository.Write) {
+// Watch announces the messages that a write inserts, once it is applied.
+func (c *Courier) Watch(w *repository.Write) {
 	if c.since == 0 || !w.HasRows() {
 		return
 	}
@@ -175,8 +162,11 @@ func (c *courier) watch(w *repository.Write) {
 	}
 }
 
+// Committed announces the messages that the ops of a committed transaction have inserted.
+func (c *Courier) Committed(ops []repository.Op) { c.announceAll(c.insertedBy(ops)) }
+
 // insertedBy returns the targets of the messages that some ops insert.
-func (c *courier) insertedBy(ops []repository.Op) (sent []wire.DueTarget) {
+func (c *Courier) insertedBy(ops []repository.Op) (sent []wire.DueTarget) {
 	for i := range ops {
 		if p := &ops[i]; p.Kind == repository.OpInsert && messagerow.Is(p.Object.Class) {
 			row := messagerow.Read(&wire.DBObject{Fields: p.Fields})
@@ -186,20 +176,20 @@ func (c *courier) insertedBy(ops []repository.Op) (sent []wire.DueTarget) {
 	return sent
 }
 
-func (c *courier) announceAll(sent []wire.DueTarget) {
+func (c *Courier) announceAll(sent []wire.DueTarget) {
 	for _, t := range sent {
 		c.announce(t.DO, t.Class, t.At)
 	}
 }
 
-// CancelMessage adds the removal of a message to the running handler.
-func (a *AI) CancelMessage(id do.ID) error {
-	h, class, err := a.courier.handlerFor("cancel messages")
-	if err == nil && a.courier.missing[id] && !a.InTransaction {
+// Cancel adds the removal of a message to the running handler.
+func (c *Courier) Cancel(id do.ID) error {
+	h, class, err := c.handlerFor("cancel messages")
+	if err == nil && c.missing[id] && !c.repo.InTransaction {
 		err = h.Refuse(errNoMessage)
 	}
 	if err == nil {
-		err = a.RemoveRow(id, class, 0)
+		err = c.repo.RemoveRow(id, class, 0)
 	}
 	if err != nil {
 		return fmt.Errorf("repository: cancel the message %s: %w", id, err)
@@ -218,8 +208,8 @@ var errNoMessage = repository.ClusterError(&wire.Error{
 // missingFor is how long a process remembers that a message is gone.
 const missingFor = time.Minute
 
-// noteRefusal remembers the message that a refused write has canceled, if that is why it was refused.
-func (c *courier) noteRefusal(w *repository.Write, b *wire.Failed) {
+// NoteRefusal remembers the message that a refused write has canceled, if that is why it was refused.
+func (c *Courier) NoteRefusal(w *repository.Write, b *wire.Failed) {
 	cancels := func(p repository.Op) bool {
 		return p.Kind == repository.OpRemove && p.Row == 0 && p.Object.ID == b.DO && messagerow.Is(p.Object.Class)
 	}
@@ -232,25 +222,25 @@ func (c *courier) noteRefusal(w *repository.Write, b *wire.Failed) {
 	}
 	id := b.DO
 	c.missing[id] = true
-	c.a.Timers.After(missingFor, func() { delete(c.missing, id) })
+	c.repo.Timers.After(missingFor, func() { delete(c.missing, id) })
 }
 
-// HasMessage reports whether the database has a message.
-func (a *AI) HasMessage(ctx context.Context, id do.ID) (bool, error) {
+// Has reports whether the database has a message.
+func (c *Courier) Has(ctx context.Context, id do.ID) (bool, error) {
 	if id.IsZero() {
 		return false, nil
 	}
-	defer a.BeginReading()()
-	if err := a.AwaitRows(ctx, "find the message "+id.String(), repository.Reading{ID: id}); err != nil {
+	defer c.repo.BeginReading()()
+	if err := c.host.AwaitRows(ctx, "find the message "+id.String(), repository.Reading{ID: id}); err != nil {
 		return false, err
 	}
 
-	row, err := a.courier.load(ctx, id)
+	row, err := c.load(ctx, id)
 	if errors.Is(err, wire.CodeNoObject) {
 		return false, nil
 	}
 	if err != nil {
 		return false, err
 	}
-	return messagerow.Is(a.ClusterSchema.ByNumber(row.Class)), nil
+	return messagerow.Is(c.repo.ClusterSchema.ByNumber(row.Class)), nil
 }

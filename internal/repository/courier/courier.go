@@ -1,4 +1,4 @@
-package aicore
+package courier
 
 import (
 	"cmp"
@@ -7,21 +7,10 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/messagekind"
+	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/stored/messagerow"
 	"github.com/otpd/otpd/wire"
 )
-
-// A durable message is a row (package messagerow). Its sender inserts it, and the transaction of its effect removes it.
-// That alone makes it take effect once, however many processes try. Everything else here is about time and work:
-//
-//	couriersend.go    inserts the row, and tells all couriers when that is committed
-//	courier.go        decides which process is the dispatcher of a class, and limits how much goes on at once
-//	couriersweep.go   lets the dispatcher find the rows that nobody has been told of, or whose time has come
-//	couriervisit.go   finds a target, wakes its zone, and works through its messages in order
-//	courierbatch.go   runs the methods of some messages in one transaction, in memory or on the row
-//	courierfailed.go  records and counts the messages that could not be delivered
-//
-// A process delivers to the objects that it runs. The dispatcher delivers to rows, and tells the AIs of other objects.
 
 const (
 	// claimEvery is how often a dispatcher says that it is one.
@@ -38,9 +27,12 @@ const (
 	maxWaitingVisits = 1 << 16
 )
 
-// courier delivers durable messages.
-type courier struct {
-	a       *AI
+// Courier sends and delivers the durable messages of one AI process. It belongs to the loop of its State.
+type Courier struct {
+	repo *repository.State
+	host Host
+	cfg  Config
+
 	since   int64           // when it started; 0: it has not, or the game declares no message
 	known   map[string]bool // the kinds for which it has a method, as in "Hero.Pay"
 	queues  map[string]*classQueue
@@ -55,7 +47,7 @@ type courier struct {
 	missing  map[do.ID]bool // messages that a handler has tried to cancel, and that are gone
 
 	// Counts can be read on any goroutine.
-	Counts MessageCounts
+	Counts Counts
 }
 
 // classQueue is the work for the messages that one class declares.
@@ -72,18 +64,23 @@ type classQueue struct {
 	sweep   sweep
 }
 
-// StartCourier begins to deliver durable messages, if the game declares any. It is called when the game is ready.
-func (a *AI) StartCourier() {
-	c, game := &a.courier, a.Config.Registry
-	if game == nil || messagerow.ClassIn(game.Schema()) == nil || a.Scheduler.Closed.Load() {
+// New returns a Courier that can send messages. It delivers none before Start.
+func New(repo *repository.State, host Host, cfg Config) *Courier {
+	return &Courier{repo: repo, host: host, cfg: cfg}
+}
+
+// Start begins to deliver durable messages, if the game declares any. It is called when the game is ready.
+func (c *Courier) Start() {
+	game := c.repo.Config.Registry
+	if game == nil || messagerow.ClassIn(game.Schema()) == nil || c.repo.Scheduler.Closed.Load() {
 		return
 	}
 
-	c.since = a.Now()
+	c.since = c.repo.Now()
 	c.queues, c.visits = make(map[string]*classQueue), make(map[do.ID]*visit)
 	c.known = make(map[string]bool)
 	for _, class := range game.Schema().Classes() {
-		b := game.Behaviour(class.Name(), a.Config.Side)
+		b := game.Behaviour(class.Name(), c.repo.Config.Side)
 		if b == nil {
 			continue
 		}
@@ -92,12 +89,12 @@ func (a *AI) StartCourier() {
 		}
 	}
 
-	c.join()
-	a.Timers.Add(a.Now()+int64(firstLook), int64(claimEvery), c.tick)
+	c.Join()
+	c.repo.Timers.Add(c.repo.Now()+int64(firstLook), int64(claimEvery), c.tick)
 }
 
 // learn notes that this process has a method for a kind, under its present and earlier names.
-func (c *courier) learn(kind *messagekind.Kind) {
+func (c *Courier) learn(kind *messagekind.Kind) {
 	for _, class := range []string{kind.Class, kind.ClassWas} {
 		for _, name := range []string{kind.Name, kind.Was} {
 			if class != "" && name != "" && !c.known[class+"."+name] {
@@ -109,7 +106,7 @@ func (c *courier) learn(kind *messagekind.Kind) {
 }
 
 // queue returns the queue of a class.
-func (c *courier) queue(class string) *classQueue {
+func (c *Courier) queue(class string) *classQueue {
 	q := c.queues[class]
 	if q == nil {
 		q = &classQueue{class: class}
@@ -120,16 +117,16 @@ func (c *courier) queue(class string) *classQueue {
 	return q
 }
 
-// join subscribes to the other couriers, also at a new director.
-func (c *courier) join() {
+// Join subscribes to the other couriers, also at a new director.
+func (c *Courier) Join() {
 	if c.since != 0 {
-		c.a.control(&wire.AddChannels{Channels: []do.Channel{wire.CouriersChannel()}})
+		c.host.SendNow(do.Control(do.RoleDirector), &wire.AddChannels{Channels: []do.Channel{wire.CouriersChannel()}})
 		c.claim()
 	}
 }
 
 // tick runs once in claimEvery.
-func (c *courier) tick() {
+func (c *Courier) tick() {
 	if !c.works() {
 		return
 	}
@@ -142,32 +139,30 @@ func (c *courier) tick() {
 }
 
 // works reports whether the process may begin to deliver something.
-func (c *courier) works() bool {
-	a := c.a
-	away := a.failure != nil || a.reloads.away || a.Scheduler.Closed.Load()
-	return c.since != 0 && !away && !a.role.leaving && c.rowClass() != nil
+func (c *Courier) works() bool {
+	return c.since != 0 && c.host.Works() && c.rowClass() != nil
 }
 
 // rowClass returns the cluster's class of messages, or nil.
-func (c *courier) rowClass() *do.Class { return messagerow.ClassIn(c.a.ClusterSchema) }
+func (c *Courier) rowClass() *do.Class { return messagerow.ClassIn(c.repo.ClusterSchema) }
 
 // dispatches reports whether this process is the dispatcher of a class. For a moment there may be several.
-func (c *courier) dispatches(q *classQueue) bool {
-	return q.methods > 0 && q.leaderUntil <= c.a.Now() && !c.a.ac.Guest
+func (c *Courier) dispatches(q *classQueue) bool {
+	return q.methods > 0 && q.leaderUntil <= c.repo.Now() && !c.cfg.Guest
 }
 
 // courierProtocol is the first bus protocol with Dispatching and MessagesDue.
 const courierProtocol = 5
 
 // tell sends something to the other couriers. With an older daemon, each of them relies on its own sweeps.
-func (c *courier) tell(b wire.Body) {
-	if c.a.Shards.Since(courierProtocol) {
-		c.a.send(wire.CouriersChannel(), b)
+func (c *Courier) tell(b wire.Body) {
+	if c.repo.Shards.Since(courierProtocol) {
+		c.host.SendNow(wire.CouriersChannel(), b)
 	}
 }
 
 // claim tells the other couriers which classes this one dispatches.
-func (c *courier) claim() {
+func (c *Courier) claim() {
 	b := &wire.Dispatching{Since: c.since}
 	for _, q := range c.ordered {
 		if c.dispatches(q) {
@@ -179,16 +174,16 @@ func (c *courier) claim() {
 	}
 }
 
-// resign lets others take over at once.
-func (c *courier) resign() {
+// Resign lets others take over at once.
+func (c *Courier) Resign() {
 	if c.since != 0 {
 		c.tell(&wire.Dispatching{Since: c.since})
 	}
 }
 
-// receiveClaim leaves classes to a better dispatcher, and answers a worse one.
-func (c *courier) receiveClaim(from do.Channel, b *wire.Dispatching) {
-	if from == c.a.channel || !c.works() {
+// ReceiveClaim leaves classes to a better dispatcher, and answers a worse one.
+func (c *Courier) ReceiveClaim(from do.Channel, b *wire.Dispatching) {
+	if from == c.host.Channel() || !c.works() {
 		return
 	}
 
@@ -202,10 +197,10 @@ func (c *courier) receiveClaim(from do.Channel, b *wire.Dispatching) {
 	for _, class := range b.Classes {
 		q := c.queue(class.Name)
 		rank := cmp.Or(
-			cmp.Compare(q.methods, int(class.Methods)), cmp.Compare(b.Since, c.since), from.Compare(c.a.channel),
+			cmp.Compare(q.methods, int(class.Methods)), cmp.Compare(b.Since, c.since), from.Compare(c.host.Channel()),
 		)
 		if rank < 0 {
-			q.leader, q.leaderUntil = from, c.a.Now()+int64(claimLasts)
+			q.leader, q.leaderUntil = from, c.repo.Now()+int64(claimLasts)
 		}
 		answer = answer || c.dispatches(q)
 	}
@@ -215,7 +210,7 @@ func (c *courier) receiveClaim(from do.Channel, b *wire.Dispatching) {
 }
 
 // notify tells the other couriers of a target. Those of one round leave together.
-func (c *courier) notify(t wire.DueTarget) {
+func (c *Courier) notify(t wire.DueTarget) {
 	const most = 1024
 	if c.notices == nil || len(c.notices.Targets) == most {
 		c.notices = new(wire.MessagesDue)
@@ -224,9 +219,12 @@ func (c *courier) notify(t wire.DueTarget) {
 	c.notices.Targets = append(c.notices.Targets, t)
 }
 
+// EndRound is called when the host's output has left, so that no notice is added to what is gone.
+func (c *Courier) EndRound() { c.notices = nil }
+
 // announce tells all couriers, this one included, that a message is due at a time.
-func (c *courier) announce(target do.ID, class string, at int64) {
-	now := c.a.Now()
+func (c *Courier) announce(target do.ID, class string, at int64) {
+	now := c.repo.Now()
 	if !c.works() || at > now+int64(2*sweepEvery) { // a sweep will see it coming
 		return
 	}
@@ -239,9 +237,9 @@ func (c *courier) announce(target do.ID, class string, at int64) {
 	c.expect(t)
 }
 
-// receiveNotices takes in what another courier, or an operator, has announced.
-func (c *courier) receiveNotices(from do.Channel, b *wire.MessagesDue) {
-	if from == c.a.channel || !c.works() {
+// ReceiveNotices takes in what another courier, or an operator, has announced.
+func (c *Courier) ReceiveNotices(from do.Channel, b *wire.MessagesDue) {
+	if from == c.host.Channel() || !c.works() {
 		return
 	}
 	for _, t := range b.Targets {
@@ -250,18 +248,18 @@ func (c *courier) receiveNotices(from do.Channel, b *wire.MessagesDue) {
 }
 
 // expect does this process's part for a message that is due, or will be soon.
-func (c *courier) expect(t wire.DueTarget) {
+func (c *Courier) expect(t wire.DueTarget) {
 	q := c.queue(t.Class)
 	switch {
-	case t.At > c.a.Now():
+	case t.At > c.repo.Now():
 		c.sweepAt(q, t.At)
-	case c.a.Objects[t.DO].TakesMessages(), c.dispatches(q) && !t.Found:
+	case c.repo.Objects[t.DO].TakesMessages(), c.dispatches(q) && !t.Found:
 		c.enqueue(q, t.DO, t.Found)
 	}
 }
 
 // enqueue has a target visited. found says that a sweep has found its message.
-func (c *courier) enqueue(q *classQueue, target do.ID, found bool) {
+func (c *Courier) enqueue(q *classQueue, target do.ID, found bool) {
 	v := c.visits[target]
 	isNew := v == nil
 	if isNew && len(c.visits) >= maxWaitingVisits {
@@ -286,7 +284,7 @@ func (c *courier) enqueue(q *classQueue, target do.ID, found bool) {
 }
 
 // startVisits starts as many of the waiting visits of a class as may run.
-func (c *courier) startVisits(q *classQueue) {
+func (c *Courier) startVisits(q *classQueue) {
 	for q.running < maxVisits && len(q.fresh)+len(q.backlog) > 0 {
 		list := &q.fresh
 		if len(q.fresh) == 0 {
@@ -306,6 +304,6 @@ func (c *courier) startVisits(q *classQueue) {
 	}
 
 	if len(q.backlog) == 0 {
-		q.sweep.drained.Wake(&c.a.State)
+		q.sweep.drained.Wake(c.repo)
 	}
 }
