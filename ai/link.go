@@ -13,7 +13,9 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/messagedirector"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/sys/backoff"
 	"github.com/otpd/otpd/internal/sys/textfile"
+	"github.com/otpd/otpd/internal/sys/throttle"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -84,7 +86,8 @@ func (l *link) open(ctx context.Context, r *Repository, cfg *Config) (err error)
 		return err
 	}
 	began := time.Now()
-	for pause := againFirst; ; pause = min(2*pause, firstMost) {
+	pauses := backoff.Doubling{First: againFirst, Max: firstMost}
+	for pause := pauses.First; ; pause = pauses.Next(pause) {
 		address, err := l.address()
 		if err == nil {
 			l.at = address
@@ -185,8 +188,10 @@ func (l *link) rejoined(r *Repository, node *messagedirector.Node, at string) {
 
 // joinAgain tries to join until it succeeds, by way of any daemon, or returns nil when the repository is closed.
 func (l *link) joinAgain(r *Repository, before *messagedirector.Node) (node *messagedirector.Node, at string) {
-	began, said := time.Now(), time.Time{}
-	for wait := againFirst; ; wait = min(2*wait, againMost) {
+	var said throttle.Limiter
+	began := time.Now()
+	pauses := backoff.Doubling{First: againFirst, Max: againMost}
+	for wait := pauses.First; ; wait = pauses.Next(wait) {
 		address, err := l.address()
 		if err == nil {
 			cfg := l.self
@@ -199,8 +204,8 @@ func (l *link) joinAgain(r *Repository, before *messagedirector.Node) (node *mes
 			return nil, ""
 		}
 		l.fails.Add(1)
-		if restarts := time.Since(began) < sayEvery && l.mayPass(err); !restarts && time.Since(said) > sayEvery {
-			said = time.Now()
+		restarts := time.Since(began) < sayEvery && l.mayPass(err)
+		if !restarts && said.Allow(time.Now(), sayEvery) {
 			r.log.Error("ai: cannot rejoin: start the daemon, or restart this process with the daemon's join URL", "err", err)
 		}
 		select {

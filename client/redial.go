@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/sys/backoff"
 	"github.com/otpd/otpd/internal/sys/sleep"
 )
 
@@ -32,6 +33,8 @@ const (
 	welcomeTime = 3 * time.Second       // that a new session waits for its welcome; it doubles each time, for slow links and busy agents
 	welcomeMost = 30 * time.Second      // that an attempt of Dial may take in all, as in the other clients
 )
+
+var dialPauses = backoff.Doubling{First: dialEvery, Max: dialRarely}
 
 // dialFunc connects to the agent at addr.
 type dialFunc func(ctx context.Context, addr string) (link.Conn, error)
@@ -120,7 +123,7 @@ func afterRefusals(n int) time.Duration {
 	if n == 0 {
 		return 0
 	}
-	wait := min(dialEvery<<min(n-1, 10), dialRarely)
+	wait := dialPauses.After(n)
 	return wait/2 + rand.N(wait)
 }
 
@@ -254,7 +257,7 @@ func dialAgain(ctx context.Context, dial dialFunc, addresses *atomic.Pointer[[]s
 			}
 		}
 		if wait = max(wait, dialEvery); time.Since(began) > dialHard {
-			wait = min(2*wait, dialRarely)
+			wait = dialPauses.Next(wait)
 		}
 	}
 }

@@ -13,6 +13,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/messagedirector"
+	"github.com/otpd/otpd/internal/sys/backoff"
+	"github.com/otpd/otpd/internal/sys/throttle"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -61,12 +63,12 @@ type Server struct {
 	checking bool // see check
 	ending   bool // new requests are refused
 	wasAway  bool
-	refused  wire.Code // Counters.Refusing when it was last logged
-	full     time.Time // when the disk was last seen to be full
-	relapsed bool      // it was full again soon after it had room
-	errors   uint64    // Counters.Errors when they were last logged
-	told     time.Time // when the errors were logged
-	version  uint32    // of the schema record for which complete was last woken
+	refused  wire.Code        // Counters.Refusing when it was last logged
+	full     time.Time        // when the disk was last seen to be full
+	relapsed bool             // it was full again soon after it had room
+	errors   uint64           // Counters.Errors when they were last logged
+	told     throttle.Limiter // of the errors
+	version  uint32           // of the schema record for which complete was last woken
 
 	jobs     chan job
 	outcomes chan wire.Message
@@ -262,11 +264,11 @@ func (s *Server) check() {
 // tellErrors logs that some objects cannot be read or written: at once the first time, then every errorsEvery.
 func (s *Server) tellErrors(c *Counters) {
 	now := s.part.Director().Now()
-	if c.Errors == s.errors || now.Sub(s.told) < errorsEvery {
+	if c.Errors == s.errors || !s.told.Allow(now, errorsEvery) {
 		return
 	}
 	s.cfg.Log.Error("database: some objects cannot be read or written; others can", "times", c.Errors-s.errors, "err", c.LastError)
-	s.errors, s.told = c.Errors, now
+	s.errors = c.Errors
 }
 
 // take gives the State the messages from the director. A server that is ending refuses requests as the director does when nobody has the
@@ -364,13 +366,7 @@ func (s *Server) step(m wire.Message) {
 // backoff returns how long to wait before reading the schema record: nothing the first time, then ever longer, with jitter, so
 // that many processes do not come at once.
 func (s *Server) backoff() time.Duration {
-	if s.failures == 0 {
-		return 0
-	}
-	d := s.cfg.MaxBackoff
-	if n := s.failures - 1; n < 16 {
-		d = min(d, s.cfg.FirstBackoff<<n)
-	}
+	d := backoff.Doubling{First: s.cfg.FirstBackoff, Max: s.cfg.MaxBackoff}.After(s.failures)
 	return d/2 + rand.N(d/2+1)
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/sys/backoff"
 )
 
 // program is a program of the game that runs in the world: see [World.Start]. It takes turns with the goroutine that drives the
@@ -133,7 +134,8 @@ const lockPatience = time.Second
 // may need the world to go on.
 func (w *World) await(p *program) bool {
 	busy := time.Now()
-	for pause := time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {
+	pauses := backoff.Doubling{First: time.Millisecond, Max: 50 * time.Millisecond}
+	for pause := pauses.First; ; pause = pauses.Next(pause) {
 		select {
 		case <-p.back:
 			p.away = false

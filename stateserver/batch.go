@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/sys/agenda"
+	"github.com/otpd/otpd/internal/sys/backoff"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -43,7 +44,8 @@ type retry struct {
 
 // backOff doubles the delay before the next attempt, up to a second.
 func (rs *rows) backOff(r *retry) {
-	r.delay = min(max(2*r.delay, int64(rs.cfg.WriteInterval)), int64(time.Second))
+	delays := backoff.Doubling{First: rs.cfg.WriteInterval, Max: time.Second}
+	r.delay = int64(delays.Next(time.Duration(r.delay)))
 	r.at = rs.now + r.delay
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/sys/backoff"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -326,14 +327,7 @@ func (w *Worker) prolongOne(ctx context.Context, t *run) {
 // pause returns how long to wait after an attempt. The pause begins at Backoff and doubles with each attempt up to Longest.
 // Half of it is random, so that jobs that failed together do not come back together.
 func (p Policy) pause(attempt int, chance float64) time.Duration {
-	d := p.Backoff
-	for range attempt - 1 {
-		if d >= p.Longest/2 {
-			d = p.Longest
-			break
-		}
-		d *= 2
-	}
+	d := backoff.Doubling{First: p.Backoff, Max: p.Longest}.After(max(attempt, 1))
 	return d/2 + time.Duration(chance*float64(d/2))
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/sys/backoff"
 	"github.com/otpd/otpd/internal/sys/sleep"
 	"github.com/otpd/otpd/wire"
 )
@@ -382,7 +383,7 @@ func attempts(ctx context.Context, f func() error) error {
 
 // attemptsWhile calls f until it does not fail with errAgain, or until more returns false for the number of calls.
 func attemptsWhile(ctx context.Context, more func(n int) bool, f func() error) error {
-	pause := firstPause
+	pauses := backoff.Doubling{First: firstPause, Max: maxPause}
 	for n := 1; ; n++ {
 		err := f()
 		if !errors.Is(err, errAgain) {
@@ -391,10 +392,9 @@ func attemptsWhile(ctx context.Context, more func(n int) bool, f func() error) e
 		if !more(n) {
 			return fmt.Errorf("%w: after %d attempts: %w", database.ErrUnavailable, n, err)
 		}
-		if !sleep.For(ctx, pause) {
+		if !sleep.For(ctx, pauses.After(n)) {
 			return fmt.Errorf("%w: %w: %w", database.ErrUnavailable, ctx.Err(), err)
 		}
-		pause = min(2*pause, maxPause)
 	}
 }
 

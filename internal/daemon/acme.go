@@ -23,7 +23,9 @@ import (
 	"golang.org/x/crypto/acme/autocert"
 	"golang.org/x/net/idna"
 
+	"github.com/otpd/otpd/internal/sys/backoff"
 	"github.com/otpd/otpd/internal/sys/sleep"
+	"github.com/otpd/otpd/internal/sys/throttle"
 )
 
 // acmeFolder, in the data directory, has the account's key and the certificates.
@@ -100,7 +102,7 @@ func (d *Daemon) followACME(ctx context.Context) error {
 		if err := d.lookACME(ctx); err == nil {
 			retry, failed = lookEvery, d.acme.trouble.failed
 		} else if ctx.Err() == nil {
-			retry = min(2*retry, acmeRetryMost)
+			retry = backoff.Doubling{First: lookEvery, Max: acmeRetryMost}.Next(retry)
 			pause = retry
 			d.log.Error("no certificate: check that the domain's DNS points here, and that its TCP port 443 leads to listen",
 				"domain", d.cfg.Domain, "listen", d.cfg.Listen, "retry in", pause, "err", err)
@@ -144,7 +146,7 @@ type acmeTrouble struct {
 	problem string    // the last one since a certificate has come
 	until   time.Time // the end of the certificate if its renewal is overdue, else zero
 	since   time.Time // when that was noticed
-	logged  time.Time // when it was last logged
+	logged  throttle.Limiter
 }
 
 const (
@@ -239,14 +241,11 @@ func (t *acmeTrouble) check(now time.Time, leaf *x509.Certificate) {
 	overdue := leaf.NotAfter.Sub(now) < min(leaf.NotAfter.Sub(leaf.NotBefore), 90*24*time.Hour)/4
 	t.mu.Lock()
 	if !overdue {
-		t.until, t.logged = time.Time{}, time.Time{}
+		t.until, t.logged = time.Time{}, throttle.Limiter{}
 	} else if t.until.IsZero() {
 		t.until, t.since = leaf.NotAfter, now
 	}
-	due := overdue && (t.problem != "" || now.Sub(t.since) >= acmeRenewTime) && now.Sub(t.logged) >= 24*time.Hour
-	if due {
-		t.logged = now
-	}
+	due := overdue && (t.problem != "" || now.Sub(t.since) >= acmeRenewTime) && t.logged.Allow(now, 24*time.Hour)
 	t.mu.Unlock()
 	if due {
 		t.log.Error("the certificate is not being renewed: check that the domain's DNS points here, and that its TCP port 443 leads to listen",

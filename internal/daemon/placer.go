@@ -14,6 +14,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon/placement"
+	"github.com/otpd/otpd/internal/sys/throttle"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
 )
@@ -38,11 +39,11 @@ type placer struct {
 	part     *messagedirector.Participant
 	works    sync.WaitGroup
 	cancels  []context.CancelFunc // by shard: of the last Protect or Yield
-	trouble  map[string]time.Time // when each was last logged
-	delays   []delay              // by shard
-	doubts   bool                 // doubtChannel is subscribed
-	distance int                  // that the other daemons were told
-	copies   []int                // the shards whose copyChannel is subscribed
+	trouble  throttle.Limiter
+	delays   []delay // by shard
+	doubts   bool    // doubtChannel is subscribed
+	distance int     // that the other daemons were told
+	copies   []int   // the shards whose copyChannel is subscribed
 }
 
 const (
@@ -56,7 +57,7 @@ func newPlacer(c *cluster) *placer {
 	d := c.d
 	p := &placer{
 		c: c, shards: do.Shards(c.partitions, d.cfg.Shards), inputs: make(chan placement.Input), ended: make(chan struct{}),
-		part: d.director.Join("cluster"), trouble: map[string]time.Time{},
+		part: d.director.Join("cluster"),
 	}
 	p.pairs, p.cancels = make([]pair, len(p.shards)), make([]context.CancelFunc, len(p.shards))
 	p.delays = make([]delay, len(p.shards))
@@ -184,8 +185,7 @@ func (p *placer) carryOut(ctx context.Context, o placement.Output) {
 	case placement.Abdicate:
 		p.c.abdicated.Store(o.Term)
 	case placement.Trouble:
-		if time.Since(p.trouble[o.What]) >= sayAgain {
-			p.trouble[o.What] = time.Now()
+		if p.trouble.AllowAbout(o.What, time.Now(), sayAgain) {
 			p.c.d.log.Warn("cluster: "+o.What, "err", p.c.names.inError(o.Err))
 		}
 	}

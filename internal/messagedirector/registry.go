@@ -13,6 +13,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/messagedirector/registry"
+	"github.com/otpd/otpd/internal/sys/backoff"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -82,7 +83,8 @@ func (r *registrar) send(ctx context.Context, q registry.Request) (a registry.An
 
 // open waits until there is a registry, or until this daemon has won the election to begin one.
 func (n *Node) open(ctx context.Context) (election uint64, err error) {
-	for wait := time.Millisecond; ; wait = min(2*wait, reconnectWait) {
+	pauses := backoff.Doubling{First: time.Millisecond, Max: reconnectWait}
+	for wait := pauses.First; ; wait = pauses.Next(wait) {
 		if err := n.registry.probe(ctx); err == nil || errors.Is(err, ErrProtocol) {
 			return 0, err
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/sys/throttle"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -95,8 +96,11 @@ const (
 )
 
 type overload struct {
-	until, nextWarning int64
-	oldest             int64 // since when the first handler in the queue of writes has waited, as of the last sweep; 0: there is none
+	warned throttle.Limiter
+
+	until int64
+	// oldest is since when the first handler in the queue of writes has waited, as of the last sweep; 0: there is none.
+	oldest int64
 }
 
 var errShed = &wire.Error{Code: wire.CodeOverload, Text: "too many calls wait for earlier changes of the same objects"}
@@ -109,8 +113,8 @@ func (s *State) sheds(waited int64, expired bool, cause string) bool {
 	if !(expired && waited >= maxStuck || s.now < o.until && waited >= shedAfter) {
 		return false
 	}
-	if o.until = s.now + overloadFor; s.now >= o.nextWarning && s.Config.Advise != nil {
-		o.nextWarning = s.now + warnStuckEvery
+	o.until = s.now + overloadFor
+	if s.Config.Advise != nil && o.warned.Allow(time.Unix(0, s.now), warnStuckEvery) {
 		s.Config.Advise("the game is overloaded, and refuses calls that would have to wait: " + cause)
 	}
 	return true

@@ -114,14 +114,12 @@ func (a *Handler) warnOfDropped() {
 		"nobody is near its own. Send what must arrive by a message (do.Message)", a.handlerName()))
 }
 
-// warnAgain is the least time between two equal warnings of warnSeldom, in nanoseconds.
-const warnAgain = int64(10 * time.Minute)
+// warnAgain is the least time between two equal warnings of warnSeldom.
+const warnAgain = 10 * time.Minute
 
 // warnSeldom passes on advice, also outside of dev mode. The text must not name an object.
 func (s *State) warnSeldom(text string) {
-	if s.Config.Advise == nil || s.now < s.warned[text] {
-		return
+	if s.Config.Advise != nil && s.warned.AllowAbout(text, time.Unix(0, s.now), warnAgain) {
+		s.Config.Advise(text)
 	}
-	s.warned[text] = s.now + warnAgain
-	s.Config.Advise(text)
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/sys/throttle"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -27,8 +28,8 @@ type heldZones struct {
 
 // walkers counts the zones that are awake only for the walkers of one class.
 type walkers struct {
-	zones       int
-	nextWarning int64
+	zones  int
+	warned throttle.Limiter
 }
 
 const (
@@ -36,7 +37,7 @@ const (
 	// own limit, so that animals which roam cannot stop a caravan.
 	MaxWalkerZones = 256
 
-	warnOfWalkersEvery = int64(10 * time.Minute)
+	warnOfWalkersEvery = 10 * time.Minute
 )
 
 func newHeldZones() heldZones {
@@ -206,8 +207,7 @@ func (s *State) admitWalker(need *asleepError) wire.WakeReasons {
 		return wire.ForWalker
 	}
 
-	if s.now >= w.nextWarning && s.Config.Advise != nil {
-		w.nextWarning = s.now + warnOfWalkersEvery
+	if s.Config.Advise != nil && w.warned.Allow(time.Unix(0, s.now), warnOfWalkersEvery) {
 		s.Config.Advise(fmt.Sprintf("persistent objects of the class %s walk where nobody is, and would keep more "+
 			"than %d zones of %s awake, so some stop at a border: give those that must arrive a field with the "+
 			"keyword awake, and let the others stand still unless repo.Awake is true",

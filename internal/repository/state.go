@@ -11,6 +11,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/messagekind"
+	"github.com/otpd/otpd/internal/sys/throttle"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -116,7 +117,7 @@ type State struct {
 	overload       overload
 	retryLog       retryLog
 	advised        map[string]bool
-	warned         map[string]int64 // until when warnSeldom does not repeat a text
+	warned         throttle.Limiter // of warnSeldom, by text
 
 	// What was sent.
 	Requests   requests
@@ -169,7 +170,6 @@ func (s *State) Setup(cfg Config, p port) {
 	s.places, s.found = make(places), make(map[reflect.Type][]*Object)
 	s.listings, s.advised = make(map[listing]bool), make(map[string]bool)
 	s.spills = make(spills)
-	s.warned = make(map[string]int64)
 	s.parked = make(parkedHandlers)
 	s.zoneClasses.spawned = make(map[string]bool)
 	s.transits = make(index[do.ID])

@@ -11,6 +11,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/sys/throttle"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -30,7 +31,7 @@ var errTickWaits = fmt.Errorf("%w: a tick cannot wait; start work that waits wit
 const (
 	lateFor     = int64(3 * time.Second)  // lateness is reported when it has lasted so long
 	lateEnds    = int64(time.Second)      // it has ended when ticks were on time for so long
-	lateAgain   = int64(time.Minute)      // the least time between two reports of it
+	lateAgain   = time.Minute             // the least time between two reports of it
 	reportAgain = int64(10 * time.Second) // the least time between two reports of refusals in one class
 )
 
@@ -50,7 +51,8 @@ type ticker struct {
 	skims  bool  // it does not look at the fields that it may not change
 	takes  bool  // it has asked for inputs
 
-	lateSince, lateLast, lateReported int64 // 0: never
+	lateSince, lateLast int64 // 0: never
+	lateReported        throttle.Limiter
 
 	reported map[refusalKind]*refusals
 }
@@ -127,10 +129,9 @@ func (t *ticker) late(dt time.Duration) {
 	if t.lateLast = now; t.lateSince == 0 {
 		t.lateSince = now
 	}
-	if now-t.lateSince < lateFor || t.lateReported != 0 && now-t.lateReported < lateAgain {
+	if now-t.lateSince < lateFor || !t.lateReported.Allow(time.Unix(0, now), lateAgain) {
 		return
 	}
-	t.lateReported = now
 	t.s.Report(&HandlerError{Handler: t.name, Tick: true, Err: fmt.Errorf(
 		"%w since %s: the last one took the place of %d with a period of %s; do less in ticks and handlers, or choose a longer period",
 		ErrLate, time.Duration(now-t.lateSince).Round(time.Second), int64(dt)/t.period, time.Duration(t.period))})

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/sys/throttle"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -24,16 +25,16 @@ const (
 	// maxStuck is how long it may be unanswered before all handlers give way, also those that cannot run again, in nanoseconds.
 	maxStuck = int64(5 * time.Second)
 
-	warnStuckEvery = int64(time.Minute)
+	warnStuckEvery = time.Minute
 	// dropEvery limits how often handlers run again because an expired call before them is dropped, in nanoseconds.
 	dropEvery = int64(time.Second)
 )
 
 // sweeper is the state of the sweeps of the queue.
 type sweeper struct {
-	timer       *Timer // of the next one; nil: the queue was empty
-	nextWarning int64
-	nextDrop    int64
+	timer    *Timer // of the next one; nil: the queue was empty
+	warned   throttle.Limiter
+	nextDrop int64
 
 	// Of the answered writes, the one that left last: see locked.
 	answeredLeft int64
@@ -244,10 +245,13 @@ func (ws *writes) loosen(w *Write) {
 
 // warnOfStuck says what the queue has long been waiting for.
 func (ws *writes) warnOfStuck(w *Write) {
-	if ws.age(w) < maxStuck || ws.s.now < ws.sweeper.nextWarning || ws.s.Config.Advise == nil {
+	if ws.age(w) < maxStuck || ws.s.Config.Advise == nil {
 		return
 	}
-	ws.sweeper.nextWarning = ws.s.now + warnStuckEvery
+	if !ws.sweeper.warned.Allow(time.Unix(0, ws.s.now), warnStuckEvery) {
+		return
+	}
+
 	what, whom := w.describe(), "its state server"
 	if w.by != nil {
 		what = w.by.name()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/sys/backoff"
 )
 
 // Role is a role of a game, as a daemon sees it.
@@ -78,7 +79,7 @@ func (s *Spreader) rest(now time.Duration, role roleAt) {
 	}
 	maps.DeleteFunc(s.rests, func(_ roleAt, r rest) bool { return now >= r.until+maxRest })
 
-	length := min(max(2*s.rests[role].length, minRest), maxRest)
+	length := backoff.Doubling{First: minRest, Max: maxRest}.Next(s.rests[role].length)
 	s.rests[role] = rest{until: now + length, length: length}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/sys/backoff"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -142,7 +143,7 @@ func (c *Core) watch(s *shard, passed time.Duration) {
 	maps.DeleteFunc(c.bans, func(_ do.ID, b ban) bool { return c.now >= b.until+mostBan })
 	b := c.bans[s.peer]
 	if c.now >= b.until { // else another shard has found it out
-		b.length = min(max(2*b.length, leastBan), mostBan)
+		b.length = backoff.Doubling{First: leastBan, Max: mostBan}.Next(b.length)
 		b.until, b.why = c.now+b.length, fmt.Errorf("daemon %s was %w, and is left out for %v: check its load and its network", s.peer, ErrSlow, b.length)
 		c.bans[s.peer] = b
 		c.end.extend(c.now)

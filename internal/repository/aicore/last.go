@@ -12,6 +12,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/sys/backoff"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -276,7 +277,7 @@ func (x *lastWrites) sendNext(w *objectWrites) {
 func (x *lastWrites) answered(w *objectWrites, row uint32, err error) {
 	x.endRequest(w)
 	if mayPass(err) {
-		w.pause = min(max(2*w.pause, firstLastPause), maxLastPause)
+		w.pause = backoff.Doubling{First: firstLastPause, Max: maxLastPause}.Next(w.pause)
 		w.timer = x.a.Timers.After(w.pause, func() {
 			w.timer = nil
 			x.sendNext(w)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/sys/backoff"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -207,8 +208,8 @@ func (a *AI) Restore() {
 
 // The pauses between two runs of Restore of which the first failed.
 const (
-	mendFirst = int64(200 * time.Millisecond)
-	mendMost  = int64(5 * time.Second)
+	mendFirst = 200 * time.Millisecond
+	mendMost  = 5 * time.Second
 )
 
 // RestoreName is the Handler in the HandlerError of AIConfig.Restore, which is repeated.
@@ -228,9 +229,9 @@ func (m *restorer) begin(a *AI) {
 			return
 		}
 		a.Report(&repository.HandlerError{Handler: RestoreName, Err: err})
-		wait := min(mendFirst<<min(m.retries, 10), mendMost)
 		m.retries++
-		m.need, m.doubts, m.after = m.need || lost, true, a.Now()+wait
+		wait := backoff.Doubling{First: mendFirst, Max: mendMost}.After(m.retries)
+		m.need, m.doubts, m.after = m.need || lost, true, a.Now()+int64(wait)
 		a.Timers.Add(m.after, 0, func() {}) // makes the loop call begin again
 	}})
 	a.Scheduler.Drain()

@@ -84,7 +84,7 @@ func TestRejoin(t *testing.T) {
 	x.step(&wire.Failed{Context: get[b.ID()].Context, DO: b.ID(), Code: wire.CodeNoObject})
 	require.Equal(t, []string{"hp 4 -> 7", "delete Goofy"}, x.Heard())
 	require.Equal(t, []int{2}, restored, "Flippy and the UberDOG")
-	x.tick(mendFirst - 1)
+	x.tick(int64(mendFirst) - 1)
 	require.Len(t, restored, 1)
 	fail = nil
 	x.tick(1)

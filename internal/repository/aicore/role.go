@@ -13,6 +13,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/sys/backoff"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -98,7 +99,7 @@ func (r *role) ask(to do.Channel, question func(context uint32) wire.Body) {
 	var again func()
 	again = func() {
 		if r.taken { // the answer may be large, and asking again makes it later
-			r.pause = min(2*r.pause, time.Minute)
+			r.pause = backoff.Doubling{First: roleAgain, Max: time.Minute}.Next(r.pause)
 		}
 		if r.wake == nil || a.failure != nil {
 			r.ask(to, question)

@@ -10,6 +10,8 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/stored/messagerow"
+	"github.com/otpd/otpd/internal/sys/backoff"
+	"github.com/otpd/otpd/internal/sys/throttle"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -53,7 +55,7 @@ func (e *UndeliveredError) Error() string {
 
 // failures is what the courier remembers about messages that could not be delivered.
 type failures struct {
-	reported  map[string]int64 // when a kind in a state was last reported
+	reported  throttle.Limiter // by kind and state
 	revived   bool             // this process has given the failed messages another attempt
 	reviewing bool
 	nextCount int64
@@ -61,22 +63,16 @@ type failures struct {
 
 // mayReport reports whether it is time for another report on a subject, and counts one if so.
 func (f *failures) mayReport(now int64, subject string) bool {
-	if last, ok := f.reported[subject]; ok && now-last < int64(reportEvery) {
-		return false
-	}
-	if f.reported == nil {
-		f.reported = make(map[string]int64)
-	}
-	f.reported[subject] = now
-	return true
+	return f.reported.AllowAbout(subject, time.Unix(0, now), reportEvery)
 }
 
 // postpone records a failed attempt, after which the message no longer stands before the others of its target.
 func (c *Courier) postpone(ctx context.Context, m *messagerow.Row, state messagerow.State, cause error) error {
-	pause := min(firstRetry<<min(m.Tries, 20), longestRetry)
+	pauses := backoff.Doubling{First: firstRetry, Max: longestRetry}
 	if state == messagerow.Gone {
-		pause = min(firstRetry<<min(m.Tries, 20), longestRetryIfGone)
+		pauses.Max = longestRetryIfGone
 	}
+	pause := pauses.After(int(m.Tries) + 1)
 	next := time.Unix(0, c.repo.Now()).Add(pause)
 
 	why := cause.Error()

@@ -11,6 +11,7 @@ import (
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/stored/messagerow"
+	"github.com/otpd/otpd/internal/sys/backoff"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -93,6 +94,7 @@ func (v *visit) start() {
 
 // run delivers one page of messages. If there are more, the target queues again, so that others get their turn.
 func (v *visit) run(ctx context.Context) error {
+	pauses := backoff.Doubling{First: conflictPause, Max: conflictPause << maxConflicts}
 	for v.c.works() {
 		v.again = false
 		err := v.deliverPage(ctx)
@@ -101,7 +103,7 @@ func (v *visit) run(ctx context.Context) error {
 		}
 
 		v.forward = true
-		if err := v.c.repo.Sleep(ctx, conflictPause<<min(v.conflicts, maxConflicts)); err != nil {
+		if err := v.c.repo.Sleep(ctx, pauses.After(v.conflicts+1)); err != nil {
 			return err
 		}
 		v.conflicts++

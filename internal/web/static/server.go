@@ -12,8 +12,10 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"sync/atomic"
+	"sync"
 	"time"
+
+	"github.com/otpd/otpd/internal/sys/throttle"
 )
 
 const (
@@ -39,7 +41,9 @@ type Server struct {
 	cache     *cache
 	downloads chan struct{} // has an element for each large answer that is being sent
 
-	warned atomic.Int64 // the minute of the last warning
+	mu sync.Mutex
+	// Guarded by mu.
+	warned throttle.Limiter
 }
 
 // New returns a Server for files, which may change while it runs.
@@ -173,8 +177,11 @@ func (s *Server) send(w http.ResponseWriter, r *http.Request, v variant) error {
 
 // warn logs at most once a minute, because visitors decide how often it is called.
 func (s *Server) warn(message string, attrs ...any) {
-	minute := time.Now().Unix() / 60
-	if last := s.warned.Swap(minute); last != minute {
+	s.mu.Lock()
+	allowed := s.warned.Allow(time.Now(), time.Minute)
+	s.mu.Unlock()
+
+	if allowed {
 		s.log.Warn(message, attrs...)
 	}
 }

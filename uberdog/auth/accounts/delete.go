@@ -178,7 +178,7 @@ func (u *AuthUD) evict(ctx context.Context, set *belongings.Set) error {
 
 // awaitSweep waits until the rows inside of some deleted objects are gone, too.
 func (u *AuthUD) awaitSweep(ctx context.Context, deleted []*belongings.Row) error {
-	for pause := firstLook; ; pause = min(2*pause, lastLook) {
+	for pause := firstLook; ; pause = lookPauses.Next(pause) {
 		swept, err := u.world(ctx).Swept(deleted)
 		if err != nil || swept {
 			return err

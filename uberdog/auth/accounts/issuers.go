@@ -3,6 +3,8 @@ package accounts
 import (
 	"log/slog"
 	"time"
+
+	"github.com/otpd/otpd/internal/sys/throttle"
 )
 
 const (
@@ -24,7 +26,7 @@ type issuerQueues struct {
 // issuerQueue is where the tickets of an issuer wait.
 type issuerQueue struct {
 	work   *workQueue
-	warned time.Time // of a refused ticket
+	warned throttle.Limiter // of a refused ticket
 }
 
 func newIssuerQueues(a Authenticator, newQueue func() *workQueue) *issuerQueues {
@@ -54,10 +56,8 @@ func (q *issuerQueues) learn(issuer string) {
 // noteRefusal returns the level at which to log a refused ticket. A wrong setting refuses all players, so it has to
 // show. But anybody can send wrong tickets, so they must not fill the log.
 func (q *issuerQueue) noteRefusal(now time.Time) slog.Level {
-	if now.Sub(q.warned) < refusalInterval {
-		return slog.LevelDebug
+	if q.warned.Allow(now, refusalInterval) {
+		return slog.LevelWarn
 	}
-
-	q.warned = now
-	return slog.LevelWarn
+	return slog.LevelDebug
 }

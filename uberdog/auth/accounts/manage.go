@@ -159,7 +159,7 @@ func (u *AuthUD) OnDeleteAccount(ctx context.Context, id do.ID) (auth.Identity, 
 }
 
 func (u *AuthUD) awaitOffline(ctx context.Context, account do.ID) error {
-	for pause := firstLook; ; pause = min(2*pause, lastLook) {
+	for pause := firstLook; ; pause = lookPauses.Next(pause) {
 		offline, err := u.repo.Offline(ctx, account)
 		if err != nil || len(offline) > 0 {
 			return err

@@ -9,6 +9,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/sys/backoff"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
 )
@@ -57,6 +58,8 @@ const (
 	firstLook = 10 * time.Millisecond
 	lastLook  = 200 * time.Millisecond
 )
+
+var lookPauses = backoff.Doubling{First: firstLook, Max: lastLook}
 
 // orphanTime is how long the owner of an object has to be gone before a login removes the object. Until then the agent's own deletion
 // may be on its way, and would hit the object's next life; or another agent may be adopting the session.
@@ -120,7 +123,7 @@ func (s *service) acquire(ctx context.Context, session do.Channel, p ai.Place, e
 	}
 	var last tenure
 	var since time.Time
-	for pause := firstLook; ; pause = min(2*pause, lastLook) {
+	for pause := firstLook; ; pause = lookPauses.Next(pause) {
 		err := s.sessions.activate(ctx, p)
 		if !errors.Is(err, wire.CodeActive) {
 			if outcomeUnknown(err) || errors.Is(err, errNoMap) {

@@ -15,6 +15,7 @@ import (
 	"github.com/otpd/otpd/cmd/otpd/internal/conform/game"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/sys/backoff"
 	"github.com/otpd/otpd/internal/sys/sleep"
 )
 
@@ -240,7 +241,8 @@ func differs(what, got, want string) error {
 // eventually waits until a condition returns nil. It gives up at once if the client has ended unexpectedly.
 func (p *play) eventually(ctx context.Context, condition func(context.Context) error) error {
 	var last error
-	for pause := time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {
+	pauses := backoff.Doubling{First: time.Millisecond, Max: 50 * time.Millisecond}
+	for pause := pauses.First; ; pause = pauses.Next(pause) {
 		if closed := p.whyClosed(); closed != nil && !p.ended {
 			return fmt.Errorf("the client has ended: %w", closed)
 		}
