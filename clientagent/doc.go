@@ -6,6 +6,108 @@
 // connections (package internal/link), and reads and writes them. A [Pool] puts several of these behind one port,
 // as the workers of one agent.
 //
+// # Files
+//
+// The core, in the order for reading:
+//
+//	state.go           State, and the switch of its Step
+//	config.go          its settings and limits
+//	schema.go          the cluster's schema, and whether a client's fits it
+//	connection.go      a client's carrier, its waiting output, and its signs of life
+//	session.go         the beginning and the end of a session
+//	hooks.go           the game's decision on who may come in
+//	clusterorders.go   what AIs order for a session: its state, grants and channels
+//
+// What clients send:
+//
+//	clientframes.go    decoding, the limits of rates, and the switch over all frames
+//	permissions.go     who may set or call which field
+//	clientsets.go      sets, latest values and inputs
+//	inputroutes.go     inputs that go straight to the AI
+//	calls.go           calls by and to clients
+//	requests.go        what a client waits for, and its answer
+//
+// Which zones a session sees:
+//
+//	interests.go       opening and closing an interest
+//	interestpolicy.go  which zones a client may open or enter
+//	openings.go        loading the objects of a zone
+//	zones.go           the rules that parents declare for their zones
+//	follow.go          interests that follow an avatar
+//	watch.go           objects on a watch list, wherever they are
+//	molecular.go       parties and zone rules that arrive inside of a molecular field
+//
+// Which objects it knows:
+//
+//	objects.go         the agent's record of an object, and its alias
+//	knownobjects.go    an object as one client knows it
+//	views.go           places, and the viewers of each object
+//	objectmoves.go     objects that enter, move and leave
+//	owner.go           owned objects, and their deletion with the session
+//	audience.go        who gets which fields
+//	linklost.go        repairs after a State has died, and what its standby repeats
+//
+// Secrets:
+//
+//	hidden.go          who may see a hidden object
+//	ancestors.go       objects below a hidden one
+//	watched.go         fields that only those see who have opened the object
+//	heldevents.go      events that wait for the entry of a revealed object
+//	fog.go             the latest values of hidden objects
+//	fogsmall.go        the same as differences
+//
+// Output:
+//
+//	output.go          Flush, which hands each connection its bytes
+//	backlog.go         clients that do not keep up
+//	patches.go         maps and lists as patches
+//	latest.go          the newest value of each latest field
+//	steps.go           latest values that come straight from an AI
+//	serials.go         keeping a client's serials from wrapping unnoticed
+//	lastvalues.go      the last position of a deleted object
+//	feed.go            the latest values of one place, for all who watch it
+//	small.go           a feed's values as differences
+//	encodings.go       encoded feeds that sessions share
+//
+// Sending less:
+//
+//	ration.go          putting off a feed, for distance or a budget
+//	detail.go          how far a place is from the player
+//	gauge.go           the budget of a slow link
+//	waitlist.go        the feeds that were put off, by urgency
+//
+// Sessions that outlive their connection or their agent:
+//
+//	return.go          a client that reconnects
+//	will.go            the adoption of a dead agent's sessions
+//	drain.go           an agent that lets nobody in
+//	moving.go          moving sessions to another agent
+//	invite.go          which sessions follow their avatar to another daemon
+//	handover.go        their move, which loses no event
+//	recorder.go        what the old agent records meanwhile
+//	gap.go             how the next agent adds that to the stream
+//
+// For operators:
+//
+//	restrictions.go    mutes and maintenance
+//	inspect.go         who is online
+//	lastlogins.go      when each account has last logged in
+//	sight.go           what a session sees
+//	explain.go         why it sees an object or not
+//	explainhidden.go   the same for secrets
+//	rationinfo.go      what it gets less often
+//
+// The shell:
+//
+//	agent.go           Agent, the goroutine that owns a State
+//	peer.go            reading and writing one connection
+//	pace.go            when to flush
+//	beat.go            when to read all clients at once
+//	reading.go         that reading
+//	pool.go            Pool, several workers behind one port
+//	worker.go          which worker has a session
+//	poolstats.go       the sums of their counters
+//
 // # Connections and sessions
 //
 // A connection moves frames and bytes, limits their rates, and notices when the client is silent or does not read. A
@@ -19,6 +121,7 @@
 // Operators can mute a player, and let only staff play: see restrictions.go.
 //
 // In a cluster a session outlives its agent: see will.go. It moves to an agent that its client can reach: see return.go.
+// It also follows its avatar to the daemon that runs the avatar's AI: see invite.go and handover.go.
 //
 // # Views
 //

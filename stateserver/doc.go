@@ -41,10 +41,102 @@
 // them in. They are how a world is kept while its daemon is down (restore.go), and what a standby gets: log.go makes the records and
 // holds the outputs, logreader.go takes them in, and loose.go has the exception for latest fields. standby.go has their shells.
 //
-// # Where to read
+// # Files
 //
-// testdata/ tells one story per file. state.go has the State and its switch; object.go how an object lies in memory;
-// place.go which objects are where. The State is composed of parts that own their fields: remotes.go, waits.go, moves.go, rows.go, requests.go,
-// inactive.go, bundle.go, calls.go, autodelete.go, coordinator.go and participant.go begin with what each part knows. observer.go is how operators look in. Each other file has one concern. run.go is
-// the goroutine around it.
+// testdata/ tells one story per file. The State is composed of parts that own their fields, and the file of each part
+// begins with what it knows.
+//
+// The core, in the order for reading:
+//
+//	state.go        State, and the switch of its Step
+//	config.go       its settings, and what all parts share
+//	object.go       how an object lies in memory
+//	place.go        which objects are where
+//	waits.go        messages that cannot be handled yet
+//	schema.go       classes, and waiting for a newer schema
+//	revive.go       fields that have come back into the schema
+//
+// The life of an object:
+//
+//	create.go       creation, and why a parent refuses a child
+//	fields.go       sets, and their updates
+//	calls.go        calls, and sets that an AI reviews
+//	query.go        questions about objects and zones
+//	delete.go       deletion, with everything below the object
+//	autodelete.go   instances that go when their last player has left
+//	departures.go   avatars that wait for OnBeforeLeave
+//
+// Parents and children:
+//
+//	moves.go        whether an object may get another parent
+//	probe.go        the search for a cycle, across States
+//	remotes.go      parents and children in different States
+//	resync.go       what they compare when a partition has a new owner
+//
+// Ticks and inputs:
+//
+//	seteach.go      the sets of a whole tick, and the end of an owner's inputs
+//	serials.go      the serial of an object's latest fields
+//	loans.go        lending a field to its AI, whose steps then bypass the State
+//	reports.go      what the AI reports during a loan
+//
+// Secrets:
+//
+//	hidden.go       hiding an object first, and showing it again
+//	listeners.go    the events of an object that was just revealed
+//
+// Who runs an object:
+//
+//	ai.go           its AI and its owner
+//	roles.go        the process of each role, and its mailbox between two processes
+//	backlog.go      sending an AI its objects page by page
+//	pools.go        choosing the process of a pool for an instance
+//	passing.go      giving the objects of a process that has ended to its heir
+//
+// Transactions:
+//
+//	bundle.go       the changes of one handler, applied together
+//	expect.go       what a deletion expects of its objects
+//	unique.go       unique values, which the database has to accept first
+//	coordinator.go  leading a two-phase commit
+//	participant.go  taking part in one
+//	indoubt.go      finding a decision that has not arrived
+//
+// Rows:
+//
+//	rows.go         what is known of each row, and who waits for it
+//	batch.go        writing all dirty rows at once
+//	postponed.go    fields with save=, which are written later
+//	requests.go     other requests to the database
+//	inactive.go     stored objects that are not in memory, and their activation
+//	causes.go       who has asked for a change, for the ledger
+//	notes.go        the changes that a dirty row keeps for the ledger
+//
+// Persistent objects, and zones that sleep:
+//
+//	persistent.go   rows that know their location
+//	paging.go       leading a zone through waking and falling asleep
+//	zonereads.go    each State's part in that
+//	reasons.go      why a zone is awake
+//	awake.go        rows that keep their zone awake
+//	capacity.go     the limit of things in a zone
+//	grids.go        keeping the geometry of a grid that has stored cells
+//	resets.go       resetting a sleeping zone
+//	sweep.go        the rows that go with a deleted parent
+//
+// Restarts and standbys:
+//
+//	images.go       making images, and noting what changes
+//	imagetake.go    taking them in
+//	restore.go      a world that comes back from its images
+//	log.go          the records for a standby, and the outputs that wait for it
+//	logreader.go    the core of a standby
+//	loose.go        latest fields, which are logged more cheaply
+//
+// The shell:
+//
+//	run.go          Server, the goroutine that owns a State
+//	standby.go      Standby, which follows a Server and can take its place
+//	observer.go     how operators look in
+//	deprecated.go   names that only released programs use
 package stateserver
