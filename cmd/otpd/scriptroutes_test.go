@@ -10,7 +10,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/otpd/otpd/internal/admin"
+	"github.com/otpd/otpd/internal/admin/subjects"
 	"github.com/otpd/otpd/internal/operator/api"
 )
 
@@ -40,7 +40,7 @@ func everyRoute(ts *testscript.TestScript, neg bool, args []string) {
 	_, answer = ask("GET", "/history", nil)
 	ts.Check(json.Unmarshal(answer, &history))
 	query := "?" + url.Values{"object": {args[1]}, "player": {args[2]}}.Encode()
-	for _, subject := range admin.Subjects() {
+	for _, subject := range subjects.Table() {
 		for _, route := range subject.Routes {
 			ids := args[1:2]
 			if route.Method != "GET" {

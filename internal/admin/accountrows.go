@@ -20,30 +20,31 @@ import (
 
 // Accounts are read from their rows, so that operators can find players while no AI runs.
 
-// account is a row of the class Account.
-type account struct {
+// Account is a row of the class Account.
+type Account struct {
 	api.Account
-	id     do.ID
-	key    string   // the column Name
-	row    uint64   // its version
-	column []string // Roles as it is stored, with the ban
+	DoID        do.ID    `json:"-"`
+	Key         string   `json:"-"` // the column Name
+	Version     uint64   `json:"-"` // its version
+	StoredRoles []string `json:"-"` // Roles as it is stored, with the ban
 }
 
-// accountClass returns the class auth.Account of the cluster's schema.
-func (s *Server) accountClass(ctx context.Context) (*do.Class, error) {
+// AccountClass returns the class auth.Account of the cluster's schema.
+func (s *Server) AccountClass(ctx context.Context) (*do.Class, error) {
 	schema, err := s.Schema(ctx)
 	if err != nil {
 		return nil, err
 	}
 	class := schema.Class("Account")
-	if class == nil || class.FieldByName("Name") == nil || class.FieldByName("Roles") == nil || authClass(schema) == nil {
+	if class == nil || class.FieldByName("Name") == nil || class.FieldByName("Roles") == nil ||
+		AuthClass(schema) == nil {
 		return nil, Errorf(http.StatusNotImplemented, "the game has no accounts: it does not register package uberdog/auth. Name players by the id of their session")
 	}
 	return class, nil
 }
 
-// authClass returns the class of the Auth UberDOG, or nil.
-func authClass(schema *do.Schema) *do.Class {
+// AuthClass returns the class of the Auth UberDOG, or nil.
+func AuthClass(schema *do.Schema) *do.Class {
 	for _, b := range schema.UberDOGs() {
 		if b.ID == auth.ID() {
 			return schema.Class(b.Class)
@@ -52,15 +53,15 @@ func authClass(schema *do.Schema) *do.Class {
 	return nil
 }
 
-// loadRow reads a stored object through the database role.
-func (s *Server) loadRow(ctx context.Context, id do.ID) (*wire.DBObject, *do.Class, error) {
+// LoadRow reads a stored object through the database role.
+func (s *Server) LoadRow(ctx context.Context, id do.ID) (*wire.DBObject, *do.Class, error) {
 	schema, err := s.Schema(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
 	answer, err := s.Bus.Ask(ctx, do.Control(do.RoleDatabase), func(c uint32) wire.Body { return &wire.DBGet{Context: c, DO: id} })
 	if err != nil {
-		return nil, nil, unquoted(err)
+		return nil, nil, Unquoted(err)
 	}
 	row, ok := answer.(*wire.DBObject)
 	if !ok || schema.ByNumber(row.Class) == nil {
@@ -82,11 +83,15 @@ func column[T any](class *do.Class, row *wire.DBObject, name string) (v T) {
 	return v
 }
 
-func accountOf(class *do.Class, row *wire.DBObject, now time.Time) account {
-	a := account{id: row.DO, row: row.Row, key: column[string](class, row, "Name"), column: column[[]string](class, row, "Roles")}
-	roles, ban := accountrow.ReadRoles(a.column, now)
+func accountOf(class *do.Class, row *wire.DBObject, now time.Time) Account {
+	a := Account{
+		DoID: row.DO, Version: row.Row, Key: column[string](class, row, "Name"),
+		StoredRoles: column[[]string](class, row, "Roles"),
+	}
+	roles, ban := accountrow.ReadRoles(a.StoredRoles, now)
 	a.Account = api.Account{
-		ID: row.DO.String(), Name: a.key, Created: column[time.Time](class, row, "Created"), Roles: []string{}, Devices: []api.Device{},
+		ID: row.DO.String(), Name: a.Key, Created: column[time.Time](class, row, "Created"), Roles: []string{},
+		Devices:  []api.Device{},
 		Password: column[string](class, row, "Hash") != "",
 	}
 	if label := column[string](class, row, "Outside"); label != "" {
@@ -107,23 +112,26 @@ func accountOf(class *do.Class, row *wire.DBObject, now time.Time) account {
 	return a
 }
 
-func (s *Server) loadAccount(ctx context.Context, id do.ID) (account, error) {
-	want, err := s.accountClass(ctx)
+// LoadAccount reads the account with an id.
+func (s *Server) LoadAccount(ctx context.Context, id do.ID) (Account, error) {
+	want, err := s.AccountClass(ctx)
 	if err != nil {
-		return account{}, err
+		return Account{}, err
 	}
-	row, class, err := s.loadRow(ctx, id)
-	if isNotFound(err) || err == nil && class.Name() != want.Name() {
-		return account{}, Errorf(http.StatusNotFound, "no account has the id %s", id)
+	row, class, err := s.LoadRow(ctx, id)
+	if IsNotFound(err) || err == nil && class.Name() != want.Name() {
+		return Account{}, Errorf(http.StatusNotFound, "no account has the id %s", id)
 	} else if err != nil {
-		return account{}, fmt.Errorf("read account %s: %w", id, err)
+		return Account{}, fmt.Errorf("read account %s: %w", id, err)
 	}
 	return accountOf(class, row, s.Director.Now()), nil
 }
 
-// selectAccounts returns accounts whose keys have the given relation to a text, by key, beginning after a key.
-func (s *Server) selectAccounts(ctx context.Context, is wire.Comparison, key, after string, limit int) ([]account, error) {
-	class, err := s.accountClass(ctx)
+// SelectAccounts returns accounts whose keys have the given relation to a text, by key, beginning after a key.
+func (s *Server) SelectAccounts(
+	ctx context.Context, is wire.Comparison, key, after string, limit int,
+) ([]Account, error) {
+	class, err := s.AccountClass(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -138,9 +146,9 @@ func (s *Server) selectAccounts(ctx context.Context, is wire.Comparison, key, af
 		}
 	})
 	if err != nil {
-		return nil, fmt.Errorf("read accounts: %w", unquoted(err))
+		return nil, fmt.Errorf("read accounts: %w", Unquoted(err))
 	}
-	var all []account
+	var all []Account
 	if found, ok := answer.(*wire.DBFound); ok {
 		for i := range found.Objects {
 			all = append(all, accountOf(class, &found.Objects[i], s.Director.Now()))
@@ -149,13 +157,14 @@ func (s *Server) selectAccounts(ctx context.Context, is wire.Comparison, key, af
 	return all, nil
 }
 
-// findAccount finds an account by its id, by its name as a player would type it, or by ISSUER/NAME of an external login.
-func (s *Server) findAccount(ctx context.Context, text string) (account, error) {
+// FindAccount finds an account by its id, by its name as a player would type it, or by ISSUER/NAME of an external
+// login.
+func (s *Server) FindAccount(ctx context.Context, text string) (Account, error) {
 	if id, err := do.ParseID(text); err == nil && !id.IsZero() { // "none" is a name
-		return s.loadAccount(ctx, id)
+		return s.LoadAccount(ctx, id)
 	}
-	if _, err := s.accountClass(ctx); err != nil {
-		return account{}, err
+	if _, err := s.AccountClass(ctx); err != nil {
+		return Account{}, err
 	}
 	var keys []string
 	if key, ok := accountrow.Find(text); ok {
@@ -165,19 +174,19 @@ func (s *Server) findAccount(ctx context.Context, text string) (account, error) 
 		keys = append(keys, accountrow.SubjectKey(strings.Join(parts[:i], "/"), strings.Join(parts[i:], "/")))
 	}
 	for _, key := range slices.Compact(keys) {
-		linked, err := s.linkedAccount(ctx, key)
+		linked, err := s.LinkedAccount(ctx, key)
 		if err != nil {
-			return account{}, err
+			return Account{}, err
 		}
 		if !linked.IsZero() {
-			return s.loadAccount(ctx, linked)
+			return s.LoadAccount(ctx, linked)
 		}
 
-		if found, err := s.selectAccounts(ctx, wire.Equal, key, "", 1); err != nil {
-			return account{}, err
+		if found, err := s.SelectAccounts(ctx, wire.Equal, key, "", 1); err != nil {
+			return Account{}, err
 		} else if len(found) > 0 {
 			return found[0], nil
 		}
 	}
-	return account{}, Errorf(http.StatusNotFound, "no account has the name %.60q", text)
+	return Account{}, Errorf(http.StatusNotFound, "no account has the name %.60q", text)
 }

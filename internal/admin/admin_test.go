@@ -31,6 +31,12 @@ import (
 
 const testKey, testPassword = "the-key", "correct horse battery"
 
+// The tests play on the whole API, whose packages import this one. So whole_test.go sets these from outside.
+var (
+	NewWhole    func(Config) *Server
+	AllSubjects []Subject
+)
+
 // emptyServer is the API of a daemon without a world. Requests reach it without a network.
 type emptyServer struct {
 	*Server
@@ -43,9 +49,13 @@ func newEmptyServer(t *testing.T) emptyServer {
 	require.NoError(t, err)
 	director, err := messagedirector.New(messagedirector.Config{Log: log})
 	require.NoError(t, err)
-	s := New(Config{Log: log, Key: testKey, Database: db, Director: director, Patience: time.Minute, States: func() []State { return nil }, Access: Access{
+	access := Access{
 		Proxies: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/24")}, Hosts: []string{"admin.example"}, Certified: func(host string) bool { return host == "play.example" },
-	}})
+	}
+	s := NewWhole(Config{
+		Log: log, Key: testKey, Database: db, Director: director, Patience: time.Minute,
+		States: func() []State { return nil }, Access: access,
+	})
 	t.Cleanup(func() {
 		s.Close()
 		require.NoError(t, db.Close())
@@ -89,7 +99,7 @@ func TestEveryRouteNeedsItsRole(t *testing.T) {
 		s.add(string(role), role)
 		tokens[role] = s.logIn(string(role))
 	}
-	for _, subject := range Subjects() {
+	for _, subject := range AllSubjects {
 		for _, route := range subject.Routes {
 			if route.Path == "/login" {
 				continue
@@ -189,7 +199,7 @@ func TestALoginEnds(t *testing.T) {
 		s.add(name, api.RoleViewer)
 		token := s.logIn(name)
 		require.Equal(t, http.StatusOK, s.ask(token, "GET", "/me", nil).Code, name)
-		_, err := s.loggedIn(s.Background(t.Context()), digest(token), time.Now().Add(loginLife))
+		_, err := s.loggedIn(s.Background(t.Context()), Digest(token), time.Now().Add(loginLife))
 		require.ErrorContains(t, err, "this login has ended")
 		end(name, token)
 		require.Equal(t, http.StatusUnauthorized, s.ask(token, "GET", "/me", nil).Code, name)
@@ -316,19 +326,20 @@ func TestASilentDaemonGivesAPartialAnswer(t *testing.T) {
 	t.Parallel()
 	first, second := newEmptyServer(t), newEmptyServer(t)
 	first.Cluster = pair{second.Server}
-	q := Question[int, string]{"repeat", func(_ *Server, _ context.Context, role api.Role, n int) (string, error) {
+	q := Question[int, string]{"repeat"}
+	first.questions[q.Name] = q.AnsweredBy(func(_ context.Context, role api.Role, n int) (string, error) {
 		if n < 0 {
 			return "", Errorf(http.StatusGone, "negative")
 		}
 		return strings.Repeat(string(role), n), nil
-	}}
+	})
 	r := first.Background(t.Context())
 	answers, silent := q.AskAll(r, 1)
 	require.Len(t, answers, 1)
 	require.Len(t, silent, 2)
 	require.Contains(t, silent[0].Reason, "cannot answer this yet")
 
-	second.questions[q.Name] = q
+	second.questions[q.Name] = first.questions[q.Name]
 	answers, silent = q.AskAll(r, maxPart/4)
 	require.True(t, len(answers) == 2 && answers[0].Value == answers[1].Value && len(answers[1].Value) > 2*maxPart)
 	require.Equal(t, "third", silent[0].Name)
@@ -338,7 +349,7 @@ func TestASilentDaemonGivesAPartialAnswer(t *testing.T) {
 
 func TestAnswersHaveNoNullLists(t *testing.T) {
 	shared := &api.Schema{Classes: []api.Class{{Fields: []api.ClassField{{Type: &api.Type{}}}}}}
-	text, err := json.Marshal(withoutNulls(shared))
+	text, err := json.Marshal(WithoutNulls(shared))
 	require.NoError(t, err)
 	require.Equal(t, 1, strings.Count(string(text), "null"), "only the missing zero value: %s", text)
 	require.Nil(t, shared.Classes[0].Fields[0].Keywords, "the original is unchanged")
@@ -353,7 +364,7 @@ func TestReferenceListsAllRoutes(t *testing.T) {
 	prose, _, ok := strings.Cut(string(page), heading)
 	require.True(t, ok)
 	want := prose + heading
-	for _, subject := range Subjects() {
+	for _, subject := range AllSubjects {
 		want += fmt.Sprintf("\n### %s\n\n| route | level | what it does |\n|---|---|---|\n", subject.Title)
 		for _, r := range subject.Routes {
 			want += fmt.Sprintf("| `%s %s` | %s | %s |\n", r.Method, r.Path, r.Role, strings.ReplaceAll(r.Summary, "|", `\|`))

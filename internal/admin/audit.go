@@ -29,7 +29,7 @@ type Change struct {
 	// Old and New are stored as JSON, and may be nil. They must have no secrets: values of fields come from Show.
 	Old, New any
 
-	filing record.Filing // the player in whose record it belongs
+	Filing record.Filing // the player in whose record it belongs
 }
 
 // auditID returns a new id. Such ids are in the order of their times.
@@ -43,7 +43,7 @@ func auditID(now time.Time) do.ID {
 //
 // An operator must be able to act while the database is away, so entries then wait in memory. If they cannot, the change is refused.
 func (r *Request) Audit(c Change, apply func(c *Change) error) error {
-	s, now := r.server, time.Now()
+	s, now := r.Server, time.Now()
 	id := auditID(now)
 	e := sqldb.AuditEntry{ID: id.String(), Time: now, Operator: r.Operator.Name, Address: r.visit.address, Outcome: string(api.OutcomeUnknown)}
 	c.fill(&e)
@@ -52,7 +52,7 @@ func (r *Request) Audit(c Change, apply func(c *Change) error) error {
 	}
 	err := apply(&c)
 	c.fill(&e)
-	if e.Outcome = string(outcomeOf(err)); err != nil {
+	if e.Outcome = string(OutcomeOf(err)); err != nil {
 		e.Error = err.Error()
 	}
 	s.Log.Info("change by an operator", "operator", e.Operator, "action", e.Action, "target", e.Target, "outcome", e.Outcome, "entry", e.ID)
@@ -75,17 +75,19 @@ func (c *Change) fill(e *sqldb.AuditEntry) {
 	}
 	// An index has a limit for the length of its values.
 	e.Action, e.Target, e.Old, e.New = c.Action, fmt.Sprintf("%.300s", c.Target), text(c.Old), text(c.New)
-	e.Filing = c.filing
+	e.Filing = c.Filing
 }
 
-func outcomeOf(err error) api.Outcome {
+// OutcomeOf returns what the audit log says of a change that has ended with err, which may be nil.
+func OutcomeOf(err error) api.Outcome {
 	switch {
 	case err == nil:
 		return api.OutcomeDone
-	case errors.Is(err, wire.CodeGone), errors.Is(err, database.ErrUnavailable), errors.Is(err, errPartlyDeleted), strings.HasSuffix(err.Error(), wire.MaybeStored):
+	case errors.Is(err, wire.CodeGone), errors.Is(err, database.ErrUnavailable), errors.Is(err,
+		ErrPartlyDeleted), strings.HasSuffix(err.Error(), wire.MaybeStored):
 		return api.OutcomeUnknown
 	}
-	if status := errorOf(err).Status; status == http.StatusInternalServerError || status == http.StatusGatewayTimeout {
+	if status := ErrorOf(err).Status; status == http.StatusInternalServerError || status == http.StatusGatewayTimeout {
 		return api.OutcomeUnknown
 	}
 	return api.OutcomeRefused
@@ -189,7 +191,7 @@ func (s *Server) catchUp(ctx context.Context) {
 }
 
 func (s *Server) auditLog(r *Request) (any, error) {
-	limit, err := r.Int("limit", usualPage, 1, maxPage)
+	limit, err := r.Int("limit", UsualPage, 1, maxPage)
 	if err != nil {
 		return nil, err
 	}
@@ -200,8 +202,9 @@ func (s *Server) auditLog(r *Request) (any, error) {
 		target = name
 	}
 	rows, more, err := s.Database.Audit(r.Context(), sqldb.AuditFilter{
-		Operator: r.Param("operator"), Action: r.Param("action"), Target: target, Before: r.Param("after"), Limit: limit, Size: maxPageBytes,
-		Player: r.entriesOfTarget(r.Param("target")),
+		Operator: r.Param("operator"), Action: r.Param("action"), Target: target, Before: r.Param("after"),
+		Limit: limit, Size: MaxPageBytes,
+		Player: r.EntriesOfTarget(r.Param("target")),
 	})
 	if err != nil {
 		return nil, err
@@ -225,3 +228,9 @@ func (s *Server) auditLog(r *Request) (any, error) {
 	}
 	return out, nil
 }
+
+// ErrPartlyDeleted keeps the audit log from calling a failed deletion refused, as if nothing had changed.
+var ErrPartlyDeleted = errors.New("may be banned and partly deleted")
+
+// MaxPageBytes is how many bytes of values end a page of changes, or of the audit log, early.
+const MaxPageBytes = 4 << 20

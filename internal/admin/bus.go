@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -13,6 +14,7 @@ import (
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/messagedirector"
 	"github.com/otpd/otpd/internal/operator/api"
+	"github.com/otpd/otpd/internal/operator/belongings"
 	"github.com/otpd/otpd/internal/rules/secret"
 	"github.com/otpd/otpd/internal/stored/accountrow"
 	"github.com/otpd/otpd/internal/stored/ledger"
@@ -45,10 +47,10 @@ type asked struct {
 // Self returns the channel that the Bus sends from, and on which it is answered.
 func (b *Bus) Self() do.Channel {
 	b.join.Do(func() {
-		b.self, b.joined, b.waiting = do.AI(newID(b.partition)), make(chan struct{}), map[uint32]asked{}
+		b.self, b.joined, b.waiting = do.AI(NewID(b.partition)), make(chan struct{}), map[uint32]asked{}
 		if b.operator != "" {
-			mark := markOf(b.operator)
-			copy(b.self.ID[markAt:], mark[:])
+			mark := MarkOf(b.operator)
+			copy(b.self.ID[MarkAt:], mark[:])
 		}
 		b.participant, b.last = b.server.Director.Join(fmt.Sprint("admin-", b.server.buses.Add(1))), 1
 		b.route(do.Control(do.RoleDirector), &wire.AddChannels{Context: 1, Channels: []do.Channel{b.self}})
@@ -57,10 +59,11 @@ func (b *Bus) Self() do.Channel {
 	return b.self
 }
 
-func newID(p do.Partition) do.ID { return do.NewID(p, time.Now().UnixMilli(), rand.Uint64()) }
+// NewID returns a random id in a partition.
+func NewID(p do.Partition) do.ID { return do.NewID(p, time.Now().UnixMilli(), rand.Uint64()) }
 
 func (b *Bus) route(to do.Channel, body wire.Body) {
-	if b.operator != "" && b.server.hasLedger() {
+	if b.operator != "" && b.server.HasLedger() {
 		ledger.Credit(body, wire.Cause{Operator: b.operator, Handler: wire.CauseOf(body).Handler})
 	}
 
@@ -181,7 +184,7 @@ const operatorPartition = accountrow.OperatorPartition
 // Bus returns the Bus for the changes that the operator makes. Its channel shows whose they are: see OperatorOf.
 func (r *Request) Bus() *Bus {
 	name := r.Operator.Name
-	b, _ := r.server.senders.LoadOrStore(name, &Bus{server: r.server, partition: operatorPartition, operator: name})
+	b, _ := r.Server.senders.LoadOrStore(name, &Bus{server: r.Server, partition: operatorPartition, operator: name})
 	return b.(*Bus)
 }
 
@@ -206,7 +209,7 @@ func (r *Request) OperatorOf(c do.Channel) string {
 	return ""
 }
 
-var senderQuestion = Question[do.ID, string]{"sender", (*Server).senderName}
+var senderQuestion = Question[do.ID, string]{Name: "sender"}
 
 func (s *Server) senderName(_ context.Context, _ api.Role, id do.ID) (found string, _ error) {
 	for name, b := range s.senders.Range {
@@ -226,17 +229,17 @@ func (s *Server) call(r *Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	f, err := fieldOf(class, asked.Field)
+	f, err := FieldOf(class, asked.Field)
 	if err != nil {
 		return nil, err
 	}
 	if f.HasValue() {
-		return nil, fieldError(http.StatusBadRequest, f.Name, "%s is no call and no event: set it instead", f.Name)
+		return nil, FieldError(http.StatusBadRequest, f.Name, "%s is no call and no event: set it instead", f.Name)
 	}
 	if len(asked.Args) == 0 && f.Type.Kind() != fields.KindStruct { // a forgotten amount must not become 0
-		return nil, fieldError(http.StatusBadRequest, f.Name, "%s needs an argument of the type %s", f.Name, f.Type)
+		return nil, FieldError(http.StatusBadRequest, f.Name, "%s needs an argument of the type %s", f.Name, f.Type)
 	}
-	args, err := parseValue(f, asked.Args)
+	args, err := ParseValue(f, asked.Args)
 	if err != nil {
 		return nil, err
 	}
@@ -244,7 +247,7 @@ func (s *Server) call(r *Request) (any, error) {
 	logged := map[string]api.Value{f.Name: Show(api.RoleDeveloper, f, args)}
 	change := Change{Action: "object call", Target: to.ID.String(), New: logged}
 	if to == do.ObjectChannel(to.ID) {
-		change.filing = r.filingByID(to.ID)
+		change.Filing = r.filingByID(to.ID)
 	}
 	err = r.Audit(change, func(*Change) (err error) {
 		if f.Kind == do.FieldCall {
@@ -276,7 +279,7 @@ func event(context uint32, to do.Channel, f *do.Field, args []byte) wire.Body {
 
 // callee returns the UberDOG or live object that the path names.
 func (r *Request) callee() (do.Channel, *do.Class, error) {
-	schema, err := r.server.Schema(r.Context())
+	schema, err := r.Server.Schema(r.Context())
 	if err != nil {
 		return do.Channel{}, nil, err
 	}
@@ -297,4 +300,46 @@ func (r *Request) callee() (do.Channel, *do.Class, error) {
 		return do.Channel{}, nil, Errorf(http.StatusUnprocessableEntity, "%s is only in the database, so no AI and no player would hear it", id)
 	}
 	return do.ObjectChannel(id), o.Class, nil
+}
+
+// World returns the cluster as package belongings asks it, in the operator's name.
+func (r *Request) World() (*belongings.World, error) {
+	schema, err := r.Server.Schema(r.Context())
+	if err != nil {
+		return nil, err
+	}
+
+	ask := func(to do.Channel, build func(uint32) wire.Body) (wire.Body, error) {
+		ctx, cancel := context.WithTimeout(r.Context(), RequestTime)
+		defer cancel()
+		answer, err := r.Bus().Ask(ctx, to, build)
+		return answer, Unquoted(err)
+	}
+	return &belongings.World{Schema: schema, Ask: ask}, nil
+}
+
+// HasLedger reports whether the last schema that this daemon has seen marks a field.
+func (s *Server) HasLedger() bool {
+	for _, a := range s.Agents {
+		if a.Schema().HasLedger() {
+			return true
+		}
+	}
+
+	s.schema.mu.Lock()
+	defer s.schema.mu.Unlock()
+	return s.schema.schema.HasLedger()
+}
+
+// OperatorMark stands for the name of an operator, at the end of the id of their channel. The channel is all that a
+// handler knows of an operator who calls it, and the ledger outlives the daemon that knows whose it is.
+type OperatorMark [len(do.ID{}) - MarkAt]byte
+
+// MarkAt is the byte of an id at which an OperatorMark begins.
+const MarkAt = 12
+
+// MarkOf returns the mark of the operator with a name.
+func MarkOf(operator string) OperatorMark {
+	sum := sha256.Sum256([]byte(operator))
+	return OperatorMark(sum[:])
 }

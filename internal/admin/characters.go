@@ -28,31 +28,32 @@ const (
 	maxShownNamesakes = 5
 )
 
-// character is an object that leads to a player.
-type character struct {
+// Character is an object that leads to a player.
+type Character struct {
 	api.ObjectRef
-	player do.ID // an account, or a session without one; zero if there is none that the operator may know
+	// Player is an account, or a session without one. It is zero if there is none that the operator may know.
+	Player do.ID `json:"-"`
 }
 
-// account returns the account of the player that an operator has named. It refuses a name of several players.
-func (r *Request) account(text string) (account, error) {
-	a, err := r.findPlayer(text, resolveTime)
+// Account returns the account of the player that an operator has named. It refuses a name of several players.
+func (r *Request) Account(text string) (Account, error) {
+	a, err := r.FindPlayer(text, resolveTime)
 	if err != nil {
 		return a, err
 	}
 	return a, r.checkNamesakes(text, a)
 }
 
-// findPlayer is account for searches: it stops at an account with the name, and limits the time for reading tables.
-func (r *Request) findPlayer(text string, limit time.Duration) (account, error) {
+// FindPlayer is Account for searches: it stops at an account with the name, and limits the time for reading tables.
+func (r *Request) FindPlayer(text string, limit time.Duration) (Account, error) {
 	a, noAccount := r.accountNamed(text)
-	if !isNotFound(noAccount) {
+	if !IsNotFound(noAccount) {
 		return a, noAccount
 	}
 
-	var c character
+	var c Character
 	var err error
-	if id, isID := playerID(text); isID {
+	if id, isID := PlayerID(text); isID {
 		c, err = r.characterWithID(id)
 	} else {
 		c, err = r.characterNamed(text, limit)
@@ -60,86 +61,87 @@ func (r *Request) findPlayer(text string, limit time.Duration) (account, error) 
 	if err != nil {
 		return a, err
 	}
-	if c.player.IsZero() {
+	if c.Player.IsZero() {
 		return a, noAccount
 	}
 
-	a, err = r.server.loadAccount(r.Context(), c.player)
+	a, err = r.Server.LoadAccount(r.Context(), c.Player)
 	a.Character = c.Name
 	return a, err
 }
 
-// player is account for routes that also take the id of a session, or no text for everybody. An id that is not a
+// Player is Account for routes that also take the id of a session, or no text for everybody. An id that is not a
 // character's is taken as it is, because a game need not have Auth to give its sessions an account.
-func (r *Request) player(text string) (player, error) {
+func (r *Request) Player(text string) (Player, error) {
 	if text == "" {
-		return player{}, nil
+		return Player{}, nil
 	}
-	if id, isID := playerID(text); isID {
-		return player{r.playerWithID(id), strings.TrimSpace(text)}, nil
+	if id, isID := PlayerID(text); isID {
+		return Player{r.PlayerWithID(id), strings.TrimSpace(text)}, nil
 	}
 
 	a, noAccount := r.accountNamed(text)
 	if noAccount == nil {
-		return player{a.id, a.Name}, r.checkNamesakes(text, a)
+		return Player{a.DoID, a.Name}, r.checkNamesakes(text, a)
 	}
-	if !isNotFound(noAccount) && !lacksAccounts(noAccount) {
-		return player{}, noAccount
+	if !IsNotFound(noAccount) && !LacksAccounts(noAccount) {
+		return Player{}, noAccount
 	}
 
 	c, err := r.characterNamed(text, resolveTime)
 	if err != nil {
-		return player{}, err
+		return Player{}, err
 	}
-	if c.player.IsZero() {
-		return player{}, noAccount
+	if c.Player.IsZero() {
+		return Player{}, noAccount
 	}
-	return player{c.player, c.Name}, nil
+	return Player{c.Player, c.Name}, nil
 }
 
-// onePlayer is player for routes that do not take everybody.
-func (r *Request) onePlayer(text string) (player, error) {
+// OnePlayer is Player for routes that do not take everybody.
+func (r *Request) OnePlayer(text string) (Player, error) {
 	if text == "" {
-		return player{}, Errorf(http.StatusBadRequest,
+		return Player{}, Errorf(http.StatusBadRequest,
 			"name a player: the name or id of an account, or the id of a session")
 	}
-	return r.player(text)
+	return r.Player(text)
 }
 
-func playerID(text string) (id do.ID, isID bool) {
+// PlayerID parses the text that names a player, if that is an id.
+func PlayerID(text string) (id do.ID, isID bool) {
 	id, err := do.ParseID(strings.TrimSpace(text))
 	return id, err == nil && !id.IsZero() // "none" is a name
 }
 
-// lacksAccounts reports whether an error says that the game does not use Auth.
-func lacksAccounts(err error) bool {
-	return err != nil && errorOf(err).Status == http.StatusNotImplemented
+// LacksAccounts reports whether an error says that the game does not use Auth.
+func LacksAccounts(err error) bool {
+	return err != nil && ErrorOf(err).Status == http.StatusNotImplemented
 }
 
-// playerWithID returns the player of the object with an id, or else that id. It does not wait for long, because
+// PlayerWithID returns the player of the object with an id, or else that id. It does not wait for long, because
 // sessions have to be found while the database is away.
-func (r *Request) playerWithID(id do.ID) do.ID {
-	ctx, cancel := context.WithTimeout(r.Context(), r.server.Patience)
+func (r *Request) PlayerWithID(id do.ID) do.ID {
+	ctx, cancel := context.WithTimeout(r.Context(), r.Server.Patience)
 	defer cancel()
 	brief := *r
 	brief.Request = r.WithContext(ctx)
 
-	if _, err := r.server.Schema(ctx); err != nil {
+	if _, err := r.Server.Schema(ctx); err != nil {
 		return id
 	}
 
 	c, _ := brief.characterWithID(id) // after an error it has no player
-	return cmp.Or(c.player, id)
+	return cmp.Or(c.Player, id)
 }
 
 // characterWithID returns an object with its player, which is zero if there is no such object.
-func (r *Request) characterWithID(id do.ID) (character, error) {
+func (r *Request) characterWithID(id do.ID) (Character, error) {
 	o, err := r.Read(id)
-	if isNotFound(err) {
-		return character{}, nil
+	if IsNotFound(err) {
+		return Character{}, nil
 	}
 	if err != nil {
-		return character{}, err
+		return Character{}, err
 	}
 	return r.characterIn(o)
 }
@@ -148,30 +150,31 @@ func (r *Request) characterWithID(id do.ID) (character, error) {
 func (r *Request) playerOfObject(o *Snapshot) *api.AccountRef {
 	c, _ := r.characterIn(o) // after an error it has no player
 	if o.Class.Name() == "Account" {
-		c.player = o.DO
+		c.Player = o.DO
 	}
 
-	refs := []api.AccountRef{{ID: unlessZero(c.player)}}
-	nameAll(r.Context(), r.server, refs, accountRefName)
+	refs := []api.AccountRef{{ID: UnlessZero(c.Player)}}
+	NameAll(r.Context(), r.Server, refs, AccountRefName)
 	if refs[0].Name == "" {
 		return nil
 	}
 	return &refs[0]
 }
 
-func accountRefName(ref *api.AccountRef) (account string, name *string) { return ref.ID, &ref.Name }
+// AccountRefName lets NameAll fill in a list of AccountRefs.
+func AccountRefName(ref *api.AccountRef) (account string, name *string) { return ref.ID, &ref.Name }
 
 // characterIn returns an object with the player in its field Account, or else with its owner.
-func (r *Request) characterIn(o *Snapshot) (character, error) {
-	c := r.characterOf(o.Class, o.DO, o.Fields)
+func (r *Request) characterIn(o *Snapshot) (Character, error) {
+	c := r.CharacterOf(o.Class, o.DO, o.Fields)
 	switch {
-	case !c.player.IsZero():
+	case !c.Player.IsZero():
 	case o.Owner.Kind == do.KindAccount:
-		c.player = o.Owner.ID
+		c.Player = o.Owner.ID
 	case o.Owner.Kind == do.KindSession:
-		c.player = o.Owner.ID
-		for _, one := range r.server.listSessions(r, sessionQuery{Of: o.Owner.ID, Most: 1}).Sessions {
-			c.player = playerOf(one)
+		c.Player = o.Owner.ID
+		for _, one := range r.Server.ListSessions(r, SessionQuery{Of: o.Owner.ID, Most: 1}).Sessions {
+			c.Player = PlayerOf(one)
 		}
 	default:
 		return c, o.rowErr
@@ -179,17 +182,17 @@ func (r *Request) characterIn(o *Snapshot) (character, error) {
 	return c, nil
 }
 
-// playerOf returns the account of a session, or the session's id if it has none.
-func playerOf(s api.Session) do.ID {
+// PlayerOf returns the account of a session, or the session's id if it has none.
+func PlayerOf(s api.Session) do.ID {
 	id, _ := do.ParseID(cmp.Or(s.Account, s.ID)) // a daemon has written it
 	return id
 }
 
-// characterOf returns an object with the player in its field Account.
-func (r *Request) characterOf(class *do.Class, id do.ID, values fields.Map) character {
-	c := character{ObjectRef: Ref(r.Operator.Role, id, class, values)}
+// CharacterOf returns an object with the player in its field Account.
+func (r *Request) CharacterOf(class *do.Class, id do.ID, values fields.Map) Character {
+	c := Character{ObjectRef: Ref(r.Operator.Role, id, class, values)}
 	if r.follows(class) {
-		c.player = accountAmong(class, values)
+		c.Player = accountAmong(class, values)
 	}
 	return c
 }
@@ -218,9 +221,9 @@ func isCharacter(c *do.Class) bool {
 	return c.AccountField() != nil && !c.Traits().OnMap && inRow(NameField(api.RoleDeveloper, c))
 }
 
-// characterClasses returns the classes of stored characters that lead the operator to their players, and the others.
-func (r *Request) characterClasses() (open, closed []*do.Class, err error) {
-	schema, err := r.server.Schema(r.Context())
+// CharacterClasses returns the classes of stored characters that lead the operator to their players, and the others.
+func (r *Request) CharacterClasses() (open, closed []*do.Class, err error) {
+	schema, err := r.Server.Schema(r.Context())
 	if err != nil {
 		return nil, nil, err
 	}
@@ -239,36 +242,36 @@ func (r *Request) characterClasses() (open, closed []*do.Class, err error) {
 
 // characterNamed returns the character with a whole name, or the zero character. It fails unless it is certain that
 // the name means one player.
-func (r *Request) characterNamed(name string, limit time.Duration) (character, error) {
+func (r *Request) characterNamed(name string, limit time.Duration) (Character, error) {
 	n := newNamesakes(r, name, limit)
 	if n.name == "" {
-		return character{}, nil
+		return Character{}, nil
 	}
 
 	if err := n.addStored(); err != nil {
-		return character{}, fmt.Errorf("search for the character %.60q: %w", name, err)
+		return Character{}, fmt.Errorf("search for the character %.60q: %w", name, err)
 	}
 	n.addOnline()
 
 	switch {
 	case len(n.found) > 1:
-		return character{}, Errorf(http.StatusConflict,
+		return Character{}, Errorf(http.StatusConflict,
 			"several players have a character named %.60q, so use the id of one: %s", name, n.list())
 	case len(n.missed) > 0:
-		return character{}, Errorf(http.StatusServiceUnavailable,
+		return Character{}, Errorf(http.StatusServiceUnavailable,
 			"no account has the name %.60q, and not all characters were searched, so use an id: %s; found so far: %s",
 			name, strings.Join(n.missed, "; "), cmp.Or(n.list(), "none"))
 	case len(n.found) == 1:
 		return n.found[0], nil
 	case n.private:
-		return character{}, Errorf(http.StatusNotFound,
+		return Character{}, Errorf(http.StatusNotFound,
 			"no account has the name %.60q, and your role does not see whose the character of that name is", name)
 	case len(n.similar) > 0:
-		return character{}, Errorf(http.StatusNotFound,
+		return Character{}, Errorf(http.StatusNotFound,
 			"no account has the name %.60q, and a character needs its whole name, such as %s",
 			name, strings.Join(n.similar, " or "))
 	}
-	return character{}, nil
+	return Character{}, nil
 }
 
 // namesakes collects the characters that have a name.
@@ -279,15 +282,15 @@ type namesakes struct {
 	besides do.ID  // the account that has the name, if any. Its own characters do not count
 	end     time.Time
 
-	found   []character // one for each player
+	found   []Character // one for each player
 	private bool        // there is one whose player the operator may not know
 	similar []string    // some names that only contain it, quoted
 	missed  []string    // what was not searched
 }
 
-func (n *namesakes) add(c character) {
-	known := slices.ContainsFunc(n.found, func(other character) bool { return other.player == c.player })
-	if !known && n.isOther(c.player) {
+func (n *namesakes) add(c Character) {
+	known := slices.ContainsFunc(n.found, func(other Character) bool { return other.Player == c.Player })
+	if !known && n.isOther(c.Player) {
 		n.found = append(n.found, c)
 	}
 }
@@ -307,16 +310,16 @@ func (n *namesakes) list() string {
 
 // addOnline adds the objects that sessions own. They need neither a row nor a field Account.
 func (n *namesakes) addOnline() {
-	list := n.r.server.listSessions(n.r, sessionQuery{Character: n.name, Most: maxNamesakes})
+	list := n.r.Server.ListSessions(n.r, SessionQuery{Character: n.name, Most: maxNamesakes})
 	for _, daemon := range list.Silent {
 		n.missed = append(n.missed, "daemon "+daemon.Name+" does not answer")
 	}
 
-	name := partOf(n.name)
+	name := PartOf(n.name)
 	for _, session := range list.Sessions {
 		for _, o := range session.Owns {
 			if id, err := do.ParseID(o.ID); err == nil && name.is(o.Name) {
-				n.add(character{api.ObjectRef{ID: id, Class: o.Class, Name: o.Name}, playerOf(session)})
+				n.add(Character{api.ObjectRef{ID: id, Class: o.Class, Name: o.Name}, PlayerOf(session)})
 			}
 		}
 	}
@@ -324,7 +327,7 @@ func (n *namesakes) addOnline() {
 
 // addStored asks the indexes, and reads the tables for the spellings that no index finds.
 func (n *namesakes) addStored() error {
-	open, closed, err := n.r.characterClasses()
+	open, closed, err := n.r.CharacterClasses()
 	if err != nil {
 		return err
 	}
@@ -363,7 +366,7 @@ func (n *namesakes) lookUp(c *do.Class, name string) error {
 
 	op.Want = namingFields(c)
 	op.Limit = maxNamesakes
-	page, err := n.r.server.readRows(n.r.Context(), op)
+	page, err := n.r.Server.ReadRows(n.r.Context(), op)
 	n.addRows(c, page.Rows)
 	return err
 }
@@ -371,9 +374,9 @@ func (n *namesakes) lookUp(c *do.Class, name string) error {
 // scan reads the names in the table of a class. inIndex says that an index has the name as it was written.
 func (n *namesakes) scan(c *do.Class, inIndex bool) error {
 	f := c.FieldByName("Name")
-	name := partOf(n.name)
+	name := PartOf(n.name)
 	wanted := func(texts []string) bool {
-		if name.in(texts[0]) && len(n.similar) < maxShownNamesakes && !name.is(texts[0]) {
+		if name.In(texts[0]) && len(n.similar) < maxShownNamesakes && !name.is(texts[0]) {
 			n.similar = append(n.similar, fmt.Sprintf("%.60q", texts[0]))
 		}
 		return name.is(texts[0])
@@ -386,7 +389,7 @@ func (n *namesakes) scan(c *do.Class, inIndex bool) error {
 		end = time.Now()
 	}
 
-	rows, rest, err := n.r.server.scanNames(n.r.Context(), name.scan(c, do.ID{}, f), end, maxNamesakes, wanted)
+	rows, rest, err := n.r.Server.ScanNames(n.r.Context(), name.Scan(c, do.ID{}, f), end, maxNamesakes, wanted)
 	n.addRows(c, rows)
 
 	switch {
@@ -408,7 +411,7 @@ func (n *namesakes) addRows(c *do.Class, rows []database.Row) {
 	}
 
 	for _, row := range rows {
-		n.add(n.r.characterOf(c, row.ID, row.Fields))
+		n.add(n.r.CharacterOf(c, row.ID, row.Fields))
 	}
 	if len(rows) == maxNamesakes {
 		n.missed = append(n.missed, "too many rows of "+c.Name()+" have this name")

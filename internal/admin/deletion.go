@@ -33,7 +33,7 @@ func (s *Server) deleteObject(r *Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if accounts, err := s.accountClass(r.Context()); err == nil && o.Class.Name() == accounts.Name() {
+	if accounts, err := s.AccountClass(r.Context()); err == nil && o.Class.Name() == accounts.Name() {
 		return nil, Errorf(http.StatusUnprocessableEntity, "%s is an account: use otpd account delete", id)
 	}
 
@@ -50,18 +50,18 @@ func (s *Server) deleteObject(r *Request) (any, error) {
 		old["more"] = true
 	}
 	deletion.Deleted = true
-	change := Change{Action: "object delete", Target: id.String(), Old: old, filing: r.filingOf(o)}
+	change := Change{Action: "object delete", Target: id.String(), Old: old, Filing: r.FilingOf(o)}
 	return deletion, r.Audit(change, func(*Change) error { return r.destroy(id) })
 }
 
 // destroy deletes an object with its row, and waits for the database.
 func (r *Request) destroy(id do.ID) error {
-	for range attempts {
+	for range MaxAttempts {
 		o, err := r.Read(id)
 		if err != nil {
 			return err
 		}
-		schema, err := r.server.Schema(r.Context())
+		schema, err := r.Server.Schema(r.Context())
 		if err != nil {
 			return err
 		}
@@ -118,7 +118,7 @@ func (d *descendant) takesRowsAlong() bool { return !d.Kept && d.hasRow && d.cla
 
 // listBelow lists what is below an object, level by level, and reports whether there may be more. It wakes no zone.
 func (r *Request) listBelow(o *Snapshot) (below []api.Below, more bool, err error) {
-	schema, err := r.server.Schema(r.Context())
+	schema, err := r.Server.Schema(r.Context())
 	if err != nil {
 		return nil, false, err
 	}
@@ -164,7 +164,7 @@ func (r *Request) liveChildren(schema *do.Schema, parent *descendant) ([]descend
 	if !parent.liveChildren {
 		return nil, nil
 	}
-	answers, silent := scanQuestion.AskAll(r, filter{Parent: &parent.ID, Limit: maxBelow})
+	answers, silent := scanQuestion.AskAll(r, ObjectFilter{Parent: &parent.ID, Limit: maxBelow})
 	if len(silent) > 0 {
 		return nil, Errorf(http.StatusServiceUnavailable,
 			"nothing was deleted, because %s has not said what is below it: %s", silent[0].Name, silent[0].Reason)
@@ -203,7 +203,7 @@ func (r *Request) storedChildren(schema *do.Schema, parent *descendant) ([]desce
 	prefix := fields.AppendString(nil, parent.ID.String()+"/")
 	var children []descendant
 	for _, class := range schema.Classes() {
-		if !class.Traits().Persistent || isMark(class) {
+		if !class.Traits().Persistent || IsMark(class) {
 			continue
 		}
 
@@ -215,7 +215,7 @@ func (r *Request) storedChildren(schema *do.Schema, parent *descendant) ([]desce
 		if name := NameField(role, class); name != nil {
 			op.Want = []fields.Number{name.Number, do.ParentField}
 		}
-		page, err := r.server.readRows(r.Context(), op)
+		page, err := r.Server.ReadRows(r.Context(), op)
 		if err != nil {
 			return nil, err
 		}

@@ -35,7 +35,7 @@ func (s *Server) describeSchema(r *Request) (any, error) {
 		out.UberDOGs = append(out.UberDOGs, api.UberDOG{ID: u.ID, Class: u.Class, Anonymous: u.Anonymous})
 	}
 	for _, c := range schema.Classes() {
-		if isMark(c) {
+		if IsMark(c) {
 			continue
 		}
 		class := api.Class{Name: c.Name(), Stored: c.Traits().Persistent, Traits: c.Traits().String()}
@@ -117,7 +117,7 @@ func describeType(t *fields.Type) *api.Type {
 }
 
 // clientSchemaQuestion asks for the number of sessions by fingerprint.
-var clientSchemaQuestion = Question[struct{}, map[string]int]{"client schemas", (*Server).countSchemas}
+var clientSchemaQuestion = Question[struct{}, map[string]int]{Name: "client schemas"}
 
 func (s *Server) countSchemas(ctx context.Context, _ api.Role, _ struct{}) (map[string]int, error) {
 	all := map[string]int{}
@@ -156,8 +156,8 @@ func (s *Server) clientSchemas(r *Request) (any, error) {
 	return out, nil
 }
 
-// similarClass returns the end of an error that suggests the class which a typo may mean, or nothing.
-func similarClass(schema *do.Schema, typed string) string {
+// SimilarClass returns the end of an error that suggests the class which a typo may mean, or nothing.
+func SimilarClass(schema *do.Schema, typed string) string {
 	for _, c := range schema.Classes() {
 		if isTypo(typed, c.Name()) {
 			return ": did you mean " + c.Name() + "?"
@@ -166,8 +166,8 @@ func similarClass(schema *do.Schema, typed string) string {
 	return ""
 }
 
-// similarField is similarClass for the fields of some classes.
-func similarField(typed string, classes ...*do.Class) string {
+// SimilarField is SimilarClass for the fields of some classes.
+func SimilarField(typed string, classes ...*do.Class) string {
 	for _, c := range classes {
 		for _, f := range c.Fields() {
 			if isTypo(typed, f.Name) {
@@ -229,8 +229,9 @@ func ShowAll(role api.Role, c *do.Class, values fields.Map) map[string]api.Value
 	return all
 }
 
-// isMark reports whether the rows of a class are otpd's own notes about zones, and no objects. A game without places may use that name.
-func isMark(c *do.Class) bool { return c.Name() == do.PlaceMark && c.Traits().Persistent }
+// IsMark reports whether the rows of a class are otpd's own notes about zones, and no objects. A game without places
+// may use that name.
+func IsMark(c *do.Class) bool { return c.Name() == do.PlaceMark && c.Traits().Persistent }
 
 // NameField returns the field that names the objects of a class for a role, or nil.
 func NameField(role api.Role, c *do.Class) *do.Field {
@@ -257,8 +258,8 @@ func Ref(role api.Role, id do.ID, c *do.Class, values fields.Map) api.ObjectRef 
 // storedField finds the field in the database's error about a stored value.
 var storedField = regexp.MustCompile(`stored ([\pL\d_]+\.[\pL\d_]+):`)
 
-// unquoted replaces the error of a read if it is about a stored value, of which it may quote a part. err may be nil.
-func unquoted(err error) error {
+// Unquoted replaces the error of a read if it is about a stored value, of which it may quote a part. err may be nil.
+func Unquoted(err error) error {
 	if !errors.Is(err, database.ErrValue) && !errors.Is(err, wire.CodeValue) && !errors.Is(err, wire.CodeConstraint) {
 		return err
 	}
@@ -274,8 +275,8 @@ var quotedKey = regexp.MustCompile(`(\[|key )"(?:[^"\\]|\\.?)*"?`)
 // withoutKeys returns the text with which a session was ended, without what it quotes of a value that the client has sent.
 func withoutKeys(text string) string { return quotedKey.ReplaceAllString(text, "$1...") }
 
-// panicText returns what a role may read of a handler's panic, which may quote its argument. schema may be nil.
-func panicText(role api.Role, schema *do.Schema, x wire.Incident) string {
+// PanicText returns what a role may read of a handler's panic, which may quote its argument. schema may be nil.
+func PanicText(role api.Role, schema *do.Schema, x wire.Incident) string {
 	if !role.Includes(api.RoleDeveloper) || schema == nil {
 		return ""
 	}

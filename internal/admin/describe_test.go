@@ -87,12 +87,22 @@ func FuzzAValueThatIsShownIsTheSame(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, n uint8, text string) {
 		field := all[int(n)%len(all)]
-		value, err := parseValue(field, api.JSONOf(text, false))
+		value, err := ParseValue(field, api.JSONOf(text, false))
 		if err != nil {
 			return
 		}
-		again, err := parseValue(field, wire.AppendFieldJSON(nil, field, value))
+		again, err := ParseValue(field, wire.AppendFieldJSON(nil, field, value))
 		require.NoError(t, err)
 		require.True(t, same(field, again, value))
 	})
+}
+
+func TestIsTypo(t *testing.T) {
+	t.Parallel()
+	for typed, want := range map[string]bool{
+		"gold": true, "Golld": true, "Gld": true, "Gole": true, "Go": false, "Silver": false, "": false,
+	} {
+		require.Equal(t, want, isTypo(typed, "Gold"), typed)
+	}
+	require.False(t, isTypo("Z", "X"))
 }

@@ -14,11 +14,20 @@ type Drainer interface {
 	Progress() api.Draining
 }
 
-func drainSubject() Subject {
+func (s *Server) drainSubject() Subject {
 	return Subject{Title: "Stopping the daemon that is asked", Routes: []Route{
-		{"GET", "/drain", api.RoleViewer, "Whether it drains, and how many players are left.", (*Server).drain},
-		{"PUT", "/drain", api.RoleDeveloper, "Stops it once its players have left, or after `for`.", (*Server).drain},
-		{"DELETE", "/drain", api.RoleDeveloper, "Lets players in again.", (*Server).drain},
+		{
+			Method: "GET", Path: "/drain", Role: api.RoleViewer, Handle: s.drain,
+			Summary: "Whether it drains, and how many players are left.",
+		},
+		{
+			Method: "PUT", Path: "/drain", Role: api.RoleDeveloper, Handle: s.drain,
+			Summary: "Stops it once its players have left, or after `for`.",
+		},
+		{
+			Method: "DELETE", Path: "/drain", Role: api.RoleDeveloper, Handle: s.drain,
+			Summary: "Lets players in again.",
+		},
 	}}
 }
 

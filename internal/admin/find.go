@@ -13,13 +13,14 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/admin/watch"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
 )
 
 const (
-	usualPage = 100
+	UsualPage = 100
 	maxPage   = 1000
 	// rowsPerRequest is the most rows that a search reads before it returns a page, however short.
 	rowsPerRequest = 20_000
@@ -29,7 +30,7 @@ const (
 // A search by location follows the index of do.PlaceField instead.
 type search struct {
 	r *Request
-	filter
+	ObjectFilter
 	memory, stored bool        // where it looks
 	table          string      // the class whose table it has reached; empty: it is in memory
 	reached        do.Location // that of the row After, in a search by location
@@ -37,24 +38,25 @@ type search struct {
 	found          api.Found
 }
 
-// newSearch reads the parameters for paging. A cursor is TABLE:ID, or TABLE:ID:LOCATION. See also partsMark.
+// newSearch reads the parameters for paging. A cursor is TABLE:ID, or TABLE:ID:LOCATION. See also PartsMark.
 func newSearch(r *Request) (q *search, err error) {
 	q = &search{r: r, memory: true}
-	if q.Limit, err = r.Int("limit", usualPage, 1, maxPage); err != nil || r.Param("after") == "" {
+	if q.Limit, err = r.Int("limit", UsualPage, 1, maxPage); err != nil || r.Param("after") == "" {
 		return q, err
 	}
 	table, id, _ := strings.Cut(r.Param("after"), ":")
 	id, at, _ := strings.Cut(id, ":")
 	reached, bad := do.ParseLocation(cmp.Or(at, "none"))
 	if q.After, err = do.ParseID(id); err != nil || bad != nil {
-		return nil, errCursor()
+		return nil, CursorError()
 	}
-	q.table, q.parts = strings.CutPrefix(table, partsMark)
+	q.table, q.parts = strings.CutPrefix(table, PartsMark)
 	q.reached = reached
 	return q, nil
 }
 
-func errCursor() error {
+// CursorError returns the error for a parameter after that no page has returned.
+func CursorError() error {
 	return Errorf(http.StatusBadRequest, "after is not the value of next from the page before")
 }
 
@@ -102,7 +104,7 @@ func (s *Server) find(r *Request) (any, error) {
 		return q.found, nil
 	}
 	err = q.inDatabase(schema)
-	if err != nil && q.memory && errorOf(err).Status >= http.StatusInternalServerError && len(q.found.Objects) > 0 {
+	if err != nil && q.memory && ErrorOf(err).Status >= http.StatusInternalServerError && len(q.found.Objects) > 0 {
 		q.found.Silent, err = append(q.found.Silent, api.Silent{Name: "database", Reason: err.Error()}), nil
 	}
 	return q.found, err
@@ -116,10 +118,10 @@ func (q *search) narrow(schema *do.Schema) error {
 		return Errorf(http.StatusBadRequest, "in: %.60q is neither memory nor database", in)
 	}
 	if q.table != "" && schema.Class(q.table) == nil {
-		return errCursor()
+		return CursorError()
 	}
 	if text := r.Param("zone"); text != "" {
-		parent, zone, err := parseZone(text)
+		parent, zone, err := ParseZone(text)
 		if q.Parent, q.Zone = &parent, zone; err != nil {
 			return err
 		}
@@ -130,29 +132,29 @@ func (q *search) narrow(schema *do.Schema) error {
 	class := schema.Class(q.Class)
 	switch {
 	case q.Class != "" && class == nil:
-		return Errorf(http.StatusBadRequest, "there is no class %.60q%s", q.Class, similarClass(schema, q.Class))
+		return Errorf(http.StatusBadRequest, "there is no class %.60q%s", q.Class, SimilarClass(schema, q.Class))
 	case q.Field == "" && r.Param("value") != "", q.Field != "" && class == nil:
 		return Errorf(http.StatusBadRequest, "a search by value needs a class and a field")
 	case q.Field == "":
 		return nil
 	}
-	f, err := fieldOf(class, q.Field)
+	f, err := FieldOf(class, q.Field)
 	if err != nil {
 		return err
 	}
-	q.Value, err = soughtValue(r.Operator.Role, f, r.Param("value"))
+	q.Value, err = SoughtValue(r.Operator.Role, f, r.Param("value"))
 	return err
 }
 
-// soughtValue returns the canonical encoding of a value by which a role searches.
-func soughtValue(role api.Role, f *do.Field, text string) ([]byte, error) {
+// SoughtValue returns the canonical encoding of a value by which a role searches.
+func SoughtValue(role api.Role, f *do.Field, text string) ([]byte, error) {
 	if f.Kind != do.FieldState {
-		return nil, fieldError(http.StatusBadRequest, f.Name, "%s has no value to search for", f.Name)
+		return nil, FieldError(http.StatusBadRequest, f.Name, "%s has no value to search for", f.Name)
 	}
 	if hidden := Hides(role, f); hidden != "" { // a match would show the value
-		return nil, fieldError(http.StatusForbidden, f.Name, "%s is %s, so you cannot search by it", f.Name, hidden)
+		return nil, FieldError(http.StatusForbidden, f.Name, "%s is %s, so you cannot search by it", f.Name, hidden)
 	}
-	value, err := parseValue(f, api.JSONOf(text, f.Type.Kind() == fields.KindString))
+	value, err := ParseValue(f, api.JSONOf(text, f.Type.Kind() == fields.KindString))
 	if err != nil {
 		return nil, err
 	}
@@ -162,14 +164,15 @@ func soughtValue(role api.Role, f *do.Field, text string) ([]byte, error) {
 // byID finds the object with an id. The text of an id that no object has may still be a name.
 func (q *search) byID(id do.ID) (found bool, err error) {
 	o, err := q.r.Read(id)
-	if isNotFound(err) {
+	if IsNotFound(err) {
 		return false, nil
 	} else if err != nil {
 		return false, err
 	}
-	role, rest := q.r.Operator.Role, q.filter
+	role, rest := q.r.Operator.Role, q.ObjectFilter
 	rest.Name = ""
-	if k := rest.of(role, o.Class); k.wanted && q.covers(o.Location) && (q.Field == "" || q.has(k.field, o.value(k.field))) &&
+	k := rest.of(role, o.Class)
+	if k.wanted && q.Covers(o.Location) && (q.Field == "" || q.has(k.field, o.Value(k.field))) &&
 		(q.memory && o.Live || q.stored && o.HasRow) {
 		q.found.Objects = []api.Listed{{ObjectRef: Ref(role, id, o.Class, o.Fields), Live: o.Live, Parent: o.Location.Parent, Zone: o.Location.Zone, Children: o.Children}}
 	}
@@ -177,7 +180,7 @@ func (q *search) byID(id do.ID) (found bool, err error) {
 }
 
 func (q *search) inMemory() {
-	one := q.filter
+	one := q.ObjectFilter
 	one.Limit++ // to know whether there are more
 	answers, silent := scanQuestion.AskAll(q.r, one)
 	var all []api.Listed
@@ -212,12 +215,14 @@ func (q *search) inDatabase(schema *do.Schema) error {
 				from := cmp.Or(q.reached, do.Location{Parent: *q.Parent, Zone: *cmp.Or(q.Zone, new(do.Zone))})
 				op.Order = &database.Order{Field: do.PlaceField, Value: fields.AppendString(nil, from.String())}
 			}
-			page, err := q.r.server.readRows(q.r.Context(), op)
+			page, err := q.r.Server.ReadRows(q.r.Context(), op)
 			if err != nil {
 				return err
 			}
 			budget -= len(page.Rows)
-			page.Rows = slices.DeleteFunc(page.Rows, func(row database.Row) bool { return !q.covers(wire.StoredAt(row.Fields)) }) // they are beyond it
+			page.Rows = slices.DeleteFunc(page.Rows, func(row database.Row) bool {
+				return !q.Covers(wire.StoredAt(row.Fields)) // they are beyond it
+			})
 			more = !q.add(c, k, op, page.Rows) || len(page.Rows) == op.Limit
 		}
 		q.After, q.reached = do.ID{}, do.Location{}
@@ -231,7 +236,7 @@ func (q *search) inDatabase(schema *do.Schema) error {
 // operation returns what reads the candidates in the table of a class. ok is false if it has none.
 func (q *search) operation(c *do.Class, k classFilter) (op database.Op, ok bool) {
 	place := c.Field(do.PlaceField)
-	if !k.wanted || isMark(c) || !slices.ContainsFunc(c.RowFields(), inRow) ||
+	if !k.wanted || IsMark(c) || !slices.ContainsFunc(c.RowFields(), inRow) ||
 		q.Parent != nil && place == nil || q.Field != "" && !inRow(k.field) || q.Name != "" && !inRow(k.name) {
 		return op, false
 	}
@@ -245,7 +250,7 @@ func (q *search) operation(c *do.Class, k classFilter) (op database.Op, ok bool)
 	want, ok := op.Want, true
 	switch {
 	case q.Parent != nil:
-		op.Limit = max(q.Limit, usualPage) // the last page reaches beyond the location
+		op.Limit = max(q.Limit, UsualPage) // the last page reaches beyond the location
 	case q.Field != "" && hasIndex(k.field):
 		op, ok = findOp(c, k.field, q.Value)
 	case q.byNameAlone() && hasIndex(k.name):
@@ -307,8 +312,8 @@ func rowValue(row database.Row, f *do.Field) []byte {
 	return value
 }
 
-// filter says which objects a search wants. All that is set must hold.
-type filter struct {
+// ObjectFilter says which objects a search wants. All that is set must hold.
+type ObjectFilter struct {
 	Class  string // or an heir
 	Field  string
 	Value  []byte   // of Field, canonical
@@ -319,16 +324,16 @@ type filter struct {
 	Limit  int
 }
 
-// covers reports whether objects at a location are wanted.
-func (f *filter) covers(at do.Location) bool {
+// Covers reports whether objects at a location are wanted.
+func (f *ObjectFilter) Covers(at do.Location) bool {
 	return f.Parent == nil || at.Parent == *f.Parent && (f.Zone == nil || at.Zone == *f.Zone)
 }
 
 // nameTest returns what tells whether a name is wanted. One that an index takes for the text is, too.
-func (f *filter) nameTest() func(field *do.Field, name string) bool {
-	part := partOf(f.Name)
+func (f *ObjectFilter) nameTest() func(field *do.Field, name string) bool {
+	part := PartOf(f.Name)
 	return func(field *do.Field, name string) bool {
-		return part.in(name) || (field.Keywords.Has(fields.NoLookalike) && sameKey(field, name, f.Name))
+		return part.In(name) || (field.Keywords.Has(fields.NoLookalike) && sameKey(field, name, f.Name))
 	}
 }
 
@@ -339,7 +344,7 @@ type classFilter struct {
 }
 
 // of decides for each class, because an heir may redefine a field as private or secret.
-func (f *filter) of(role api.Role, c *do.Class) classFilter {
+func (f *ObjectFilter) of(role api.Role, c *do.Class) classFilter {
 	k := classFilter{field: c.FieldByName(f.Field), name: NameField(role, c)}
 	k.wanted = (f.Class == "" || slices.ContainsFunc(c.Ancestors(), func(a *do.Class) bool { return a.Name() == f.Class })) &&
 		(f.Field == "" || k.field != nil && k.field.Kind == do.FieldState && Hides(role, k.field) == "") && (f.Name == "" || k.name != nil)
@@ -347,20 +352,20 @@ func (f *filter) of(role api.Role, c *do.Class) classFilter {
 }
 
 // has reports whether a value is the one that is searched.
-func (f *filter) has(field *do.Field, value []byte) bool {
+func (f *ObjectFilter) has(field *do.Field, value []byte) bool {
 	return value != nil && bytes.Equal(field.Type.AppendCanonical(nil, value), f.Value)
 }
 
 // scanQuestion asks for the first objects in memory that pass a filter, by id.
-var scanQuestion = Question[filter, []api.Listed]{"objects", (*Server).scan}
+var scanQuestion = Question[ObjectFilter, []api.Listed]{Name: "objects"}
 
-func (s *Server) scan(ctx context.Context, role api.Role, f filter) ([]api.Listed, error) {
+func (s *Server) scan(ctx context.Context, role api.Role, f ObjectFilter) ([]api.Listed, error) {
 	var found []api.Listed
 	var beyond do.ID // no id from here on is among the first; zero: not known yet
 	classes, named := map[*do.Class]classFilter{}, f.nameTest()
 	visit := func(st *stateserver.State, o stateserver.Object) {
 		id, at := o.ID(), o.Location()
-		if id.Compare(f.After) <= 0 || !beyond.IsZero() && id.Compare(beyond) >= 0 || !f.covers(at) {
+		if id.Compare(f.After) <= 0 || !beyond.IsZero() && id.Compare(beyond) >= 0 || !f.Covers(at) {
 			return
 		}
 		k, known := classes[o.Class()]
@@ -391,7 +396,7 @@ func (s *Server) scan(ctx context.Context, role api.Role, f filter) ([]api.Liste
 		objects = func(st *stateserver.State) iter.Seq[stateserver.Object] { return st.Children(*f.Parent) }
 	}
 	before := s.States()
-	if _, err := s.watching.Scan(ctx, objects, visit); err != nil {
+	if _, err := watch.Scan(ctx, s.StateServers(), objects, visit); err != nil {
 		return nil, err
 	}
 	if !slices.EqualFunc(before, s.States(), func(a, b State) bool { return a.Server == b.Server }) {
@@ -408,7 +413,7 @@ func first(all []api.Listed, n int) []api.Listed {
 }
 
 // liveQuestion asks which of some objects are in memory.
-var liveQuestion = Question[[]do.ID, []do.ID]{"live", (*Server).live}
+var liveQuestion = Question[[]do.ID, []do.ID]{Name: "live"}
 
 func (s *Server) live(ctx context.Context, _ api.Role, ids []do.ID) (live []do.ID, err error) {
 	for _, state := range s.States() {

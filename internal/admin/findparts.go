@@ -7,9 +7,9 @@ import (
 	"github.com/otpd/otpd/do"
 )
 
-// partsMark begins the cursor of a search that is done with the indexes, and reads names. No class and no key of an
+// PartsMark begins the cursor of a search that is done with the indexes, and reads names. No class and no key of an
 // account begins with it.
-const partsMark = "*"
+const PartsMark = "*"
 
 // byNameAlone reports whether neither a location nor a value narrows a search for a name. Such a search first asks the
 // indexes for the whole name, so that the best matches come at once however large the tables are, and then calls
@@ -24,23 +24,23 @@ func (q *search) skips(c *do.Class, k classFilter) bool {
 
 // findParts adds the rows whose names contain the text, except those that the indexes have found.
 func (q *search) findParts(classes []*do.Class) error {
-	part := partOf(q.Name)
-	end := time.Now().Add(scanTime)
+	part := PartOf(q.Name)
+	end := time.Now().Add(ScanTime)
 
 	for _, c := range classes {
 		k := q.of(q.r.Operator.Role, c)
 		wanted := func(texts []string) bool {
-			return part.in(texts[0]) && (!hasIndex(k.name) || !sameKey(k.name, texts[0], q.Name))
+			return part.In(texts[0]) && (!hasIndex(k.name) || !sameKey(k.name, texts[0], q.Name))
 		}
 
 		for more := k.wanted && inRow(k.name) && !q.skips(c, k); more; {
 			room := q.Limit - len(q.found.Objects)
 			if room == 0 || !time.Now().Before(end) {
-				q.found.Next = partsMark + c.Name() + ":" + q.After.String()
+				q.found.Next = PartsMark + c.Name() + ":" + q.After.String()
 				return nil
 			}
 
-			rows, rest, err := q.r.server.scanNames(q.r.Context(), part.scan(c, q.After, k.name), end, room, wanted)
+			rows, rest, err := q.r.Server.ScanNames(q.r.Context(), part.Scan(c, q.After, k.name), end, room, wanted)
 			if err != nil {
 				return err
 			}

@@ -50,8 +50,8 @@ func linkToken(key string) string {
 	return hex.EncodeToString(mac.Sum(nil)[:16])
 }
 
-// digest stands for a secret where that is stored.
-func digest(secret string) string {
+// Digest stands for a secret where that is stored.
+func Digest(secret string) string {
 	sum := sha256.Sum256([]byte(secret))
 	return hex.EncodeToString(sum[:])
 }
@@ -95,7 +95,7 @@ func (l *logins) use(login sqldb.Login, at time.Time) {
 
 // forgetQuestion makes a daemon forget the logins of an operator who has changed. Otherwise it would accept them as they were, if its
 // database did not answer at their next use.
-var forgetQuestion = Question[string, struct{}]{"forget logins", (*Server).forgetLogins}
+var forgetQuestion = Question[string, struct{}]{Name: "forget logins"}
 
 func (s *Server) forgetLogins(_ context.Context, _ api.Role, operator string) (struct{}, error) {
 	s.logins.mu.Lock()
@@ -124,7 +124,7 @@ func (s *Server) identify(r *Request) (api.Operator, error) {
 	if !strings.HasPrefix(token, loginPrefix) {
 		return api.Operator{}, Errorf(http.StatusUnauthorized, "log in, or open the link that otpd console prints")
 	}
-	return s.loggedIn(r, digest(token), time.Now())
+	return s.loggedIn(r, Digest(token), time.Now())
 }
 
 // loggedIn asks the database at every request, so that a removal or a new role holds at all daemons at once.
@@ -143,7 +143,7 @@ func (s *Server) loggedIn(r *Request, token string, now time.Time) (api.Operator
 	default:
 		return api.Operator{}, errNoLogins(s, err)
 	}
-	if !now.Before(login.Expires) || login.Stamp != digest(login.Operator.Hash) {
+	if !now.Before(login.Expires) || login.Stamp != Digest(login.Operator.Hash) {
 		if inUse {
 			s.logins.use(known, time.Time{})
 		}
@@ -208,7 +208,8 @@ func (s *Server) login(r *Request) (any, error) {
 	}
 	succeeded()
 	out := api.LoggedIn{Token: loginPrefix + rand.Text(), Expires: now.Add(loginLife).UTC().Truncate(time.Second), Operator: showOperator(o)}
-	if err := s.Database.AddLogin(r.Context(), sqldb.Login{Token: digest(out.Token), Operator: o, Stamp: digest(o.Hash), Expires: out.Expires}, now); err != nil {
+	stored := sqldb.Login{Token: Digest(out.Token), Operator: o, Stamp: Digest(o.Hash), Expires: out.Expires}
+	if err := s.Database.AddLogin(r.Context(), stored, now); err != nil {
 		return nil, err
 	}
 	s.Log.Info("an operator has logged in", "operator", o.Name, "addr", r.visit.address)
@@ -219,7 +220,7 @@ func (s *Server) logout(r *Request) (any, error) {
 	if !strings.HasPrefix(r.token(), loginPrefix) {
 		return nil, nil
 	}
-	token := digest(r.token())
+	token := Digest(r.token())
 	s.logins.use(sqldb.Login{Token: token}, time.Time{})
 	return nil, s.Database.RemoveLogin(r.Context(), token)
 }
@@ -360,17 +361,44 @@ func (l *limiter) giveBack(key string) {
 	}
 }
 
-func operatorSubject() Subject {
+func (s *Server) operatorSubject() Subject {
 	return Subject{Title: "Operators", Routes: []Route{
-		{"POST", "/login", api.RoleAnybody, "Takes `name` and `password`, and returns a token that all daemons accept for 12 hours.", (*Server).login},
-		{"POST", "/logout", api.RoleViewer, "Ends the login whose token is sent.", (*Server).logout},
-		{"GET", "/me", api.RoleViewer, "The name and role of the operator who asks.", (*Server).me},
-		{"GET", "/operators", api.RoleDeveloper, "All operators.", (*Server).operators},
-		{"POST", "/operators", api.RoleDeveloper, "Adds an operator with `name`, `role` and `password`.", (*Server).addOperator},
-		{"PATCH", "/operators/{name}", api.RoleDeveloper, "Sets `role` or `password`. A new password ends the operator's logins.", (*Server).changeOperator},
-		{"DELETE", "/operators/{name}", api.RoleDeveloper, "Removes an operator, whose logins end.", (*Server).removeOperator},
-		{"GET", "/audit", api.RoleDeveloper, "The audit log, newest first, by `operator`, `action` and `target`, page by page.", (*Server).auditLog},
-	}, Questions: []question{senderQuestion, forgetQuestion}}
+		{
+			Method: "POST", Path: "/login", Role: api.RoleAnybody, Handle: s.login,
+			Summary: "Takes `name` and `password`, and returns a token that all daemons accept for 12 hours.",
+		},
+		{
+			Method: "POST", Path: "/logout", Role: api.RoleViewer, Handle: s.logout,
+			Summary: "Ends the login whose token is sent.",
+		},
+		{
+			Method: "GET", Path: "/me", Role: api.RoleViewer, Handle: s.me,
+			Summary: "The name and role of the operator who asks.",
+		},
+		{
+			Method: "GET", Path: "/operators", Role: api.RoleDeveloper, Handle: s.operators,
+			Summary: "All operators.",
+		},
+		{
+			Method: "POST", Path: "/operators", Role: api.RoleDeveloper, Handle: s.addOperator,
+			Summary: "Adds an operator with `name`, `role` and `password`.",
+		},
+		{
+			Method: "PATCH", Path: "/operators/{name}", Role: api.RoleDeveloper, Handle: s.changeOperator,
+			Summary: "Sets `role` or `password`. A new password ends the operator's logins.",
+		},
+		{
+			Method: "DELETE", Path: "/operators/{name}", Role: api.RoleDeveloper, Handle: s.removeOperator,
+			Summary: "Removes an operator, whose logins end.",
+		},
+		{
+			Method: "GET", Path: "/audit", Role: api.RoleDeveloper, Handle: s.auditLog,
+			Summary: "The audit log, newest first, by `operator`, `action` and `target`, page by page.",
+		},
+	}, Questions: []Answerer{
+		senderQuestion.AnsweredBy(s.senderName),
+		forgetQuestion.AnsweredBy(s.forgetLogins),
+	}}
 }
 
 // operatorName leaves no way to imitate another name in the log, or the names in parentheses that tokens have.
@@ -452,7 +480,7 @@ func (r *Request) operator() (sqldb.Operator, error) {
 	if !operatorName.MatchString(name) {
 		return sqldb.Operator{}, operatorError(name, database.ErrNotFound)
 	}
-	o, err := r.server.Database.Operator(r.Context(), name)
+	o, err := r.Server.Database.Operator(r.Context(), name)
 	return o, operatorError(name, err)
 }
 

@@ -18,19 +18,19 @@ import (
 )
 
 // A retry can do no harm, because a message takes effect once. A drop destroys what the message carries.
-func messageSubject() Subject {
+func (s *Server) messageSubject() Subject {
 	return Subject{Title: "Durable messages", Routes: []Route{
 		{
-			"GET", "/messages", api.RoleViewer,
-			"A page of the messages that have failed, or of those with a state or a target.", (*Server).listMessages,
+			Method: "GET", Path: "/messages", Role: api.RoleViewer, Handle: s.listMessages,
+			Summary: "A page of the messages that have failed, or of those with a state or a target.",
 		},
 		{
-			"POST", "/messages/retry", api.RoleSupport,
-			"Try some messages that have failed again now.", (*Server).retryMessages,
+			Method: "POST", Path: "/messages/retry", Role: api.RoleSupport, Handle: s.retryMessages,
+			Summary: "Try some messages that have failed again now.",
 		},
 		{
-			"POST", "/messages/drop", api.RoleDeveloper,
-			"Remove some messages without delivering them.", (*Server).dropMessages,
+			Method: "POST", Path: "/messages/drop", Role: api.RoleDeveloper, Handle: s.dropMessages,
+			Summary: "Remove some messages without delivering them.",
 		},
 	}}
 }
@@ -120,7 +120,7 @@ func (s *Server) listMessages(r *Request) (any, error) {
 
 	var rows []messagerow.Row
 	for _, op := range filter.queries(class) {
-		found, err := s.readRows(r.Context(), op)
+		found, err := s.ReadRows(r.Context(), op)
 		if err != nil {
 			return nil, err
 		}
@@ -139,12 +139,12 @@ func (s *Server) listMessages(r *Request) (any, error) {
 		page.Next = rows[len(rows)-1].ID.String()
 	}
 	rows = slices.DeleteFunc(rows, func(m messagerow.Row) bool { return !filter.matches(&m) })
-	page.Messages = r.showMessages(schema, rows)
+	page.Messages = r.ShowMessages(schema, rows)
 	return page, nil
 }
 
-// showMessages returns messages with their states, and with the names of targets that can be found in time.
-func (r *Request) showMessages(schema *do.Schema, rows []messagerow.Row) []api.Message {
+// ShowMessages returns messages with their states, and with the names of targets that can be found in time.
+func (r *Request) ShowMessages(schema *do.Schema, rows []messagerow.Row) []api.Message {
 	shown := make([]api.Message, len(rows))
 	targets := map[do.ID]api.ObjectRef{}
 	for i := range rows {
@@ -160,7 +160,7 @@ func (r *Request) showMessages(schema *do.Schema, rows []messagerow.Row) []api.M
 		targets[m.Target] = shown[i].Target
 	}
 
-	r.nameRows(schema, targets)
+	r.NameRows(schema, targets)
 	for i := range shown {
 		shown[i].Target = targets[rows[i].Target]
 	}
@@ -232,7 +232,7 @@ func (r *Request) changeMessages(action string, states []messagerow.State, write
 	}
 	wanted := func(s messagerow.State) bool { return slices.Contains(states, s) && (only == "" || s == only) }
 
-	w, err := r.world()
+	w, err := r.World()
 	if err != nil {
 		return nil, err
 	}
@@ -244,7 +244,7 @@ func (r *Request) changeMessages(action string, states []messagerow.State, write
 
 	var answer api.ChangedMessages
 	err = r.Audit(Change{Action: action, New: asked.IDs}, func(entry *Change) error {
-		inLanes(r.Context(), len(changes), func(i int) { changes[i].apply(w, wanted, write) })
+		InLanes(r.Context(), len(changes), func(i int) { changes[i].apply(w, wanted, write) })
 
 		var done []messagerow.Row
 		var failed error
@@ -260,7 +260,7 @@ func (r *Request) changeMessages(action string, states []messagerow.State, write
 		}
 
 		entry.noteMessages(done)
-		answer.Messages = r.showMessages(w.Schema, done)
+		answer.Messages = r.ShowMessages(w.Schema, done)
 		if failed == nil {
 			entry.New = nil
 		} else if len(done) > 0 {
@@ -287,7 +287,7 @@ func (c *Change) noteMessages(done []messagerow.Row) {
 
 // apply reads the message and writes it. If the game has tried it in between, it looks again.
 func (c *messageChange) apply(w *belongings.World, wanted func(messagerow.State) bool, write messageWrite) {
-	for range attempts {
+	for range MaxAttempts {
 		row, err := w.Get(c.id)
 		switch {
 		case err != nil:

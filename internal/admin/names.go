@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -12,13 +13,15 @@ import (
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/operator/api"
+	"github.com/otpd/otpd/internal/stored/ledger"
 )
 
 // One rule finds the names of objects, accounts and sessions, in memory and in the database: a name matches if it
 // contains the text, regardless of case and of how accents are encoded.
 
-// scanTime is how long a search reads names before it returns a page, however short.
-const scanTime = 3 * time.Second
+// ScanTime is how long a search reads names before it returns a page, however short.
+const ScanTime = 3 * time.Second
 
 // fold is database.Fold, with a shortcut for ASCII.
 func fold(text string) string {
@@ -28,21 +31,22 @@ func fold(text string) string {
 	return strings.ToLower(text)
 }
 
-// namePart is a folded text that is searched for.
-type namePart string
+// NamePart is a folded text that is searched for.
+type NamePart string
 
-func partOf(text string) namePart { return namePart(fold(text)) }
+// PartOf returns the NamePart for what an operator has typed.
+func PartOf(text string) NamePart { return NamePart(fold(text)) }
 
-// in reports whether a name matches.
-func (p namePart) in(name string) bool { return strings.Contains(fold(name), string(p)) }
+// In reports whether a name matches.
+func (p NamePart) In(name string) bool { return strings.Contains(fold(name), string(p)) }
 
 // is reports whether the text is the whole name, apart from spaces around that.
-func (p namePart) is(name string) bool {
+func (p NamePart) is(name string) bool {
 	return strings.TrimSpace(fold(name)) == strings.TrimSpace(string(p))
 }
 
-// scan returns the scan for the text in some fields of a class.
-func (p namePart) scan(c *do.Class, after do.ID, in ...*do.Field) sqldb.TextScan {
+// Scan returns the scan for the text in some fields of a class.
+func (p NamePart) Scan(c *do.Class, after do.ID, in ...*do.Field) sqldb.TextScan {
 	scan := sqldb.TextScan{Class: c, Parts: []string{string(p)}, After: after}
 	for _, f := range in {
 		if inRow(f) {
@@ -72,9 +76,9 @@ func findOp(c *do.Class, f *do.Field, value []byte) (op database.Op, ok bool) {
 	return op, t.Check(value) == nil && !t.HoldsNUL(value)
 }
 
-// scanText passes the rows that a scan finds to visit, until that returns false or the time is up. It returns the id
+// ScanText passes the rows that a scan finds to visit, until that returns false or the time is up. It returns the id
 // after which the scan can go on, or zero at the end of the table.
-func (s *Server) scanText(
+func (s *Server) ScanText(
 	ctx context.Context, scan sqldb.TextScan, end time.Time, visit func(sqldb.TextRow) bool,
 ) (rest do.ID, err error) {
 	scan.Rows = rowsPerRequest
@@ -96,14 +100,14 @@ func (s *Server) scanText(
 	}
 }
 
-// scanNames returns up to limit rows whose texts are wanted, with the fields that name and locate them. rest is as for
-// scanText.
-func (s *Server) scanNames(
+// ScanNames returns up to limit rows whose texts are wanted, with the fields that name and locate them. rest is as for
+// ScanText.
+func (s *Server) ScanNames(
 	ctx context.Context, scan sqldb.TextScan, end time.Time, limit int, wanted func(texts []string) bool,
 ) (rows []database.Row, rest do.ID, err error) {
 	var gets []database.Op
 	want := namingFields(scan.Class)
-	rest, err = s.scanText(ctx, scan, end, func(row sqldb.TextRow) bool {
+	rest, err = s.ScanText(ctx, scan, end, func(row sqldb.TextRow) bool {
 		if wanted(row.Texts) {
 			gets = append(gets, database.Op{Kind: database.OpGet, ID: row.ID, Class: scan.Class, Want: want})
 		}
@@ -127,7 +131,7 @@ func (s *Server) scanNames(
 			continue
 		}
 		if result.Err != nil {
-			return nil, rest, unquoted(result.Err)
+			return nil, rest, Unquoted(result.Err)
 		}
 		rows = append(rows, database.Row{ID: gets[i].ID, Fields: result.Fields})
 	}
@@ -143,4 +147,40 @@ func namingFields(c *do.Class) (numbers []fields.Number) {
 	}
 	slices.Sort(numbers)
 	return numbers
+}
+
+// NameRows completes references from the rows of their objects. The ledger may know the class of a deleted one.
+func (r *Request) NameRows(schema *do.Schema, refs map[do.ID]api.ObjectRef) {
+	ctx, cancel := context.WithTimeout(r.Context(), r.Server.Patience)
+	defer cancel()
+
+	var names []fields.Number
+	for _, c := range schema.Classes() {
+		if f := NameField(r.Operator.Role, c); f != nil && !slices.Contains(names, f.Number) {
+			names = append(names, f.Number)
+		}
+	}
+
+	for ids := range slices.Chunk(slices.Collect(maps.Keys(refs)), database.MaxPage) {
+		gets := make([]database.Op, len(ids))
+		for i, id := range ids {
+			gets[i] = database.Op{Kind: database.OpGet, ID: id, Want: names}
+		}
+
+		rows, _ := r.Server.Database.Do(ctx, schema, gets) // an id will do
+		for i, row := range rows {
+			if row.Err == nil {
+				refs[ids[i]] = Ref(r.Operator.Role, ids[i], row.Class, row.Fields)
+			}
+		}
+	}
+
+	for id, ref := range refs {
+		if ref.Class != "" || ctx.Err() != nil {
+			continue
+		}
+		if last, _ := r.Server.Database.Ledger(ctx, ledger.Filter{Objects: []do.ID{id}, Limit: 1}); len(last) > 0 {
+			refs[id] = api.ObjectRef{ID: id, Class: last[0].Class}
+		}
+	}
 }

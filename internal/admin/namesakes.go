@@ -14,21 +14,21 @@ import (
 // Players choose their names, so anybody can name a character after somebody else's account. No such name is ever
 // taken for either of them.
 
-// accountNamed is findAccount for a text that may have been pasted with spaces around it.
-func (r *Request) accountNamed(text string) (account, error) {
+// accountNamed is FindAccount for a text that may have been pasted with spaces around it.
+func (r *Request) accountNamed(text string) (Account, error) {
 	name := strings.TrimSpace(text)
-	a, err := r.server.findAccount(r.Context(), name)
-	if name == text || !strings.Contains(text, "/") || (err != nil && !isNotFound(err)) {
+	a, err := r.Server.FindAccount(r.Context(), name)
+	if name == text || !strings.Contains(text, "/") || (err != nil && !IsNotFound(err)) {
 		return a, err
 	}
 
 	// The spaces may be a part of an external login.
-	exact, exactErr := r.server.findAccount(r.Context(), text)
+	exact, exactErr := r.Server.FindAccount(r.Context(), text)
 	switch {
-	case isNotFound(exactErr):
+	case IsNotFound(exactErr):
 		return a, err
-	case err == nil && exactErr == nil && a.id != exact.id:
-		return account{}, Errorf(http.StatusConflict,
+	case err == nil && exactErr == nil && a.DoID != exact.DoID:
+		return Account{}, Errorf(http.StatusConflict,
 			"%.60q leads to several players, so use the id of one: %s with its spaces, or %s without",
 			text, exact.ID, a.ID)
 	}
@@ -36,13 +36,13 @@ func (r *Request) accountNamed(text string) (account, error) {
 }
 
 // checkNamesakes fails if the name by which an account was found is also that of another player's character.
-func (r *Request) checkNamesakes(text string, a account) error {
-	if _, isID := playerID(text); isID || a.Character != "" {
+func (r *Request) checkNamesakes(text string, a Account) error {
+	if _, isID := PlayerID(text); isID || a.Character != "" {
 		return nil
 	}
 
 	n := newNamesakes(r, text, resolveTime)
-	n.besides = a.id
+	n.besides = a.DoID
 	if err := n.addStored(); err != nil {
 		n.missed = append(n.missed, err.Error())
 	}
@@ -64,21 +64,21 @@ func (r *Request) checkNamesakes(text string, a account) error {
 	return nil
 }
 
-// checkSavedName fails if the name of a player in a backup leads to several players now, or to somebody else. If
+// CheckSavedName fails if the name of a player in a backup leads to several players now, or to somebody else. If
 // the account was deleted and another one has taken its name, the restore's plan says so.
-func (r *Request) checkSavedName(text string, saved do.ID) error {
-	if _, isID := playerID(text); isID {
+func (r *Request) CheckSavedName(text string, saved do.ID) error {
+	if _, isID := PlayerID(text); isID {
 		return nil
 	}
 
-	a, err := r.account(text)
-	if isNotFound(err) {
+	a, err := r.Account(text)
+	if IsNotFound(err) {
 		return nil
 	}
-	if err != nil || a.id == saved {
+	if err != nil || a.DoID == saved {
 		return err
 	}
-	if _, err := r.server.loadAccount(r.Context(), saved); isNotFound(err) && a.Character == "" {
+	if _, err := r.Server.LoadAccount(r.Context(), saved); IsNotFound(err) && a.Character == "" {
 		return nil
 	}
 
@@ -104,9 +104,9 @@ func (n *namesakes) listPlayers() string {
 	shown := n.found[:min(len(n.found), maxShownNamesakes)]
 	players := make([]api.AccountRef, len(shown))
 	for i, c := range shown {
-		players[i].ID = c.player.String()
+		players[i].ID = c.Player.String()
 	}
-	nameAll(n.r.Context(), n.r.server, players, accountRefName)
+	NameAll(n.r.Context(), n.r.Server, players, AccountRefName)
 
 	var texts []string
 	for i, c := range shown {
@@ -114,7 +114,7 @@ func (n *namesakes) listPlayers() string {
 		if players[i].Name != "" {
 			who = fmt.Sprintf("%.60q,", players[i].Name)
 		}
-		texts = append(texts, fmt.Sprintf("%s for %s who plays %s %s %.60q", c.player, who, c.Class, c.ID, c.Name))
+		texts = append(texts, fmt.Sprintf("%s for %s who plays %s %s %.60q", c.Player, who, c.Class, c.ID, c.Name))
 	}
 	if len(n.found) > len(shown) {
 		texts = append(texts, "one of the others that otpd account list shows")
@@ -122,14 +122,14 @@ func (n *namesakes) listPlayers() string {
 	return strings.Join(texts, ", or ")
 }
 
-// accountToShow is account for GET /accounts/{account}. Programs look up accounts by that route, so a namesake is only
+// AccountToShow is Account for GET /accounts/{account}. Programs look up accounts by that route, so a namesake is only
 // a warning there, unless the request asks for more.
-func (r *Request) accountToShow(text string) (account, error) {
+func (r *Request) AccountToShow(text string) (Account, error) {
 	if r.Param("unambiguous") == "true" {
-		return r.account(text)
+		return r.Account(text)
 	}
 
-	a, err := r.findPlayer(text, resolveTime)
+	a, err := r.FindPlayer(text, resolveTime)
 	if err != nil {
 		return a, err
 	}

@@ -16,17 +16,50 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-func objectSubject() Subject {
+func (s *Server) objectSubject() Subject {
 	return Subject{Title: "Objects", Routes: []Route{
-		{"GET", "/objects", api.RoleViewer, "Searches memory and database by `q`, `class`, `zone`, `field` and `value`, page by page.", (*Server).find},
-		{"GET", "/tree", api.RoleViewer, "The children of `parent`, or the objects that have no parent, page by page.", (*Server).tree},
-		{"GET", "/objects/{id}", api.RoleViewer, "A live or stored object: its fields, location, owner, AI and shard, and whether it is saved.", (*Server).object},
-		{"PATCH", "/objects/{id}", api.RoleDeveloper, "Sets `fields`, all or none, if they still have the values in `expect`.", (*Server).set},
-		{"POST", "/objects/{id}/calls", api.RoleDeveloper, "Calls `field` of an object or UberDOG with `args`, or sends it as an event.", (*Server).call},
-		{"POST", "/objects/{id}/unload", api.RoleDeveloper, "Saves a stored object, and removes it and everything below it from memory.", (*Server).unload},
-		{"GET", "/schema", api.RoleViewer, "The classes, with the types, constraints and keywords of their fields.", (*Server).describeSchema},
-		{"GET", "/schema/clients", api.RoleViewer, "How many sessions have which schema.", (*Server).clientSchemas},
-	}, Questions: []question{lookQuestion, scanQuestion, liveQuestion, clientSchemaQuestion}}
+		{
+			Method: "GET", Path: "/objects", Role: api.RoleViewer, Handle: s.find,
+			Summary: "Searches memory and database by `q`, `class`, `zone`, `field` and `value`, page by page.",
+		},
+		{
+			Method: "GET", Path: "/tree", Role: api.RoleViewer, Handle: s.tree,
+			Summary: "The children of `parent`, or the objects that have no parent, page by page.",
+		},
+		{
+			Method: "GET", Path: "/objects/{id}", Role: api.RoleViewer, Handle: s.object,
+			Summary: "A live or stored object: its fields, location, owner, AI and shard, and whether it is saved.",
+		},
+		{
+			Method: "PATCH", Path: "/objects/{id}", Role: api.RoleDeveloper, Handle: s.set,
+			Summary: "Sets `fields`, all or none, if they still have the values in `expect`.",
+		},
+		{
+			Method: "POST", Path: "/objects/{id}/calls", Role: api.RoleDeveloper, Handle: s.call,
+			Summary: "Calls `field` of an object or UberDOG with `args`, or sends it as an event.",
+		},
+		{
+			Method: "POST", Path: "/objects/{id}/unload", Role: api.RoleDeveloper, Handle: s.unload,
+			Summary: "Saves a stored object, and removes it and everything below it from memory.",
+		},
+		{
+			Method: "DELETE", Path: "/objects/{id}", Role: api.RoleDeveloper, Handle: s.deleteObject,
+			Summary: "Deletes a live or stored object, and lists what is below it. With `dry_run=true` it only lists.",
+		},
+		{
+			Method: "GET", Path: "/schema", Role: api.RoleViewer, Handle: s.describeSchema,
+			Summary: "The classes, with the types, constraints and keywords of their fields.",
+		},
+		{
+			Method: "GET", Path: "/schema/clients", Role: api.RoleViewer, Handle: s.clientSchemas,
+			Summary: "How many sessions have which schema.",
+		},
+	}, Questions: []Answerer{
+		lookQuestion.AnsweredBy(s.look),
+		scanQuestion.AnsweredBy(s.scan),
+		liveQuestion.AnsweredBy(s.live),
+		clientSchemaQuestion.AnsweredBy(s.countSchemas),
+	}}
 }
 
 // Snapshot is an object as it was read a moment ago. Its values include secrets. Unless it is live, its Location is the stored one.
@@ -45,7 +78,7 @@ type sighting struct {
 	Daemon                string
 }
 
-var lookQuestion = Question[do.ID, sighting]{"object", (*Server).look}
+var lookQuestion = Question[do.ID, sighting]{Name: "object"}
 
 func (s *Server) look(ctx context.Context, _ api.Role, id do.ID) (seen sighting, err error) {
 	state, err := s.StateOf(id)
@@ -63,20 +96,21 @@ func (s *Server) look(ctx context.Context, _ api.Role, id do.ID) (seen sighting,
 
 // Read returns a live or stored object. Its State answers, so no transaction is seen in part, and no row lacks its last write.
 func (r *Request) Read(id do.ID) (*Snapshot, error) {
-	for range attempts {
+	for range MaxAttempts {
 		seen, err := lookQuestion.AskHost(r, id, id)
 		if err != nil {
 			return nil, err
 		}
-		o, err := r.entry(id)
+		o, err := r.Entry(id)
 		if err != nil {
 			return nil, err
 		}
 		if o.sighting = seen; seen.Live != (o.Version.Inc != 0) {
 			continue // it was loaded or unloaded between the two questions
 		}
-		if seen.HasRow && slices.ContainsFunc(o.Class.Fields(), onlyInRow) || !seen.Live && o.Class.Traits().Persistent {
-			o.rowErr = r.server.addRow(r.Context(), o)
+		if (seen.HasRow && slices.ContainsFunc(o.Class.Fields(), OnlyInRow)) ||
+			(!seen.Live && o.Class.Traits().Persistent) {
+			o.rowErr = r.Server.AddRow(r.Context(), o)
 		} else if !seen.Live {
 			o.Row = uint64(o.Version.N)
 		}
@@ -85,40 +119,42 @@ func (r *Request) Read(id do.ID) (*Snapshot, error) {
 	return nil, Errorf(http.StatusConflict, "object %s keeps being loaded and unloaded: try again", id)
 }
 
-// attempts is how often something is tried that a change of the object can spoil.
-const attempts = 10
+// MaxAttempts is how often something is tried that a change of the object can spoil.
+const MaxAttempts = 10
 
-// entry returns an object with the fields that its State knows.
-func (r *Request) entry(id do.ID) (*Snapshot, error) {
-	schema, err := r.server.Schema(r.Context())
+// Entry returns an object with the fields that its State knows.
+func (r *Request) Entry(id do.ID) (*Snapshot, error) {
+	schema, err := r.Server.Schema(r.Context())
 	if err != nil {
 		return nil, err
 	}
-	answer, err := r.server.Bus.Ask(r.Context(), do.ObjectChannel(id), func(context uint32) wire.Body { return &wire.GetAll{Context: context, DO: id} })
+	answer, err := r.Server.Bus.Ask(r.Context(), do.ObjectChannel(id), func(context uint32) wire.Body {
+		return &wire.GetAll{Context: context, DO: id}
+	})
 	all, ok := answer.(*wire.GetAllResp)
 	switch {
 	case errors.Is(err, wire.CodeNoObject):
 		return nil, errNoObject(id)
 	case !ok:
-		return nil, fmt.Errorf("read %s: %w", id, cmp.Or(unquoted(err), errors.New("the answer is not an object")))
+		return nil, fmt.Errorf("read %s: %w", id, cmp.Or(Unquoted(err), errors.New("the answer is not an object")))
 	case schema.ByNumber(all.Entry.Class) == nil:
 		return nil, Errorf(http.StatusServiceUnavailable, "the class of %s is new, and this daemon does not know it yet: try again", id)
-	case isMark(schema.ByNumber(all.Entry.Class)):
+	case IsMark(schema.ByNumber(all.Entry.Class)):
 		return nil, errNoObject(id)
 	}
 	return &Snapshot{Entry: all.Entry, Class: schema.ByNumber(all.Entry.Class)}, nil
 }
 
-// onlyInRow reports whether a field is in the database and not in memory.
-func onlyInRow(f *do.Field) bool {
+// OnlyInRow reports whether a field is in the database and not in memory.
+func OnlyInRow(f *do.Field) bool {
 	return f.Kind == do.FieldState && f.Keywords.Has(fields.DB) && !f.Stored()
 }
 
-// addRow adds the fields that only the object's row has, and the location of an object that is not live.
-func (s *Server) addRow(ctx context.Context, o *Snapshot) error {
+// AddRow adds the fields that only the object's row has, and the location of an object that is not live.
+func (s *Server) AddRow(ctx context.Context, o *Snapshot) error {
 	op := database.Op{Kind: database.OpGet, ID: o.DO, Class: o.Class}
 	for _, f := range o.Class.Fields() {
-		if onlyInRow(f) {
+		if OnlyInRow(f) {
 			op.Want = append(op.Want, f.Number)
 		}
 	}
@@ -127,7 +163,7 @@ func (s *Server) addRow(ctx context.Context, o *Snapshot) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.Patience)
 	defer cancel()
-	row, err := s.readRows(ctx, op)
+	row, err := s.ReadRows(ctx, op)
 	if err == nil {
 		o.Row, o.Fields = row.Version, fields.Merge(o.Fields, row.Fields.Without(do.PlaceField))
 		o.Location = cmp.Or(o.Location, wire.StoredAt(row.Fields))
@@ -135,8 +171,8 @@ func (s *Server) addRow(ctx context.Context, o *Snapshot) error {
 	return err
 }
 
-// readRows runs one operation that only reads, and names its class.
-func (s *Server) readRows(ctx context.Context, op database.Op) (database.Result, error) {
+// ReadRows runs one operation that only reads, and names its class.
+func (s *Server) ReadRows(ctx context.Context, op database.Op) (database.Result, error) {
 	schema, err := s.Schema(ctx)
 	if err != nil {
 		return database.Result{}, err
@@ -145,11 +181,11 @@ func (s *Server) readRows(ctx context.Context, op database.Op) (database.Result,
 	if err != nil {
 		return database.Result{}, err
 	}
-	return results[0], unquoted(results[0].Err)
+	return results[0], Unquoted(results[0].Err)
 }
 
-// value returns the value of a field, nil if it has none.
-func (o *Snapshot) value(f *do.Field) []byte {
+// Value returns the value of a field, nil if it has none.
+func (o *Snapshot) Value(f *do.Field) []byte {
 	value, _ := o.Fields.Get(f.Number)
 	return value
 }
@@ -166,7 +202,8 @@ func (s *Server) object(r *Request) (any, error) {
 	role := r.Operator.Role
 	out := api.Object{
 		ObjectRef: Ref(role, id, o.Class, o.Fields), Live: o.Live, Saved: api.SavedYes, Row: o.Row, Zone: o.Location.Zone, Children: o.Children,
-		Owner: unlessZero(o.Owner), AI: unlessZero(o.AI), Partition: id.Partition(), Shard: int(id.Partition()) % s.Shards, Daemon: o.Daemon,
+		Owner: UnlessZero(o.Owner), AI: UnlessZero(o.AI), Partition: id.Partition(),
+		Shard: int(id.Partition()) % s.Shards, Daemon: o.Daemon,
 	}
 	if r.Param("player") == "true" {
 		out.Player = r.playerOfObject(o)
@@ -184,13 +221,13 @@ func (s *Server) object(r *Request) (any, error) {
 	}
 	if parent := o.Location.Parent; !parent.IsZero() {
 		out.Parent = &api.ObjectRef{ID: parent}
-		if p, err := r.entry(parent); err == nil { // else it is being deleted, or does not exist yet
+		if p, err := r.Entry(parent); err == nil { // else it is being deleted, or does not exist yet
 			*out.Parent = Ref(role, parent, p.Class, p.Fields)
 		}
 	}
 	for _, f := range o.Class.Fields() {
 		if f.Kind == do.FieldState {
-			out.Fields = append(out.Fields, api.Field{Name: f.Name, Value: Show(role, f, o.value(f))})
+			out.Fields = append(out.Fields, api.Field{Name: f.Name, Value: Show(role, f, o.Value(f))})
 		}
 	}
 	return out, nil
@@ -205,7 +242,7 @@ func (s *Server) unload(r *Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = r.Audit(Change{Action: "object unload", Target: id.String(), filing: r.filingOf(o)}, func(*Change) error {
+	err = r.Audit(Change{Action: "object unload", Target: id.String(), Filing: r.FilingOf(o)}, func(*Change) error {
 		_, err := r.Bus().Ask(r.Context(), do.ObjectChannel(id), func(context uint32) wire.Body { return &wire.Unload{Context: context, DO: id} })
 		switch {
 		case errors.Is(err, wire.CodeNoObject):
@@ -213,7 +250,7 @@ func (s *Server) unload(r *Request) (any, error) {
 		case errors.Is(err, wire.CodeNotDB):
 			return Errorf(http.StatusUnprocessableEntity, "%s has no row in the database, so unloading it would delete it", id)
 		}
-		return unquoted(err)
+		return Unquoted(err)
 	})
 	return Ref(r.Operator.Role, id, o.Class, o.Fields), err
 }

@@ -36,7 +36,7 @@ func TestAPageOfTheAuditLogIsBoundedByItsValues(t *testing.T) {
 	t.Parallel()
 	s := newEmptyServer(t)
 	for _, action := range strings.Split("abcde", "") {
-		change := Change{Action: action, New: strings.Repeat("x", maxPageBytes/2)}
+		change := Change{Action: action, New: strings.Repeat("x", MaxPageBytes/2)}
 		require.NoError(t, s.Background(t.Context()).Audit(change, func(*Change) error { return nil }))
 	}
 	var pages []string

@@ -19,44 +19,61 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-func playerSubject() Subject {
+func (s *Server) playerSubject() Subject {
 	return Subject{Title: "Players", Routes: []Route{
-		{"GET", "/sessions", api.RoleViewer, "Who is online. Takes `search`, `player`, `sort`, `limit` and `offset`. Addresses are for moderators.", (*Server).sessions},
-		{"GET", "/sessions/ended", api.RoleViewer, "How the last sessions ended. Takes `player` and `limit`.", (*Server).sessionEnds},
-		{"GET", "/sessions/{player}/eyes", api.RoleViewer, "The interests, zones and objects of a player's session.", (*Server).eyes},
-		{"GET", "/objects/{id}/viewers", api.RoleViewer, "Who sees an object, and by which interest.", (*Server).viewers},
-		{"GET", "/why", api.RoleViewer, "Why `player` sees `object`, or does not.", (*Server).why},
-		{"POST", "/say", api.RoleModerator, "Sends the event `Notice` to one player, or to all.", (*Server).say},
-		{"POST", "/kick", api.RoleModerator, "Ends a player's sessions.", (*Server).kick},
-	}, Questions: []question{sessionsQuestion, endsQuestion, eyesQuestion, viewersQuestion, whyQuestion}}
+		{
+			Method: "GET", Path: "/sessions", Role: api.RoleViewer, Handle: s.sessions,
+			Summary: "Who is online. Takes `search`, `player`, `sort`, `limit` and `offset`. " +
+				"Addresses are for moderators.",
+		},
+		{
+			Method: "GET", Path: "/sessions/ended", Role: api.RoleViewer, Handle: s.sessionEnds,
+			Summary: "How the last sessions ended. Takes `player` and `limit`.",
+		},
+		{
+			Method: "POST", Path: "/say", Role: api.RoleModerator, Handle: s.say,
+			Summary: "Sends the event `Notice` to one player, or to all.",
+		},
+		{
+			Method: "POST", Path: "/kick", Role: api.RoleModerator, Handle: s.kick,
+			Summary: "Ends a player's sessions.",
+		},
+	}, Questions: []Answerer{
+		sessionsQuestion.AnsweredBy(s.ownSessions),
+		endsQuestion.AnsweredBy(s.ownEnds),
+	}}
 }
 
-// player is a session or an account, as an operator has named it.
-type player struct {
-	id   do.ID // zero: everybody
-	name string
+// Player is a session or an account, as an operator has named it.
+type Player struct {
+	ID   do.ID // zero: everybody
+	Name string
 }
 
-// everybody stands for all players in the audit log. No account can have this name.
-const everybody = "(everybody)"
+// Everybody stands for all players in the audit log. No account can have this name.
+const Everybody = "(everybody)"
 
-// target names a player in the audit log, by the account of their sessions if possible: the id of a session soon means nothing.
-func (s *Server) target(r *Request, p player, list api.SessionList) string {
-	if p.id.IsZero() {
-		return everybody
+// AuditTarget names a player in the audit log, by the account of their sessions if possible: the id of a session soon
+// means nothing.
+func (s *Server) AuditTarget(r *Request, p Player, list api.SessionList) string {
+	if p.ID.IsZero() {
+		return Everybody
 	}
 	if len(list.Sessions) == 0 {
-		return p.name
+		return p.Name
 	}
-	nameAll(r.Context(), s, list.Sessions, sessionName)
-	return cmp.Or(list.Sessions[0].Name, list.Sessions[0].Account, p.name)
+	NameAll(r.Context(), s, list.Sessions, sessionName)
+	return cmp.Or(list.Sessions[0].Name, list.Sessions[0].Account, p.Name)
 }
 
-func errOffline(p player, silent []api.Silent) error {
+// OfflineError returns the error for a player who has no session at the daemons that have answered.
+func OfflineError(p Player, silent []api.Silent) error {
 	if len(silent) > 0 {
-		return Errorf(http.StatusServiceUnavailable, "%s is not online, unless at daemon %s, which does not answer: %s", p.name, silent[0].Name, silent[0].Reason)
+		return Errorf(http.StatusServiceUnavailable,
+			"%s is not online, unless at daemon %s, which does not answer: %s",
+			p.Name, silent[0].Name, silent[0].Reason)
 	}
-	return Errorf(http.StatusNotFound, "%s is not online", p.name)
+	return Errorf(http.StatusNotFound, "%s is not online", p.Name)
 }
 
 // noticeOf returns the event with which operators write to players.
@@ -89,19 +106,19 @@ func (s *Server) say(r *Request) (any, error) {
 	} else if err := event.Type.Check(text); err != nil {
 		return nil, Errorf(http.StatusBadRequest, "the message does not fit %s: %v", reached.Event, err)
 	}
-	p, err := r.player(say.Player)
+	p, err := r.Player(say.Player)
 	if err != nil {
 		return nil, err
 	}
-	list := s.listSessions(r, sessionQuery{Of: p.id, Hearing: true, Most: 1})
+	list := s.ListSessions(r, SessionQuery{Of: p.ID, Hearing: true, Most: 1})
 	reached.Sessions, reached.Silent = list.Matched, list.Silent
 	to := []do.Channel{do.AllClients()}
-	if !p.id.IsZero() {
-		if to = []do.Channel{do.Account(p.id), do.Session(p.id)}; list.Online == 0 {
-			return nil, errOffline(p, list.Silent)
+	if !p.ID.IsZero() {
+		if to = []do.Channel{do.Account(p.ID), do.Session(p.ID)}; list.Online == 0 {
+			return nil, OfflineError(p, list.Silent)
 		}
 	}
-	change := Change{Action: "say", Target: s.target(r, p, list), New: say.Text}
+	change := Change{Action: "say", Target: s.AuditTarget(r, p, list), New: say.Text}
 	return reached, r.Audit(change.ofPlayer(p, list), func(*Change) error {
 		for _, c := range to {
 			r.Bus().Send(c, &wire.SendFields{DO: dog, Fields: fields.MapOf(fields.Pair{Number: event.Number, Value: text})})
@@ -110,30 +127,30 @@ func (s *Server) say(r *Request) (any, error) {
 	})
 }
 
-// maxReason is the most bytes of the text of a kick or ban, as in package auth.
-const maxReason = 200
+// MaxReason is the most bytes of the text of a kick or ban, as in package auth.
+const MaxReason = 200
 
 func (s *Server) kick(r *Request) (any, error) {
 	var kick api.Kick
 	if err := r.Decode(&kick); err != nil {
 		return nil, err
 	}
-	if len(kick.Text) > maxReason {
-		return nil, Errorf(http.StatusBadRequest, "the text has %d bytes, and may have %d", len(kick.Text), maxReason)
+	if len(kick.Text) > MaxReason {
+		return nil, Errorf(http.StatusBadRequest, "the text has %d bytes, and may have %d", len(kick.Text), MaxReason)
 	}
-	p, err := r.onePlayer(kick.Player)
+	p, err := r.OnePlayer(kick.Player)
 	if err != nil {
 		return nil, err
 	}
-	list := s.listSessions(r, sessionQuery{Of: p.id, Most: 1})
+	list := s.ListSessions(r, SessionQuery{Of: p.ID, Most: 1})
 	if list.Online == 0 {
-		return nil, errOffline(p, list.Silent)
+		return nil, OfflineError(p, list.Silent)
 	}
-	to := do.Account(p.id)
-	if list.Sessions[0].ID == p.id.String() {
-		to = do.Session(p.id)
+	to := do.Account(p.ID)
+	if list.Sessions[0].ID == p.ID.String() {
+		to = do.Session(p.ID)
 	}
-	change := Change{Action: "kick", Target: s.target(r, p, list), New: kick.Text}.ofPlayer(p, list)
+	change := Change{Action: "kick", Target: s.AuditTarget(r, p, list), New: kick.Text}.ofPlayer(p, list)
 	return api.Reached{Sessions: list.Online, Silent: list.Silent}, r.Audit(change, func(*Change) error {
 		ctx, cancel := context.WithTimeout(r.Context(), 5*time.Second)
 		defer cancel()
@@ -154,11 +171,11 @@ const (
 	namesKept     = 200_000
 )
 
-// inLanes calls f for 0 to n-1, until ctx ends.
-func inLanes(ctx context.Context, n int, f func(i int)) { inLanesOf(ctx, lanes, n, f) }
+// InLanes calls f for 0 to n-1, until ctx ends.
+func InLanes(ctx context.Context, n int, f func(i int)) { InLanesOf(ctx, lanes, n, f) }
 
-// inLanesOf is inLanes with another number of lanes.
-func inLanesOf(ctx context.Context, width, n int, f func(i int)) {
+// InLanesOf is InLanes with another number of lanes.
+func InLanesOf(ctx context.Context, width, n int, f func(i int)) {
 	var next atomic.Int64
 	var all sync.WaitGroup
 	for range min(n, width) {
@@ -189,6 +206,9 @@ func (n *accountNames) get(id string) (name string, fresh bool) {
 	return known.name, ok && (known.until.IsZero() || time.Now().Before(known.until))
 }
 
+// NoteName replaces the cached name of an account that was renamed, restored or deleted.
+func (s *Server) NoteName(account, name string) { s.names.put(account, name) }
+
 func (n *accountNames) put(id, name string) {
 	known := accountName{name: name}
 	if name == "" || (auth.Identity{Name: name}).IsGuest() || strings.ContainsAny(name, "/~") {
@@ -202,8 +222,8 @@ func (n *accountNames) put(id, name string) {
 	n.byID[id] = known
 }
 
-// nameAll fills in the names of accounts. of returns the account of an item, and where its name belongs.
-func nameAll[T any](ctx context.Context, s *Server, items []T, of func(*T) (account string, name *string)) {
+// NameAll fills in the names of accounts. of returns the account of an item, and where its name belongs.
+func NameAll[T any](ctx context.Context, s *Server, items []T, of func(*T) (account string, name *string)) {
 	var unknown []*T
 	for i := range items {
 		if account, name := of(&items[i]); account != "" && *name == "" {
@@ -215,21 +235,21 @@ func nameAll[T any](ctx context.Context, s *Server, items []T, of func(*T) (acco
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.Patience)
 	defer cancel()
-	if _, err := s.accountClass(ctx); err != nil {
+	if _, err := s.AccountClass(ctx); err != nil {
 		return
 	}
-	inLanes(ctx, len(unknown), func(i int) {
+	InLanes(ctx, len(unknown), func(i int) {
 		account, name := of(unknown[i])
 		id, _ := do.ParseID(account) // a daemon has written it
-		if a, err := s.loadAccount(ctx, id); err == nil || isNotFound(err) {
+		if a, err := s.LoadAccount(ctx, id); err == nil || IsNotFound(err) {
 			*name = a.Name
 			s.names.put(account, a.Name)
 		}
 	})
 }
 
-// askEntries asks the State of some objects of one partition for them, as an agent would. A long reply is cut short.
-func (s *Server) askEntries(ctx context.Context, ids ...do.ID) (*wire.ZoneEntries, error) {
+// AskEntries asks the State of some objects of one partition for them, as an agent would. A long reply is cut short.
+func (s *Server) AskEntries(ctx context.Context, ids ...do.ID) (*wire.ZoneEntries, error) {
 	if uint16(ids[0].Partition()) > s.Partitions {
 		return &wire.ZoneEntries{}, nil
 	}
@@ -237,14 +257,14 @@ func (s *Server) askEntries(ctx context.Context, ids ...do.ID) (*wire.ZoneEntrie
 		return &wire.AskEntries{Context: c, Asker: s.Bus.Self(), DOs: ids}
 	})
 	entries, ok := answer.(*wire.ZoneEntries)
-	if isNotFound(err) || err == nil && !ok {
+	if IsNotFound(err) || err == nil && !ok {
 		return &wire.ZoneEntries{}, nil
 	}
 	return entries, err
 }
 
-// objectRefs returns the classes and names of those objects that are in memory.
-func (s *Server) objectRefs(r *Request, ids []do.ID) map[do.ID]api.ObjectRef {
+// ObjectRefs returns the classes and names of those objects that are in memory.
+func (s *Server) ObjectRefs(r *Request, ids []do.ID) map[do.ID]api.ObjectRef {
 	const batch = 32
 	ctx, cancel := context.WithTimeout(r.Context(), s.Patience)
 	defer cancel()
@@ -262,8 +282,8 @@ func (s *Server) objectRefs(r *Request, ids []do.ID) map[do.ID]api.ObjectRef {
 	}
 	var mu sync.Mutex
 	refs := map[do.ID]api.ObjectRef{}
-	inLanes(ctx, len(batches), func(i int) {
-		answer, err := s.askEntries(ctx, batches[i]...)
+	InLanes(ctx, len(batches), func(i int) {
+		answer, err := s.AskEntries(ctx, batches[i]...)
 		if err != nil {
 			return
 		}
@@ -278,13 +298,13 @@ func (s *Server) objectRefs(r *Request, ids []do.ID) map[do.ID]api.ObjectRef {
 	return refs
 }
 
-// nameObjects fills in the names of objects.
-func (s *Server) nameObjects(r *Request, objects []*api.Seen) {
+// NameObjects fills in the names of objects.
+func (s *Server) NameObjects(r *Request, objects []*api.Seen) {
 	ids := make([]do.ID, len(objects))
 	for i, o := range objects {
 		ids[i], _ = do.ParseID(o.ID) // a daemon has written it
 	}
-	refs := s.objectRefs(r, ids)
+	refs := s.ObjectRefs(r, ids)
 	for i, o := range objects {
 		o.Name = refs[ids[i]].Name
 	}

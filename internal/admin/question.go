@@ -16,8 +16,8 @@ import (
 	"github.com/otpd/otpd/internal/sys/sleep"
 )
 
-// answerTime is how long a daemon may take to answer a Question before it counts as silent.
-const answerTime = 5 * time.Second
+// AnswerTime is how long a daemon may take to answer a Question before it counts as silent.
+const AnswerTime = 5 * time.Second
 
 // Daemon is a living daemon. A single daemon has the zero ID, and no Hosts.
 type Daemon = messagedirector.DaemonInfo
@@ -30,28 +30,37 @@ type Cluster interface {
 	Ask(ctx context.Context, daemon do.ID, request []byte) ([]byte, error)
 }
 
-// Question is something that each daemon answers from what it has itself. Q and A travel as JSON, unless the daemon asks itself. A
-// Question must be listed in a Subject.
+// Question is something that each daemon answers from what it has itself. Q and A travel as JSON, unless the daemon
+// asks itself. A Subject must list the result of AnsweredBy.
 type Question[Q, A any] struct {
 	Name string // the same in all releases
-	// Answer runs on the daemon that is asked. role is that of the operator. An error keeps its status on the way.
-	Answer func(s *Server, ctx context.Context, role api.Role, q Q) (A, error)
 }
 
-// question is a Question of any types.
-type question interface {
+// Answerer is a Question of any types, together with the function that answers it.
+type Answerer interface {
 	name() string
-	answer(ctx context.Context, s *Server, role api.Role, q json.RawMessage) (any, error)
+	answer(ctx context.Context, role api.Role, q json.RawMessage) (any, error)
 }
 
-func (q Question[Q, A]) name() string { return q.Name }
+// AnsweredBy names the function that runs on the daemon that is asked. role is that of the operator. An error keeps
+// its status on the way.
+func (q Question[Q, A]) AnsweredBy(f func(ctx context.Context, role api.Role, asked Q) (A, error)) Answerer {
+	return answerer[Q, A]{q, f}
+}
 
-func (q Question[Q, A]) answer(ctx context.Context, s *Server, role api.Role, text json.RawMessage) (any, error) {
+type answerer[Q, A any] struct {
+	Question[Q, A]
+	run func(context.Context, api.Role, Q) (A, error)
+}
+
+func (a answerer[Q, A]) name() string { return a.Name }
+
+func (a answerer[Q, A]) answer(ctx context.Context, role api.Role, text json.RawMessage) (any, error) {
 	var asked Q
 	if err := json.Unmarshal(text, &asked); err != nil {
-		return nil, fmt.Errorf("question %s: %w", q.Name, err)
+		return nil, fmt.Errorf("question %s: %w", a.Name, err)
 	}
-	return q.Answer(s, ctx, role, asked)
+	return a.run(ctx, role, asked)
 }
 
 // Answer is what one daemon has answered.
@@ -70,12 +79,15 @@ func (s *Server) Daemons() []Daemon {
 
 // Background returns a Request by the daemon itself, with which work in the background can ask Questions.
 func (s *Server) Background(ctx context.Context) *Request {
-	return &Request{Request: new(http.Request).WithContext(ctx), Operator: api.Operator{Name: "(daemon)", Role: api.RoleDeveloper}, server: s}
+	return &Request{
+		Request: new(http.Request).WithContext(ctx), Operator: api.Operator{Name: "(daemon)", Role: api.RoleDeveloper},
+		Server: s,
+	}
 }
 
-// AskAll asks all daemons at once. Those that fail, or take longer than answerTime, are silent.
+// AskAll asks all daemons at once. Those that fail, or take longer than AnswerTime, are silent.
 func (q Question[Q, A]) AskAll(r *Request, asked Q) (answers []Answer[A], silent []api.Silent) {
-	daemons := r.server.Daemons()
+	daemons := r.Server.Daemons()
 	values, errs := make([]A, len(daemons)), make([]error, len(daemons))
 	var all sync.WaitGroup
 	for i, d := range daemons {
@@ -96,15 +108,15 @@ func (q Question[Q, A]) AskAll(r *Request, asked Q) (answers []Answer[A], silent
 // partition moves, the question is repeated.
 func (q Question[Q, A]) AskHost(r *Request, object do.ID, asked Q) (a A, err error) {
 	const pause = 50 * time.Millisecond
-	if object.Partition() > do.Partition(r.server.Partitions) {
+	if object.Partition() > do.Partition(r.Server.Partitions) {
 		return a, errNoObject(object)
 	}
-	for end := time.Now().Add(answerTime); ; {
-		daemons := r.server.Daemons()
+	for end := time.Now().Add(AnswerTime); ; {
+		daemons := r.Server.Daemons()
 		// If no daemon has it, this one says so.
 		i := max(0, slices.IndexFunc(daemons, func(d Daemon) bool { return slices.Contains(d.Hosts, object.Partition()) }))
 		a, err = q.Ask(r, daemons[i].ID, asked)
-		moving := err != nil && r.server.Cluster != nil && errorOf(err).Status == http.StatusServiceUnavailable
+		moving := err != nil && r.Server.Cluster != nil && ErrorOf(err).Status == http.StatusServiceUnavailable
 		if !moving || time.Now().After(end) {
 			return a, err
 		}
@@ -117,11 +129,15 @@ func (q Question[Q, A]) AskHost(r *Request, object do.ID, asked Q) (a A, err err
 
 // Ask asks one daemon, which may be this one.
 func (q Question[Q, A]) Ask(r *Request, daemon do.ID, asked Q) (a A, err error) {
-	ctx, cancel := context.WithTimeout(r.Context(), answerTime)
+	ctx, cancel := context.WithTimeout(r.Context(), AnswerTime)
 	defer cancel()
-	s := r.server
+	s := r.Server
 	if daemon == s.Daemons()[0].ID {
-		return q.Answer(s, ctx, r.Operator.Role, asked)
+		own, ok := s.questions[q.Name].(answerer[Q, A])
+		if !ok {
+			return a, fmt.Errorf("question %s: no subject lists it", q.Name)
+		}
+		return own.run(ctx, r.Operator.Role, asked)
 	}
 	text, err := json.Marshal(asked)
 	if err == nil {
@@ -174,7 +190,7 @@ func (s *Server) askOther(ctx context.Context, daemon do.ID, q inquiry) (answer 
 			return nil, err
 		}
 		if text, err = s.Cluster.Ask(ctx, daemon, text); err != nil && ctx.Err() != nil { // it may have done what it was asked
-			return nil, Errorf(http.StatusGatewayTimeout, "a daemon has not answered within %v", answerTime)
+			return nil, Errorf(http.StatusGatewayTimeout, "a daemon has not answered within %v", AnswerTime)
 		} else if err != nil {
 			return nil, Errorf(http.StatusServiceUnavailable, "a daemon does not answer: %v", err)
 		}
@@ -197,7 +213,7 @@ func (s *Server) Answer(request []byte) []byte {
 	var r reply
 	switch text, err := s.answer(request); {
 	case err != nil:
-		r.Error = errorOf(err)
+		r.Error = ErrorOf(err)
 	case len(text) > maxPart:
 		r.Part, r.Rest = text[:maxPart], s.parts.keep(text[maxPart:])
 	default:
@@ -219,22 +235,22 @@ func (s *Server) answer(request []byte) ([]byte, error) {
 	if q == nil {
 		return nil, Errorf(http.StatusNotImplemented, "the release of daemon %s cannot answer this yet", s.Name)
 	}
-	ctx, cancel := context.WithTimeout(s.ctx, answerTime)
+	ctx, cancel := context.WithTimeout(s.ctx, AnswerTime)
 	defer cancel()
-	a, err := q.answer(ctx, s, in.Role, in.Body)
+	a, err := q.answer(ctx, in.Role, in.Body)
 	if err != nil {
 		return nil, err
 	}
 	return json.Marshal(a)
 }
 
-// parts keeps the rest of long answers, for answerTime.
+// parts keeps the rest of long answers, for AnswerTime.
 type parts struct{ rest sync.Map }
 
 func (p *parts) keep(rest []byte) (name string) {
 	name = rand.Text()
 	p.rest.Store(name, rest)
-	time.AfterFunc(answerTime, func() { p.rest.Delete(name) })
+	time.AfterFunc(AnswerTime, func() { p.rest.Delete(name) })
 	return name
 }
 

@@ -53,8 +53,8 @@ func TestALongAnswerTravelsInPartsThatTheBusCarries(t *testing.T) {
 	t.Parallel()
 	s := newEmptyServer(t)
 	long := strings.Repeat("x", 1<<20)
-	q := Question[int, string]{"long", func(*Server, context.Context, api.Role, int) (string, error) { return long, nil }}
-	s.questions[q.Name] = q
+	q := Question[int, string]{"long"}
+	s.questions[q.Name] = q.AnsweredBy(func(context.Context, api.Role, int) (string, error) { return long, nil })
 	s.Cluster = otherDaemon(func(request []byte) ([]byte, error) {
 		answer := s.Answer(request)
 		require.Less(t, len(answer), 1<<20)

@@ -15,40 +15,42 @@ import (
 
 const maxNote = 2000 // bytes
 
-func recordSubject() Subject {
+func (s *Server) recordSubject() Subject {
 	return Subject{Title: "Records", Routes: []Route{
 		{
-			"GET", "/accounts/{account}/record", api.RoleModerator,
-			"The last login, operators' changes and their notes, newest first. Takes `after` and `limit`.",
-			(*Server).playerRecord,
+			Method: "GET", Path: "/accounts/{account}/record", Role: api.RoleModerator, Handle: s.playerRecord,
+			Summary: "The last login, operators' changes and their notes, newest first. Takes `after` and `limit`.",
 		},
-		{"POST", "/accounts/{account}/notes", api.RoleModerator, "Adds the note in `text`.", (*Server).addNote},
+		{
+			Method: "POST", Path: "/accounts/{account}/notes", Role: api.RoleModerator, Handle: s.addNote,
+			Summary: "Adds the note in `text`.",
+		},
 	}}
 }
 
-// of returns the change, to be filed under an account.
-func (c Change) of(account do.ID) Change {
-	c.filing.Account = account
+// Of returns the change, to be filed under an account.
+func (c Change) Of(account do.ID) Change {
+	c.Filing.Account = account
 	return c
 }
 
-// ofPlayer is of for a player who may have been named by a session.
-func (c Change) ofPlayer(p player, online api.SessionList) Change {
-	if p.id.IsZero() || len(online.Sessions) == 0 {
-		return c.of(p.id)
+// ofPlayer is Of for a player who may have been named by a session.
+func (c Change) ofPlayer(p Player, online api.SessionList) Change {
+	if p.ID.IsZero() || len(online.Sessions) == 0 {
+		return c.Of(p.ID)
 	}
-	return c.of(playerOf(online.Sessions[0]))
+	return c.Of(PlayerOf(online.Sessions[0]))
 }
 
-// filingOf returns where a change of an object is filed.
-func (r *Request) filingOf(o *Snapshot) record.Filing {
+// FilingOf returns where a change of an object is filed.
+func (r *Request) FilingOf(o *Snapshot) record.Filing {
 	c, _ := r.characterIn(o) // after an error it has no player
-	return record.Filing{Account: c.player, Class: o.Class.Name()}
+	return record.Filing{Account: c.Player, Class: o.Class.Name()}
 }
 
-// filingByID is filingOf for an object that has not been read. The change must not wait long for that.
+// filingByID is FilingOf for an object that has not been read. The change must not wait long for that.
 func (r *Request) filingByID(id do.ID) record.Filing {
-	ctx, cancel := context.WithTimeout(r.Context(), r.server.Patience)
+	ctx, cancel := context.WithTimeout(r.Context(), r.Server.Patience)
 	defer cancel()
 	brief := *r
 	brief.Request = r.WithContext(ctx)
@@ -57,25 +59,25 @@ func (r *Request) filingByID(id do.ID) record.Filing {
 	if err != nil {
 		return record.Filing{}
 	}
-	return brief.filingOf(o)
+	return brief.FilingOf(o)
 }
 
-// entries selects the account's entries in the audit log.
-func (a account) entries() record.Search {
-	return record.Search{Account: a.id, Name: a.Name, Created: a.Created}
+// AuditEntries selects the account's entries in the audit log.
+func (a Account) AuditEntries() record.Search {
+	return record.Search{Account: a.DoID, Name: a.Name, Created: a.Created}
 }
 
-// entriesOfTarget selects the entries of the account with a name or id, if there is one. The id of a deleted account
+// EntriesOfTarget selects the entries of the account with a name or id, if there is one. The id of a deleted account
 // works, too. The audit log must be readable while accounts are not, so errors only narrow the search.
-func (r *Request) entriesOfTarget(target string) record.Search {
+func (r *Request) EntriesOfTarget(target string) record.Search {
 	if target == "" {
 		return record.Search{}
 	}
 
-	ctx, cancel := context.WithTimeout(r.Context(), requestTime/3)
+	ctx, cancel := context.WithTimeout(r.Context(), RequestTime/3)
 	defer cancel()
-	if a, err := r.server.findAccount(ctx, target); err == nil {
-		return a.entries()
+	if a, err := r.Server.FindAccount(ctx, target); err == nil {
+		return a.AuditEntries()
 	}
 
 	id, _ := do.ParseID(target) // zero for a name
@@ -83,7 +85,7 @@ func (r *Request) entriesOfTarget(target string) record.Search {
 }
 
 func (s *Server) playerRecord(r *Request) (any, error) {
-	limit, err := r.Int("limit", usualPage, 1, maxPage)
+	limit, err := r.Int("limit", UsualPage, 1, maxPage)
 	if err != nil {
 		return nil, err
 	}
@@ -91,13 +93,13 @@ func (s *Server) playerRecord(r *Request) (any, error) {
 	if _, err := do.ParseID(after); after != "" && err != nil {
 		return nil, Errorf(http.StatusBadRequest, "after: %.60q is not the next of an earlier page", after)
 	}
-	a, err := r.account(r.Param("account"))
+	a, err := r.Account(r.Param("account"))
 	if err != nil {
 		return nil, err
 	}
 
 	page := api.PlayerRecord{Account: api.AccountRef{ID: a.ID, Name: a.Name}}
-	page.LastLogin, err = s.Database.Records().LastLogin(r.Context(), a.id)
+	page.LastLogin, err = s.Database.Records().LastLogin(r.Context(), a.DoID)
 	if err != nil {
 		return nil, err
 	}
@@ -106,15 +108,15 @@ func (s *Server) playerRecord(r *Request) (any, error) {
 }
 
 // recordPage merges an account's changes with its notes.
-func (r *Request) recordPage(a account, after string, limit int) (all []api.RecordEntry, next string, err error) {
-	schema, err := r.server.Schema(r.Context())
+func (r *Request) recordPage(a Account, after string, limit int) (all []api.RecordEntry, next string, err error) {
+	schema, err := r.Server.Schema(r.Context())
 	if err != nil {
 		return nil, "", err
 	}
 
-	filter := sqldb.AuditFilter{Player: a.entries(), Before: after, Limit: limit, Size: maxPageBytes}
+	filter := sqldb.AuditFilter{Player: a.AuditEntries(), Before: after, Limit: limit, Size: MaxPageBytes}
 	filter.Player.OnlyChanges = true
-	changes, more, err := r.server.Database.Audit(r.Context(), filter)
+	changes, more, err := r.Server.Database.Audit(r.Context(), filter)
 	if err != nil {
 		return nil, "", err
 	}
@@ -125,7 +127,7 @@ func (r *Request) recordPage(a account, after string, limit int) (all []api.Reco
 		next = changes[len(changes)-1].ID
 	}
 
-	notes, err := r.server.Database.Records().Notes(r.Context(), a.id, after, limit+1)
+	notes, err := r.Server.Database.Records().Notes(r.Context(), a.DoID, after, limit+1)
 	if err != nil {
 		return nil, "", err
 	}
@@ -154,15 +156,15 @@ func (s *Server) addNote(r *Request) (any, error) {
 	if text == "" || len(text) > maxNote {
 		return nil, Errorf(http.StatusBadRequest, "a note has 1 to %d bytes", maxNote)
 	}
-	a, err := r.account(r.Param("account"))
+	a, err := r.Account(r.Param("account"))
 	if err != nil {
 		return nil, err
 	}
 
-	err = r.Audit(Change{Action: "account note", Target: a.Name}.of(a.id), func(*Change) error {
+	err = r.Audit(Change{Action: "account note", Target: a.Name}.Of(a.DoID), func(*Change) error {
 		now := time.Now()
 		note := record.Note{ID: auditID(now).String(), Time: now, Operator: r.Operator.Name, Text: text}
-		return s.Database.Records().AddNote(r.Context(), a.id, note)
+		return s.Database.Records().AddNote(r.Context(), a.DoID, note)
 	})
 	return api.AccountRef{ID: a.ID, Name: a.Name}, err
 }

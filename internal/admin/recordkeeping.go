@@ -30,7 +30,7 @@ func (s *Server) KeepLastLogins(ctx context.Context) {
 	warned := false
 
 	for sleep.For(ctx, storeLoginsEvery) {
-		err := s.storeLogins(ctx, requestTime, waiting)
+		err := s.storeLogins(ctx, RequestTime, waiting)
 		if !errors.Is(err, database.ErrDenied) || errors.Is(err, database.ErrReadOnly) {
 			continue // other parts report an outage of the database
 		}
@@ -56,7 +56,7 @@ func (s *Server) storeLogins(ctx context.Context, limit time.Duration, waiting m
 	if len(waiting) == 0 {
 		return nil
 	}
-	if _, err := s.accountClass(ctx); lacksAccounts(err) {
+	if _, err := s.AccountClass(ctx); LacksAccounts(err) {
 		clear(waiting)
 		return nil
 	}
@@ -94,7 +94,7 @@ func (s *Server) takeLogins(ctx context.Context, waiting map[do.ID]time.Time) {
 // at once. This is for rows that went in another way, and for what was written during a deletion.
 func (s *Server) SweepRecords(ctx context.Context) {
 	for after := ""; ; {
-		attempt, cancel := context.WithTimeout(ctx, requestTime)
+		attempt, cancel := context.WithTimeout(ctx, RequestTime)
 		next, err := s.Database.Records().Sweep(attempt, after)
 		cancel()
 		if err != nil {

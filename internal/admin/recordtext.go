@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -96,6 +97,13 @@ func (r recordReader) hides(field string) api.Hidden {
 	return api.Private
 }
 
+// AddendForm matches Gold=100, Gold+=100, Gold-=5, Bag.crown=1 and Bag[crown]=1. Its groups are the field, the key
+// in either form, the sign, and the value.
+var AddendForm = regexp.MustCompile(`(?s)^([\pL\d_]+)(?:\.(.+?)|\[(.+?)\])? *([-+]?)= *(.+)$`)
+
+// HadAlready is the result in the audit log of an addition that was repeated.
+const HadAlready = "had it already"
+
 func (r recordReader) amounts(side string) string {
 	added := loggedAs[struct {
 		Add    []string
@@ -104,7 +112,7 @@ func (r recordReader) amounts(side string) string {
 
 	var texts []string
 	for _, amount := range added.Add {
-		parts := addendForm.FindStringSubmatch(amount)
+		parts := AddendForm.FindStringSubmatch(amount)
 		if parts == nil {
 			continue
 		}
@@ -114,8 +122,8 @@ func (r recordReader) amounts(side string) string {
 		texts = append(texts, amount)
 	}
 
-	if added.Result == hadAlready {
-		texts = append(texts, "not added: "+hadAlready)
+	if added.Result == HadAlready {
+		texts = append(texts, "not added: "+HadAlready)
 	}
 	return strings.Join(texts, "; ")
 }

@@ -13,10 +13,16 @@ import (
 // otpd repl --ai changes objects over the bus, so that it gets answers and updates in order. It reports each change
 // here first, and its outcome afterwards.
 
-func replSubject() Subject {
+func (s *Server) replSubject() Subject {
 	return Subject{Title: "For otpd repl", Routes: []Route{
-		{"POST", "/repl", api.RoleDeveloper, "Adds a change to the audit log. Returns `ticket`.", (*Server).replBegin},
-		{"PUT", "/repl/{ticket}", api.RoleDeveloper, "Completes that entry with its `outcome`.", (*Server).replEnd},
+		{
+			Method: "POST", Path: "/repl", Role: api.RoleDeveloper, Handle: s.replBegin,
+			Summary: "Adds a change to the audit log. Returns `ticket`.",
+		},
+		{
+			Method: "PUT", Path: "/repl/{ticket}", Role: api.RoleDeveloper, Handle: s.replEnd,
+			Summary: "Completes that entry with its `outcome`.",
+		},
 	}}
 }
 
@@ -58,7 +64,7 @@ func (s *Server) replBegin(r *Request) (any, error) {
 
 // await returns the outcome as an error for Request.Audit. It has no details, because these may quote a secret.
 func (e replEntry) await(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, 5*requestTime) // a call of the repl has a minute
+	ctx, cancel := context.WithTimeout(ctx, 5*RequestTime) // a call of the repl has a minute
 	defer cancel()
 
 	select {
@@ -91,7 +97,7 @@ func (s *Server) replEnd(r *Request) (any, error) {
 }
 
 func (r *Request) describeReplChange(asked *api.ReplChange) (Change, error) {
-	change := Change{Action: "repl " + asked.Verb, Target: asked.Object.String(), filing: r.filingByID(asked.Object)}
+	change := Change{Action: "repl " + asked.Verb, Target: asked.Object.String(), Filing: r.filingByID(asked.Object)}
 	if asked.Verb == "move" {
 		change.New = asked.Location
 		return change, nil
@@ -102,7 +108,7 @@ func (r *Request) describeReplChange(asked *api.ReplChange) (Change, error) {
 	if err != nil || values.Valid() != nil || (asked.Verb != "set" && asked.Verb != "call") {
 		return change, Errorf(http.StatusBadRequest, "this is neither a move, nor a set or call with its fields")
 	}
-	schema, err := r.server.Schema(r.Context())
+	schema, err := r.Server.Schema(r.Context())
 	if err != nil {
 		return change, err
 	}
@@ -115,7 +121,7 @@ func (r *Request) describeReplChange(asked *api.ReplChange) (Change, error) {
 		}
 	}
 
-	if o, err := r.entry(asked.Object); err == nil { // else the change will fail, too
+	if o, err := r.Entry(asked.Object); err == nil { // else the change will fail, too
 		change.New = ShowAll(role, o.Class, values)
 		change.Old = ShowAll(role, o.Class, o.Fields.Filter(func(n fields.Number) bool {
 			_, changes := values.Get(n)

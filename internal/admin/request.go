@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/otpd/otpd/database"
@@ -20,37 +22,33 @@ import (
 )
 
 const (
-	// requestTime is how long a request may take. It is longer than the default timeout of a call.
-	requestTime = 15 * time.Second
+	// RequestTime is how long a request may take. It is longer than the default timeout of a call.
+	RequestTime = 15 * time.Second
 	// writeTime is how long a browser may take to read an answer.
 	writeTime = 10 * time.Second
 	// maxBody has room for the largest value of a field as JSON, and for the one that it replaces.
 	maxBody = 8 << 20
 )
 
-// Request is a request by an operator whose role allows it. Its context ends after requestTime.
+// Request is a request by an operator whose role allows it. Its context ends after RequestTime.
 type Request struct {
 	*http.Request
 	Operator api.Operator
-	server   *Server
+	Server   *Server
 	visit    visit
-	response http.ResponseWriter // for a handler that answers with sent
-	callTime time.Duration       // if not 0, it replaces the timeouts of Auth's calls
+	Writer   http.ResponseWriter // for a handler that answers with Sent
+	CallTime time.Duration       // if not 0, it replaces the timeouts of Auth's calls
 }
 
 func (s *Server) serve(route Route, w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := context.WithTimeout(r.Context(), requestTime)
+	ctx, cancel := context.WithTimeout(r.Context(), RequestTime)
 	defer cancel()
 	deadlines := http.NewResponseController(w) // its errors say that a test's recorder has no deadlines
-	_ = deadlines.SetReadDeadline(time.Now().Add(requestTime + writeTime))
-	limit := int64(maxBody)
-	if route.Path == restorePath || route.Path == restoreThingsPath {
-		limit = maxRestoreBody
-	}
-	r.Body = http.MaxBytesReader(w, r.Body, limit)
+	_ = deadlines.SetReadDeadline(time.Now().Add(RequestTime + writeTime))
+	r.Body = http.MaxBytesReader(w, r.Body, cmp.Or(route.MaxBody, maxBody))
 	from, _ := ctx.Value(visitKey{}).(visit)
-	answer, err := s.handle(route, &Request{Request: r.WithContext(ctx), server: s, visit: from, response: w})
-	if _, ok := answer.(sent); ok {
+	answer, err := s.handle(route, &Request{Request: r.WithContext(ctx), Server: s, visit: from, Writer: w})
+	if _, ok := answer.(Sent); ok {
 		return
 	}
 
@@ -74,11 +72,11 @@ func (s *Server) handle(route Route, r *Request) (answer any, err error) {
 	if !route.allows(r.Operator.Role) {
 		return nil, Errorf(http.StatusForbidden, "this needs the role %s, and %s has the role %s", route.Role, r.Operator.Name, r.Operator.Role)
 	}
-	return route.Handle(s, r)
+	return route.Handle(r)
 }
 
 func writeJSON(w http.ResponseWriter, status int, v any) {
-	text, err := json.Marshal(withoutNulls(v))
+	text, err := json.Marshal(WithoutNulls(v))
 	if err != nil {
 		writeError(w, err)
 		return
@@ -164,15 +162,16 @@ func Errorf(status int, format string, args ...any) error {
 	return &Error{Status: status, Text: fmt.Sprintf(format, args...)}
 }
 
-// errorOf returns err with its status.
-func errorOf(err error) *Error {
+// ErrorOf returns err with its status.
+func ErrorOf(err error) *Error {
 	if e, ok := errors.AsType[*Error](err); ok {
 		return &Error{e.Status, err.Error(), e.Field}
 	}
 	return &Error{Status: statusOf(err), Text: err.Error()}
 }
 
-func isNotFound(err error) bool { return err != nil && errorOf(err).Status == http.StatusNotFound }
+// IsNotFound reports whether an error has the status 404.
+func IsNotFound(err error) bool { return err != nil && ErrorOf(err).Status == http.StatusNotFound }
 
 func statusOf(err error) int {
 	is := func(kinds ...error) bool {
@@ -195,16 +194,16 @@ func statusOf(err error) int {
 }
 
 func writeError(w http.ResponseWriter, err error) {
-	e := errorOf(err)
+	e := ErrorOf(err)
 	if e.Status == http.StatusUnauthorized {
 		w.Header().Set("WWW-Authenticate", "Bearer")
 	}
 	writeJSON(w, e.Status, api.Error{Error: e.Text, Field: e.Field})
 }
 
-// withoutNulls returns v with empty slices and maps in the place of nil ones, which JSON would show as null. It copies what it changes,
-// because handlers may share their answers.
-func withoutNulls(v any) any {
+// WithoutNulls returns v with empty slices and maps in the place of nil ones, which JSON would show as null. It copies
+// what it changes, because handlers may share their answers.
+func WithoutNulls(v any) any {
 	if filled, changed := fill(reflect.ValueOf(v)); changed {
 		return filled.Interface()
 	}
@@ -261,4 +260,32 @@ func fill(v reflect.Value) (_ reflect.Value, changed bool) {
 		}
 	}
 	return v, changed
+}
+
+// Sent is the answer of a handler that has written its response itself.
+type Sent struct{}
+
+// ParseZone parses PARENT/ZONE, or PARENT, for which the zone is nil.
+func ParseZone(text string) (parent do.ID, zone *do.Zone, err error) {
+	id, number, one := strings.Cut(text, "/")
+	n, bad := strconv.ParseUint(number, 10, 32)
+	if parent, err = ParseID(id); err != nil || one && bad != nil {
+		return parent, nil, Errorf(http.StatusBadRequest,
+			"zone: %.60q is neither PARENT/ZONE nor PARENT, where PARENT is the id of an object", text)
+	}
+	if one {
+		zone = new(do.Zone(n))
+	}
+	return parent, zone, nil
+}
+
+// UnlessZero returns the text of an id, location or channel, or nothing.
+func UnlessZero[T interface {
+	IsZero() bool
+	String() string
+}](v T) string {
+	if v.IsZero() {
+		return ""
+	}
+	return v.String()
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/admin/console"
+	"github.com/otpd/otpd/internal/admin/watch"
 	"github.com/otpd/otpd/internal/messagedirector"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/stateserver"
@@ -43,6 +44,17 @@ type Config struct {
 	Cluster Cluster
 }
 
+// Watching has the settings of history and sums. The zero value has neither.
+type Watching struct {
+	History      time.Duration // how long changes are kept
+	HistoryBytes int
+	Ledger       time.Duration // how long its entries and the jumps of sums are kept; 0: for ever
+	Sums         []watch.Sum
+	SumsEvery    time.Duration
+	// CountsSums reports whether this daemon is the one that counts them.
+	CountsSums func() bool
+}
+
 // State is a state server of this daemon. Its Inspect fails with stateserver.ErrStopped once its shard has moved away.
 type State struct {
 	*stateserver.Server
@@ -56,49 +68,52 @@ type Server struct {
 	Bus *Bus
 
 	mux       *http.ServeMux
-	questions map[string]question
+	questions map[string]Answerer
 	parts     parts
 	senders   sync.Map     // *Bus by operator
 	buses     atomic.Int32 // that have joined; metrics need a name for each
 	logins    *logins
 	backlog   backlog
 	schema    schemaCache
-	watching  watching
 	names     accountNames
 	traffic   traffic
-	enforced  enforced
-	tallies   pausedTallies
 
 	replEntries sync.Map // replEntry by ticket
-
-	erasures       sync.Map // *erasure by the id of its account, while it runs
-	failedErasures sync.Map // error by the id of the account, until the next attempt
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
 	work   sync.WaitGroup
 }
 
-// New returns a Server, which the caller closes.
+// New returns a Server with the routes of this package. The caller closes it.
 func New(cfg Config) *Server {
-	s := &Server{Config: cfg, mux: http.NewServeMux(), questions: map[string]question{}, logins: newLogins()}
+	s := &Server{Config: cfg, mux: http.NewServeMux(), questions: map[string]Answerer{}, logins: newLogins()}
 	s.Patience = cmp.Or(s.Patience, 2*time.Second)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.Bus = &Bus{server: s}
-	s.enforced.turn = make(chan struct{}, 1)
-	s.enforced.Store(&s.Restrictions)
-	s.register()
-	s.startWatching()
+	s.routeConsole()
+	s.Add(s.Subjects()...)
 	return s
 }
 
 // Go runs f in the background. Close ends its context and waits for it.
 func (s *Server) Go(f func(ctx context.Context)) { s.work.Go(func() { f(s.ctx) }) }
 
+// Lifetime returns the context that Close ends, for work that goes on when an operator hangs up.
+func (s *Server) Lifetime() context.Context { return s.ctx }
+
 // Close ends all background work.
 func (s *Server) Close() {
 	s.cancel()
 	s.work.Wait()
+}
+
+// StateServers returns the servers of States.
+func (s *Server) StateServers() (all []*stateserver.Server) {
+	for _, state := range s.States() {
+		all = append(all, state.Server)
+	}
+	return all
 }
 
 // Route is a line in the table of routes.
@@ -108,45 +123,36 @@ type Route struct {
 	Role    api.Role // the least that may use it
 	Summary string   // a sentence for the reference
 	// Handle returns the answer, which is sent as JSON; nil is status 204. See Errorf for the status of an error.
-	Handle func(*Server, *Request) (any, error)
+	Handle func(*Request) (any, error)
+	// MaxBody is the most bytes of a request; 0: 8 MiB.
+	MaxBody int64
 }
 
 // Subject is a group of routes, and the questions that these ask of other daemons.
 type Subject struct {
 	Title     string // a heading in the reference
 	Routes    []Route
-	Questions []question
+	Questions []Answerer
 }
 
-// Subjects returns the table of routes.
-func Subjects() []Subject {
+// Subjects returns the routes of this package. Package subjects has the whole table.
+func (s *Server) Subjects() []Subject {
 	return []Subject{
-		daemonSubject(),
-		drainSubject(),
-		objectSubject(),
-		additionSubject(),
-
-		// The players.
-		playerSubject(),
-		accountSubject(),
-		restrictionSubject(),
-		loginSubject(),
-		recordSubject(),
-
-		// The world as a whole.
-		watchSubject(),
-		historySubject(),
-		ledgerSubject(),
-		zoneSubject(),
-		messageSubject(),
-
-		operatorSubject(),
-		replSubject(),
+		s.daemonSubject(),
+		s.drainSubject(),
+		s.operatorSubject(),
+		s.replSubject(),
+		s.objectSubject(),
+		s.zoneSubject(),
+		s.messageSubject(),
+		s.playerSubject(),
+		s.recordSubject(),
 	}
 }
 
-func (s *Server) register() {
-	for _, subject := range Subjects() {
+// Add serves the routes and questions of some subjects. It must be called before the first request or question.
+func (s *Server) Add(subjects ...Subject) {
+	for _, subject := range subjects {
 		for _, route := range subject.Routes {
 			s.mux.HandleFunc(route.Method+" "+api.Prefix+route.Path, func(w http.ResponseWriter, r *http.Request) { s.serve(route, w, r) })
 		}
@@ -157,6 +163,10 @@ func (s *Server) register() {
 			s.questions[q.name()] = q
 		}
 	}
+}
+
+// routeConsole serves the console, and an error for any path without a route.
+func (s *Server) routeConsole() {
 	s.mux.Handle(console.Path, console.Handler())
 	s.mux.HandleFunc("GET /{$}", toConsole)
 	s.mux.HandleFunc("GET /console", toConsole)
@@ -171,9 +181,12 @@ func toConsole(w http.ResponseWriter, _ *http.Request) {
 	w.WriteHeader(http.StatusFound)
 }
 
-func daemonSubject() Subject {
+func (s *Server) daemonSubject() Subject {
 	return Subject{Title: "Daemons", Routes: []Route{
-		{"GET", "/status", api.RoleViewer, "The daemons and AI processes, as `otpd status --json` prints them.", (*Server).status},
+		{
+			Method: "GET", Path: "/status", Role: api.RoleViewer, Handle: s.status,
+			Summary: "The daemons and AI processes, as `otpd status --json` prints them.",
+		},
 	}}
 }
 

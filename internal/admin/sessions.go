@@ -16,13 +16,13 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// maxSessions is the most sessions in one answer.
-const maxSessions = 10_000
+// MaxSessions is the most sessions in one answer.
+const MaxSessions = 10_000
 
 // sessionOrders are the values of the parameter sort.
 var sessionOrders = map[string]func(a, b *api.Session) int{
 	"age":     func(a, b *api.Session) int { return b.Since.Compare(a.Since) },
-	"name":    func(a, b *api.Session) int { return compareNames(a.Name, b.Name) },
+	"name":    func(a, b *api.Session) int { return CompareNames(a.Name, b.Name) },
 	"out":     func(a, b *api.Session) int { return cmp.Compare(b.OutRate, a.OutRate) },
 	"in":      func(a, b *api.Session) int { return cmp.Compare(b.InRate, a.InRate) },
 	"backlog": func(a, b *api.Session) int { return cmp.Compare(b.Backlog, a.Backlog) },
@@ -30,16 +30,16 @@ var sessionOrders = map[string]func(a, b *api.Session) int{
 	"sees":    func(a, b *api.Session) int { return cmp.Compare(b.Sees, a.Sees) },
 }
 
-// compareNames puts sessions without a name last.
-func compareNames(a, b string) int {
+// CompareNames puts sessions without a name last.
+func CompareNames(a, b string) int {
 	if a == "" || b == "" {
 		return cmp.Compare(b, a)
 	}
 	return cmp.Compare(a, b)
 }
 
-// sessionQuery asks a daemon for the first of its sessions in some order.
-type sessionQuery struct {
+// SessionQuery asks a daemon for the first of its sessions in some order.
+type SessionQuery struct {
 	Of      do.ID  // a session or account; zero: all
 	Search  string // folded
 	Hearing bool   // only sessions that would get an event
@@ -50,7 +50,7 @@ type sessionQuery struct {
 }
 
 // first sorts sessions, and returns as many as were asked for.
-func (q sessionQuery) first(all []api.Session) []api.Session {
+func (q SessionQuery) first(all []api.Session) []api.Session {
 	order := sessionOrders[q.Sort]
 	if order == nil {
 		order = sessionOrders["age"]
@@ -67,23 +67,23 @@ func (q sessionQuery) first(all []api.Session) []api.Session {
 	return first
 }
 
-func (q sessionQuery) matches(s *api.Session) bool {
+func (q SessionQuery) matches(s *api.Session) bool {
 	if q.Hearing && (s.State == "new" || s.State == "paused") {
 		return false
 	}
 	if q.Character != "" {
-		return slices.ContainsFunc(s.Owns, func(o api.Seen) bool { return partOf(q.Character).is(o.Name) })
+		return slices.ContainsFunc(s.Owns, func(o api.Seen) bool { return PartOf(q.Character).is(o.Name) })
 	}
-	has := namePart(q.Search).in
+	has := NamePart(q.Search).In
 	// Any short text is a part of some id.
 	hasID := func(id string) bool { return id == q.Search || len(q.Search) >= 8 && has(id) }
 	return q.Search == "" || has(s.Name) || has(s.Address) || has(s.Daemon) || hasID(s.ID) || hasID(s.Account) ||
 		slices.ContainsFunc(s.Owns, func(o api.Seen) bool { return hasID(o.ID) || has(o.Name) })
 }
 
-var sessionsQuestion = Question[sessionQuery, api.SessionList]{"sessions", (*Server).ownSessions}
+var sessionsQuestion = Question[SessionQuery, api.SessionList]{Name: "sessions"}
 
-func (s *Server) ownSessions(ctx context.Context, role api.Role, q sessionQuery) (api.SessionList, error) {
+func (s *Server) ownSessions(ctx context.Context, role api.Role, q SessionQuery) (api.SessionList, error) {
 	var all []api.Session
 	for _, a := range s.Agents {
 		infos, err := a.Sessions(ctx, q.Of)
@@ -92,17 +92,17 @@ func (s *Server) ownSessions(ctx context.Context, role api.Role, q sessionQuery)
 		}
 		all = slices.Grow(all, len(infos))
 		for i := range infos {
-			all = append(all, s.session(role, &infos[i]))
+			all = append(all, s.ShowSession(role, &infos[i]))
 		}
 	}
 	if q.Search != "" || q.Sort == "name" {
-		nameAll(ctx, s, all, sessionName)
+		NameAll(ctx, s, all, sessionName)
 	}
 	if q.Search != "" || q.Character != "" {
 		r := s.Background(ctx)
 		r.Operator.Role = role
 		began := time.Now()
-		s.nameObjects(r, ownedBy(all))
+		s.NameObjects(r, ownedBy(all))
 		if q.Character != "" && time.Since(began) >= s.Patience { // a namesake may be among those without a name
 			return api.SessionList{}, Errorf(http.StatusGatewayTimeout, "the names of its players' objects are late")
 		}
@@ -114,11 +114,12 @@ func (s *Server) ownSessions(ctx context.Context, role api.Role, q sessionQuery)
 
 func sessionName(s *api.Session) (account string, name *string) { return s.Account, &s.Name }
 
-// session converts what an agent says. It leaves out the names.
-func (s *Server) session(role api.Role, i *clientagent.SessionInfo) api.Session {
+// ShowSession converts what an agent says. It leaves out the names.
+func (s *Server) ShowSession(role api.Role, i *clientagent.SessionInfo) api.Session {
 	one := api.Session{
-		ID: i.ID.String(), Account: unlessZero(i.Account), Daemon: s.Name, State: sessionState(i), Carrier: i.Carrier, Address: address(role, i.Address),
-		Since: i.Since, RTT: milliseconds(i.RoundTrip), Silent: milliseconds(i.Silent), Backlog: i.Backlog,
+		ID: i.ID.String(), Account: UnlessZero(i.Account), Daemon: s.Name, State: sessionState(i), Carrier: i.Carrier,
+		Address: address(role, i.Address),
+		Since:   i.Since, RTT: milliseconds(i.RoundTrip), Silent: milliseconds(i.Silent), Backlog: i.Backlog,
 		BytesIn: int64(i.BytesIn), BytesOut: int64(i.BytesOut), Missed: int64(i.Missed), Sees: i.Known, Zones: i.Zones, OldSchema: i.Schema != "",
 		Owns: make([]api.Seen, len(i.Owned)), OwnsCount: i.OwnedCount,
 		Budget: i.Ration.Budget, SlowLink: i.Ration.SlowLink, ReducedZones: i.Ration.Reduced,
@@ -126,7 +127,7 @@ func (s *Server) session(role api.Role, i *clientagent.SessionInfo) api.Session 
 	}
 	one.InRate, one.OutRate = s.traffic.rates(i, s.Director.Now())
 	for n, o := range i.Owned {
-		one.Owns[n] = seen(o)
+		one.Owns[n] = ShowSeen(o)
 	}
 	return one
 }
@@ -155,16 +156,17 @@ func address(role api.Role, text string) string {
 
 func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 
-func seen(o clientagent.ObjectInfo) api.Seen {
-	one := api.Seen{ID: o.ID.String(), Parent: unlessZero(o.Location.Parent), Zone: uint32(o.Location.Zone)}
+// ShowSeen converts what an agent says of an object. It leaves out the name.
+func ShowSeen(o clientagent.ObjectInfo) api.Seen {
+	one := api.Seen{ID: o.ID.String(), Parent: UnlessZero(o.Location.Parent), Zone: uint32(o.Location.Zone)}
 	if o.Class != nil {
 		one.Class = o.Class.Name()
 	}
 	return one
 }
 
-// listSessions merges the sessions of all daemons. Names may be missing.
-func (s *Server) listSessions(r *Request, q sessionQuery) api.SessionList {
+// ListSessions merges the sessions of all daemons. Names may be missing.
+func (s *Server) ListSessions(r *Request, q SessionQuery) api.SessionList {
 	answers, silent := sessionsQuestion.AskAll(r, q)
 	list := api.SessionList{Silent: silent}
 	for _, a := range answers {
@@ -177,34 +179,34 @@ func (s *Server) listSessions(r *Request, q sessionQuery) api.SessionList {
 }
 
 func (s *Server) sessions(r *Request) (any, error) {
-	q := sessionQuery{Search: fold(strings.TrimSpace(r.Param("search"))), Sort: cmp.Or(r.Param("sort"), "age")}
+	q := SessionQuery{Search: fold(strings.TrimSpace(r.Param("search"))), Sort: cmp.Or(r.Param("sort"), "age")}
 	if sessionOrders[q.Sort] == nil {
 		return nil, Errorf(http.StatusBadRequest, "sort: %.60q is not one of %s", q.Sort, strings.Join(slices.Sorted(maps.Keys(sessionOrders)), ", "))
 	}
-	limit, err := r.Int("limit", 100, 0, maxSessions)
+	limit, err := r.Int("limit", 100, 0, MaxSessions)
 	if err != nil {
 		return nil, err
 	}
-	offset, err := r.Int("offset", 0, 0, 100*maxSessions)
+	offset, err := r.Int("offset", 0, 0, 100*MaxSessions)
 	if err != nil {
 		return nil, err
 	}
-	p, err := r.player(r.Param("player"))
+	p, err := r.Player(r.Param("player"))
 	if err != nil {
 		return nil, err
 	}
-	q.Of, q.Most = p.id, offset+limit
-	list := s.listSessions(r, q)
+	q.Of, q.Most = p.ID, offset+limit
+	list := s.ListSessions(r, q)
 	list.Sessions = list.Sessions[min(offset, len(list.Sessions)):]
-	s.nameSessions(r, list.Sessions)
+	s.NameSessions(r, list.Sessions)
 	return list, nil
 }
 
-// nameSessions adds the names of accounts, and of the first thousand owned objects.
-func (s *Server) nameSessions(r *Request, all []api.Session) {
-	nameAll(r.Context(), s, all, sessionName)
+// NameSessions adds the names of accounts, and of the first thousand owned objects.
+func (s *Server) NameSessions(r *Request, all []api.Session) {
+	NameAll(r.Context(), s, all, sessionName)
 	owned := ownedBy(all)
-	s.nameObjects(r, owned[:min(len(owned), 1000)])
+	s.NameObjects(r, owned[:min(len(owned), 1000)])
 }
 
 func ownedBy(all []api.Session) (owned []*api.Seen) {
@@ -259,9 +261,9 @@ func (t *traffic) rates(i *clientagent.SessionInfo, now time.Time) (in, out floa
 	return in, out
 }
 
-var endsQuestion = Question[sessionQuery, []api.SessionEnd]{"session ends", (*Server).ownEnds}
+var endsQuestion = Question[SessionQuery, []api.SessionEnd]{Name: "session ends"}
 
-func (s *Server) ownEnds(ctx context.Context, role api.Role, q sessionQuery) (all []api.SessionEnd, _ error) {
+func (s *Server) ownEnds(ctx context.Context, role api.Role, q SessionQuery) (all []api.SessionEnd, _ error) {
 	for _, a := range s.Agents {
 		var ends []clientagent.SessionEnd
 		if err := a.Inspect(ctx, func(state *clientagent.State) { ends = state.Ends() }); err != nil {
@@ -272,8 +274,9 @@ func (s *Server) ownEnds(ctx context.Context, role api.Role, q sessionQuery) (al
 				continue
 			}
 			end := api.SessionEnd{
-				ID: e.ID.String(), Account: unlessZero(e.Account), Daemon: s.Name, Carrier: e.Carrier, Address: address(role, e.Address),
-				Since: e.Since, At: e.At, Reason: int(e.Reason), Cause: "Left", Text: e.Text,
+				ID: e.ID.String(), Account: UnlessZero(e.Account), Daemon: s.Name, Carrier: e.Carrier,
+				Address: address(role, e.Address),
+				Since:   e.Since, At: e.At, Reason: int(e.Reason), Cause: "Left", Text: e.Text,
 			}
 			if e.Reason != 0 {
 				end.Cause, end.Text = e.Reason.Name(), cmp.Or(withoutKeys(e.Text), e.Reason.String())
@@ -291,8 +294,9 @@ func newestEnds(all []api.SessionEnd, most int) []api.SessionEnd {
 	return all[:min(len(all), most)]
 }
 
-func (s *Server) listEnds(r *Request, of do.ID, most int) api.SessionEnds {
-	answers, silent := endsQuestion.AskAll(r, sessionQuery{Of: of, Most: most})
+// ListEnds merges what all daemons know of the last sessions that have ended.
+func (s *Server) ListEnds(r *Request, of do.ID, most int) api.SessionEnds {
+	answers, silent := endsQuestion.AskAll(r, SessionQuery{Of: of, Most: most})
 	all := []api.SessionEnd{}
 	for _, a := range answers {
 		all = append(all, a.Value...)
@@ -301,15 +305,15 @@ func (s *Server) listEnds(r *Request, of do.ID, most int) api.SessionEnds {
 }
 
 func (s *Server) sessionEnds(r *Request) (any, error) {
-	limit, err := r.Int("limit", 100, 0, maxSessions)
+	limit, err := r.Int("limit", 100, 0, MaxSessions)
 	if err != nil {
 		return nil, err
 	}
-	p, err := r.player(r.Param("player"))
+	p, err := r.Player(r.Param("player"))
 	if err != nil {
 		return nil, err
 	}
-	list := s.listEnds(r, p.id, limit)
-	nameAll(r.Context(), s, list.Ends, func(e *api.SessionEnd) (string, *string) { return e.Account, &e.Name })
+	list := s.ListEnds(r, p.ID, limit)
+	NameAll(r.Context(), s, list.Ends, func(e *api.SessionEnd) (string, *string) { return e.Account, &e.Name })
 	return list, nil
 }

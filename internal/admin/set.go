@@ -40,35 +40,35 @@ func (s *Server) set(r *Request) (any, error) {
 	return r.setFields("object set", o, values, expect)
 }
 
-// fieldError is an error about one field.
-func fieldError(status int, field, format string, args ...any) error {
+// FieldError is an error about one field.
+func FieldError(status int, field, format string, args ...any) error {
 	return &Error{status, fmt.Sprintf(format, args...), field}
 }
 
-// fieldOf returns a field by its name.
-func fieldOf(c *do.Class, name string) (*do.Field, error) {
+// FieldOf returns a field by its name.
+func FieldOf(c *do.Class, name string) (*do.Field, error) {
 	if f := c.FieldByName(name); f != nil {
 		return f, nil
 	}
-	return nil, Errorf(http.StatusBadRequest, "class %s has no field %.60q%s", c, name, similarField(name, c))
+	return nil, Errorf(http.StatusBadRequest, "class %s has no field %.60q%s", c, name, SimilarField(name, c))
 }
 
 // parseValues encodes the values of state fields. null becomes msgpack's nil.
 func parseValues(c *do.Class, texts map[string]json.RawMessage) (fields.Map, error) {
 	var pairs []fields.Pair
 	for _, name := range slices.Sorted(maps.Keys(texts)) {
-		f, err := fieldOf(c, name)
+		f, err := FieldOf(c, name)
 		if err != nil {
 			return nil, err
 		}
 		value := fields.AppendNil(nil)
 		switch {
 		case f.Kind == do.FieldMolecular:
-			err = fieldError(http.StatusBadRequest, name, "%s is a molecular field: set its parts", name)
+			err = FieldError(http.StatusBadRequest, name, "%s is a molecular field: set its parts", name)
 		case f.Kind != do.FieldState:
-			err = fieldError(http.StatusBadRequest, name, "%s has no value: call it instead", name)
+			err = FieldError(http.StatusBadRequest, name, "%s has no value: call it instead", name)
 		case string(texts[name]) != "null":
-			value, err = parseValue(f, texts[name])
+			value, err = ParseValue(f, texts[name])
 		}
 		if err != nil {
 			return nil, err
@@ -78,8 +78,8 @@ func parseValues(c *do.Class, texts map[string]json.RawMessage) (fields.Map, err
 	return fields.MapOf(pairs...), nil
 }
 
-// parseValue encodes the JSON of a value or argument, and checks its constraints. No text is the zero value.
-func parseValue(f *do.Field, text json.RawMessage) (value []byte, err error) {
+// ParseValue encodes the JSON of a value or argument, and checks its constraints. No text is the zero value.
+func ParseValue(f *do.Field, text json.RawMessage) (value []byte, err error) {
 	var v any
 	if len(text) > 0 {
 		err = fields.ParseJSON(text, &v)
@@ -91,9 +91,10 @@ func parseValue(f *do.Field, text json.RawMessage) (value []byte, err error) {
 	case err == nil:
 		return value, nil
 	case secret.Is(f): // the error would quote the value
-		return nil, fieldError(http.StatusUnprocessableEntity, f.Name, "%s: the value does not fit the type %s", f.Name, f.Type)
+		return nil, FieldError(http.StatusUnprocessableEntity, f.Name, "%s: the value does not fit the type %s", f.Name,
+			f.Type)
 	}
-	return nil, fieldError(http.StatusUnprocessableEntity, f.Name, "%.500s", err)
+	return nil, FieldError(http.StatusUnprocessableEntity, f.Name, "%.500s", err)
 }
 
 // SetFields sets state fields of a live or stored object through its State, all or none, and logs that as action. msgpack's nil removes
@@ -117,12 +118,12 @@ func (r *Request) setFields(action string, o *Snapshot, values, expect fields.Ma
 			return api.Changed{}, err
 		}
 	}
-	if err := r.checkEditable(o.Class); err != nil {
+	if err := r.CheckEditable(o.Class); err != nil {
 		return api.Changed{}, err
 	}
 
 	const role = api.RoleDeveloper // only these read the log
-	change := Change{action, o.DO.String(), w.before(role, o), w.after(role), r.filingOf(o)}
+	change := Change{action, o.DO.String(), w.before(role, o), w.after(role), r.FilingOf(o)}
 	err = r.Audit(change, func(c *Change) error {
 		for attempt := 1; ; attempt++ {
 			c.Old = w.before(role, o)
@@ -130,9 +131,9 @@ func (r *Request) setFields(action string, o *Snapshot, values, expect fields.Ma
 				return err
 			}
 			// Comparing makes the old values in the log exact. A field that changes all the time must still be settable.
-			compare := attempt < attempts || expect.Len() > 0
+			compare := attempt < MaxAttempts || expect.Len() > 0
 			err := r.sendWrite(w, o, compare)
-			if !errors.Is(err, wire.CodeConflict) || attempt == attempts {
+			if !errors.Is(err, wire.CodeConflict) || attempt == MaxAttempts {
 				return w.refusal(o, err)
 			}
 			again, err := r.Read(o.DO)
@@ -176,7 +177,8 @@ func newWrite(c *do.Class, values, expect fields.Map) (*write, error) {
 		case i < 0:
 			return nil, Errorf(http.StatusBadRequest, "only a field that is set can have an expected value")
 		case secret.Is(w.fields[i]): // the answer would confirm a guess
-			return nil, fieldError(http.StatusForbidden, w.fields[i].Name, "%s is secret, so it cannot have an expected value", w.fields[i].Name)
+			return nil, FieldError(http.StatusForbidden, w.fields[i].Name,
+				"%s is secret, so it cannot have an expected value", w.fields[i].Name)
 		}
 	}
 	w.set, w.unset = fields.MapOf(set...), fields.MapOf(unset...)
@@ -207,17 +209,20 @@ func (w *write) check(role api.Role, o *Snapshot) error {
 		want, expected := w.expect.Get(f.Number)
 		switch {
 		case !o.Live && !f.Keywords.Has(fields.DB):
-			return fieldError(http.StatusUnprocessableEntity, f.Name, "%s is only kept in memory, and %s is only in the database now", f.Name, o.DO)
-		case !o.HasRow && onlyInRow(f):
-			return fieldError(http.StatusUnprocessableEntity, f.Name, "%s is only kept in the database, and %s has no row", f.Name, o.DO)
-		case o.rowErr != nil && onlyInRow(f):
+			return FieldError(http.StatusUnprocessableEntity, f.Name,
+				"%s is only kept in memory, and %s is only in the database now", f.Name, o.DO)
+		case !o.HasRow && OnlyInRow(f):
+			return FieldError(http.StatusUnprocessableEntity, f.Name,
+				"%s is only kept in the database, and %s has no row", f.Name, o.DO)
+		case o.rowErr != nil && OnlyInRow(f):
 			return o.rowErr
-		case expected && !same(f, want, o.value(f)):
-			now := Show(role, f, o.value(f)).Value
+		case expected && !same(f, want, o.Value(f)):
+			now := Show(role, f, o.Value(f)).Value
 			if now == nil {
-				return fieldError(http.StatusConflict, f.Name, "conflict: %s has changed, so nothing was set", f.Name)
+				return FieldError(http.StatusConflict, f.Name, "conflict: %s has changed, so nothing was set", f.Name)
 			}
-			return fieldError(http.StatusConflict, f.Name, "conflict: %s has changed to %.200s, so nothing was set", f.Name, string(now))
+			return FieldError(http.StatusConflict, f.Name, "conflict: %s has changed to %.200s, so nothing was set",
+				f.Name, string(now))
 		}
 	}
 	return nil
@@ -237,9 +242,9 @@ func (w *write) message(context uint32, o *Snapshot, compare bool) wire.Body {
 		if !compare {
 			return 0
 		}
-		return o.Class.Had(set, func(slot int) []byte { return o.value(o.Class.Stored()[slot]) })
+		return o.Class.Had(set, func(slot int) []byte { return o.Value(o.Class.Stored()[slot]) })
 	}
-	durable := o.Live && slices.ContainsFunc(w.fields, onlyInRow) // else the next read might not see it
+	durable := o.Live && slices.ContainsFunc(w.fields, OnlyInRow) // else the next read might not see it
 	switch {
 	case w.unset.Len() == 0:
 		return &wire.SetFields{Context: context, DO: o.DO, Fields: w.set, Had: had(w.set), Durable: durable}
@@ -268,4 +273,21 @@ func withoutText(err error) error {
 		return fmt.Errorf("%w (the details are hidden, because the field is secret)", e.Code)
 	}
 	return err
+}
+
+// CheckEditable refuses the rows of Auth. Their fields depend on each other, so an edit could lock a player out.
+func (r *Request) CheckEditable(c *do.Class) error {
+	schema, err := r.Server.Schema(r.Context())
+	if err != nil {
+		return err
+	}
+
+	switch {
+	case c.Name() == "Account" && AuthClass(schema) != nil && c.FieldByName("Roles") != nil:
+		return Errorf(http.StatusUnprocessableEntity,
+			"an account cannot be edited: use otpd account rename, roles, password or ban")
+	case c.Name() == "AccountLogin" && LoginsClass(schema) != nil:
+		return Errorf(http.StatusUnprocessableEntity, "a login cannot be edited: use otpd account link or unlink")
+	}
+	return nil
 }

@@ -64,8 +64,8 @@ func (r *Request) locationAfter(w *write, o *Snapshot) (do.Location, error) {
 
 // gridOf returns the grid of a parent, which need not be in memory. It is zero if there is none.
 func (r *Request) gridOf(id do.ID) (do.Grid, error) {
-	parent, err := r.entry(id)
-	if err != nil && !isNotFound(err) {
+	parent, err := r.Entry(id)
+	if err != nil && !IsNotFound(err) {
 		return do.Grid{}, err
 	}
 
@@ -74,12 +74,12 @@ func (r *Request) gridOf(id do.ID) (do.Grid, error) {
 		if f == nil {
 			return do.Grid{}, nil
 		}
-		if live := parent.Version.Inc != 0; (live || inRow(f)) && parent.value(f) != nil {
-			return do.ParseGrid(parent.value(f))
+		if live := parent.Version.Inc != 0; (live || inRow(f)) && parent.Value(f) != nil {
+			return do.ParseGrid(parent.Value(f))
 		}
 	}
 
-	geometry, err := r.server.Database.Geometry(r.Context(), id)
+	geometry, err := r.Server.Database.Geometry(r.Context(), id)
 	switch {
 	case err != nil:
 		return do.Grid{}, err

@@ -46,6 +46,6 @@ func (r *Request) MaySet(f *do.Field) error {
 		return nil
 	}
 
-	return fieldError(http.StatusForbidden, f.Name, "%s needs the role developer: "+
+	return FieldError(http.StatusForbidden, f.Name, "%s needs the role developer: "+
 		"support sets db fields that players or the ledger receive, except Account and secret ones", f.Name)
 }

@@ -138,7 +138,7 @@ func (w *world) start(c *scenario.Command) error {
 			cfg.Watching.History = 10 * time.Minute
 		}
 		d.looks.Store(1 << 62)
-		d.Server = New(cfg)
+		d.Server = NewWhole(cfg)
 		w.t.Cleanup(d.Close)
 	}
 	return nil
@@ -161,7 +161,9 @@ func (w *world) addOperators() {
 	for _, role := range api.Roles() {
 		o, err := w.admins.AddOperator(w.t.Context(), sqldb.Operator{Name: string(role), Role: string(role), Hash: string(hash), Created: w.began})
 		require.NoError(w.t, err)
-		login := sqldb.Login{Token: digest(loginPrefix + o.Name), Operator: o, Stamp: digest(o.Hash), Expires: w.began.Add(loginLife)}
+		login := sqldb.Login{
+			Token: Digest(loginPrefix + o.Name), Operator: o, Stamp: Digest(o.Hash), Expires: w.began.Add(loginLife),
+		}
 		require.NoError(w.t, w.admins.AddLogin(w.t.Context(), login, w.began))
 	}
 }

@@ -14,26 +14,21 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-func zoneSubject() Subject {
+func (s *Server) zoneSubject() Subject {
 	return Subject{Title: "Tending the map", Routes: []Route{
 		{
-			"GET", "/zones/{parent}", api.RoleViewer,
-			"A page of the stored zones of a paged parent, with whether they have changed.", (*Server).storedZones,
+			Method: "GET", Path: "/zones/{parent}", Role: api.RoleViewer, Handle: s.storedZones,
+			Summary: "A page of the stored zones of a paged parent, with whether they have changed.",
 		},
 		{
-			"POST", "/zones/{parent}/prune", api.RoleDeveloper,
-			"Remove zones that have not changed since they were generated.",
-			func(_ *Server, r *Request) (any, error) { return r.tendZones("zones prune", tending.Prune) },
+			Method: "POST", Path: "/zones/{parent}/prune", Role: api.RoleDeveloper,
+			Handle:  func(r *Request) (any, error) { return r.tendZones("zones prune", tending.Prune) },
+			Summary: "Remove zones that have not changed since they were generated.",
 		},
 		{
-			"POST", "/zones/{parent}/reset", api.RoleDeveloper,
-			"Remove the things in some zones, which are then generated anew.",
-			func(_ *Server, r *Request) (any, error) { return r.tendZones("zones reset", tending.Reset) },
-		},
-		{
-			"POST", restoreThingsPath, api.RoleDeveloper,
-			"Put things back `from` a backup, by zone or id. With `dry_run` it only shows what would change.",
-			(*Server).restoreThings,
+			Method: "POST", Path: "/zones/{parent}/reset", Role: api.RoleDeveloper,
+			Handle:  func(r *Request) (any, error) { return r.tendZones("zones reset", tending.Reset) },
+			Summary: "Remove the things in some zones, which are then generated anew.",
 		},
 	}}
 }
@@ -44,16 +39,16 @@ func (r *Request) pagedParent(ctx context.Context, bus *Bus, after string) (*ten
 	if err != nil {
 		return nil, err
 	}
-	if uint16(parent.Partition()) > r.server.Partitions { // no State would answer
+	if uint16(parent.Partition()) > r.Server.Partitions { // no State would answer
 		return nil, Errorf(http.StatusNotFound, "there is no object %s", parent)
 	}
 
 	return &tending.Map{
 		Parent:   parent,
 		CaughtUp: after != "",
-		Schema:   func() (*do.Schema, error) { return r.server.Schema(ctx) },
+		Schema:   func() (*do.Schema, error) { return r.Server.Schema(ctx) },
 		Ask: func(to do.Channel, build func(uint32) wire.Body) (wire.Body, error) {
-			ctx, cancel := context.WithTimeout(ctx, requestTime)
+			ctx, cancel := context.WithTimeout(ctx, RequestTime)
 			defer cancel()
 			return bus.Ask(ctx, to, build)
 		},
@@ -103,7 +98,7 @@ func (r *Request) tendZones(action string, mode tending.Mode) (any, error) {
 		return nil, Errorf(http.StatusBadRequest, "zones: name 1 to %d zones", tending.PageZones)
 	}
 
-	ctx, cancel := context.WithTimeout(r.server.ctx, api.TendingTime)
+	ctx, cancel := context.WithTimeout(r.Server.ctx, api.TendingTime)
 	defer cancel()
 	m, err := r.pagedParent(ctx, r.Bus(), asked.After)
 	if err != nil {

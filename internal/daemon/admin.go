@@ -25,6 +25,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	adminapi "github.com/otpd/otpd/internal/admin"
+	"github.com/otpd/otpd/internal/admin/subjects"
 )
 
 // admin is the HTTP port for operators: /healthz (the process answers), /readyz (it can serve clients; else 503 and the reason),
@@ -317,9 +318,9 @@ func (d *Daemon) startAPI() {
 	if d.cluster != nil {
 		cfg.Cluster = others{d}
 	}
-	server := adminapi.New(cfg)
+	server := subjects.New(cfg)
 	d.api.Store(server)
-	server.Go(server.FollowRestrictions)
+	server.Go(server.Moderation.FollowRestrictions)
 	server.Go(server.KeepLastLogins)
 	server.Go(server.SweepRecords)
 	s, ctx := d.begin()

@@ -22,7 +22,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
-	adminapi "github.com/otpd/otpd/internal/admin"
+	"github.com/otpd/otpd/internal/admin/subjects"
 	"github.com/otpd/otpd/internal/daemon/cpu"
 	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/sys/authority"
@@ -69,7 +69,7 @@ type Daemon struct {
 	cert    atomic.Pointer[certified] // the present certificate
 	changes chan change               // requests for the goroutine of keep
 
-	api atomic.Pointer[adminapi.Server] // nil until the agents run
+	api atomic.Pointer[subjects.API] // nil until the agents run
 
 	adminKey   string // allows to drain by the admin port
 	drainOrder sync.Mutex

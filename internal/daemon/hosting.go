@@ -171,7 +171,7 @@ func (d *Daemon) runStates(fresh ...hosted) error {
 		ctx, cancel := context.WithCancel(h.stateCtx)
 		fresh[i].cancel = cancel
 		if api := d.api.Load(); api != nil {
-			api.Adopt(server.Server)
+			api.History.Adopt(server.Server)
 		}
 		d.serve(h.states, ctx, server.name, server.Run)
 	}

@@ -75,7 +75,7 @@ func (d *Daemon) collectSums(count func(name, help string, v uint64, labels prom
 	if server == nil {
 		return
 	}
-	for _, s := range server.Sums() {
+	for _, s := range server.History.Sums() {
 		sum := prometheus.Labels{"sum": s.Sum.Name}
 		count("sum_jumps_total", "Times that a sum changed by more than its alarm between two counts.", s.Jumps, sum)
 		count("sum_errors_total", "Counts of a sum that failed.", s.Errors, sum)

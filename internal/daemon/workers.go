@@ -11,7 +11,7 @@ import (
 	"github.com/otpd/otpd/clientagent"
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
-	adminapi "github.com/otpd/otpd/internal/admin"
+	"github.com/otpd/otpd/internal/admin/moderation"
 	"github.com/otpd/otpd/internal/link"
 )
 
@@ -99,7 +99,7 @@ func (d *Daemon) agentConfig(i int, l link.Listener) (clientagent.AgentConfig, e
 		FlushMost:  d.cfg.FlushMost,
 		PerAddress: d.cfg.PerAddress,
 	}
-	cfg.Restrictions = adminapi.Orders(sqldb.Restrictions{}, d.restrictions, d.director.Now())
+	cfg.Restrictions = moderation.Orders(sqldb.Restrictions{}, d.restrictions, d.director.Now())
 	if err := cfg.Interests.UnmarshalText([]byte(d.cfg.Interests)); err != nil {
 		return cfg, fmt.Errorf("interests: %w: %w", err, ErrConfig)
 	}

@@ -287,10 +287,11 @@ const sliceSize = 256
 
 // Scan visits some objects of each State, on its goroutine, a few at a time. It returns for how long the States were busy with that. A State
 // whose shard moves away meanwhile is left unfinished.
-func (w *Watch) Scan(
-	ctx context.Context, objects func(*stateserver.State) iter.Seq[stateserver.Object], visit func(*stateserver.State, stateserver.Object),
+func Scan(
+	ctx context.Context, servers []*stateserver.Server,
+	objects func(*stateserver.State) iter.Seq[stateserver.Object], visit func(*stateserver.State, stateserver.Object),
 ) (busy time.Duration, err error) {
-	for _, server := range w.cfg.States() {
+	for _, server := range servers {
 		var next func() (stateserver.Object, bool)
 		stop := func() {}
 		for more := true; more && err == nil; {

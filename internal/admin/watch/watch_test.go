@@ -220,7 +220,7 @@ func TestAScanHasEachObjectThatStaysOnce(t *testing.T) {
 	} {
 		b := newBench(t, 4*sliceSize, Config{})
 		seen, n := map[do.ID]int{}, 0
-		_, err := b.Scan(t.Context(), objects, func(s *stateserver.State, o stateserver.Object) {
+		_, err := Scan(t.Context(), b.cfg.States(), objects, func(s *stateserver.State, o stateserver.Object) {
 			now, there := s.Object(o.ID())
 			require.True(t, there && now == o)
 			if seen[o.ID()]++; n == sliceSize {

@@ -122,7 +122,8 @@ func (v *visit) deliverPage(ctx context.Context) error {
 	}
 
 	limit := max(leastPage, pageBudget/c.running)
-	page, err := c.selectMessages(ctx, nil, limit, messagerow.To(v.target), messagerow.Until(time.Unix(0, c.repo.Now())))
+	page, err := c.selectMessages(ctx, nil, limit, messagerow.To(v.target),
+		messagerow.Until(time.Unix(0, c.repo.Now())))
 	if err != nil {
 		return err
 	}
@@ -342,8 +343,8 @@ func (v *visit) deliverSome(
 		return nil, 0, err
 	case isRace(err) && v.conflicts < maxConflicts:
 		return nil, 0, errStartAnew
-	case isRace(err) && at.active && !v.inMemory && c.repo.Objects[v.target].TakesMessages(): // a test has chosen its row
-		v.inMemory = true
+	case isRace(err) && at.active && !v.inMemory && c.repo.Objects[v.target].TakesMessages():
+		v.inMemory = true // a test has chosen its row
 		v.conflicts = 0
 		return nil, 0, errStartAnew
 	case len(b.messages) > 1:

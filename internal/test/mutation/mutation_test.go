@@ -37,6 +37,10 @@ var subjects = []*subject{
 	{"internal/repository", []string{"internal/repository", "internal/repository/aicore", "internal/repository/clientcore"}},
 	{"internal/daemon/placement", []string{"internal/daemon/placement"}},
 	{"internal/admin", []string{"internal/admin"}},
+	{"internal/admin/accounts", []string{"internal/admin"}},
+	{"internal/admin/gifts", []string{"internal/admin/gifts", "internal/admin"}},
+	{"internal/admin/history", []string{"internal/admin/history", "internal/admin"}},
+	{"internal/admin/moderation", []string{"internal/admin"}},
 }
 
 func allConditions(t *testing.T) (all []condition) {

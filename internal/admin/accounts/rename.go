@@ -1,0 +1,85 @@
+package accounts
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/admin"
+	"github.com/otpd/otpd/internal/operator/api"
+	"github.com/otpd/otpd/internal/stored/accountrow"
+	"github.com/otpd/otpd/wire"
+)
+
+// renameAccount writes the row itself, by compare-and-set as Auth does. So it needs no new call of the game's Auth.
+func (s *Service) renameAccount(r *admin.Request) (any, error) {
+	var asked api.NewName
+	if err := r.Decode(&asked); err != nil {
+		return nil, err
+	}
+	name, err := accountrow.Spelled(strings.TrimSpace(asked.Name))
+	if refusal, ok := errors.AsType[*wire.Error](err); ok {
+		return nil, admin.Errorf(http.StatusBadRequest, "%s", refusal.Text)
+	}
+
+	return s.changeAccount(r, "rename", name, func(a api.Account) any { return a.Name }, func(a admin.Account) error {
+		if err := s.Database.Records().Adopt(r.Context(), a.AuditEntries()); err != nil {
+			return err
+		}
+
+		for range admin.MaxAttempts {
+			err := storeName(r, a, name)
+			if !errors.Is(err, wire.CodeConflict) {
+				return err
+			}
+
+			a, err = s.LoadAccount(r.Context(), a.DoID)
+			if err != nil {
+				return err
+			}
+		}
+		return admin.Errorf(http.StatusConflict, "the account keeps changing: try again")
+	})
+}
+
+// storeName gives an account a normalized name, unless its row has changed.
+func storeName(r *admin.Request, a admin.Account, name string) error {
+	if _, err := mayOpen(r, a); err != nil {
+		return err
+	}
+	if _, err := accountrow.Spelled(a.Name); err != nil {
+		return admin.Errorf(http.StatusUnprocessableEntity,
+			"%.60q is a guest or an external login, and gets a name when its player signs up", a.Name)
+	}
+
+	class, err := r.Server.AccountClass(r.Context())
+	if err != nil {
+		return err
+	}
+	if class.FieldByName("Outside") == nil {
+		return admin.Errorf(http.StatusNotImplemented, "to rename accounts, build the game with this version of otpd")
+	}
+
+	key := accountrow.Key(name)
+	label := name
+	if key == name {
+		label = ""
+	}
+	values := fields.MapOf(
+		fields.Pair{Number: class.FieldByName("Name").Number, Value: fields.AppendString(nil, key)},
+		fields.Pair{Number: class.FieldByName("Outside").Number, Value: fields.AppendString(nil, label)},
+	)
+
+	_, err = r.Bus().Ask(r.Context(), do.Control(do.RoleDatabase), func(context uint32) wire.Body {
+		return &wire.DBSet{Context: context, DO: a.DoID, Row: a.Version, Fields: values}
+	})
+	if errors.Is(err, wire.CodeUnique) {
+		return admin.Errorf(http.StatusConflict, "the name %q is taken, or looks too much like one that is", name)
+	}
+	if err == nil {
+		r.Server.NoteName(a.ID, name)
+	}
+	return err
+}
