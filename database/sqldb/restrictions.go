@@ -11,6 +11,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/stored/sanctions"
 )
 
 // The table of mutes and maintenance is made by its first change. Its times are as in adminTables, or empty for none.
@@ -105,7 +106,9 @@ func restrictionsOf(rows []sqlRow) Restrictions {
 // SetMute, for otpd's own packages, stores the mute of a player, or removes it if terms is nil. It also removes the
 // mutes that have ended by now.
 func (b *Backend) SetMute(ctx context.Context, player do.ID, terms *Terms, now time.Time) error {
-	return b.restrict(ctx, b.removeEndedMutes(now), b.putRestriction(muteRow+" "+player.String(), terms))
+	request := sanctions.Request{Op: sanctions.SetMute, Now: now, Account: player, Terms: (*sanctions.Terms)(terms)}
+	_, err := b.Sanctions(ctx, request)
+	return err
 }
 
 func (b *Backend) removeEndedMutes(now time.Time) statement {
@@ -123,21 +126,9 @@ func (b *Backend) EraseMute(ctx context.Context, account do.ID) error {
 		return err
 	}
 
-	id := muteRow + " " + account.String()
-	rows, err := read(ctx, b, "look for a mute", func(tx transaction) ([]sqlRow, error) {
-		there, err := b.hasRestrictions(ctx, tx)
-		if err != nil || !there {
-			return nil, err
-		}
-
-		q := builder{d: b.d}
-		q.text("SELECT 1 FROM %s WHERE id = %s", restrictionName, q.param(id))
-		return tx.query(ctx, q.statement())
-	})
-	if err != nil || len(rows) == 0 {
-		return err
-	}
-	return b.restrict(ctx, b.putRestriction(id, nil))
+	// At the zero time every mute still lasts, so one that has ended is removed, too.
+	_, err := b.Sanctions(ctx, sanctions.Request{Op: sanctions.Mute, Account: account})
+	return err
 }
 
 // SetMaintenance, for otpd's own packages, replaces the maintenance and its staff, or removes them if terms is nil.

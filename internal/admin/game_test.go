@@ -99,6 +99,13 @@ var games = map[string]func(r *do.Registry) error{
 		return errors.Join(r.Class(Land{}), r.Class(Forest{}), r.Class(Tree{}), r.Class(Pebble{}), r.Class(Hero{}), r.Class(Knight{}), auth.Register(r))
 	},
 	"mint": registerMint,
+	"chat": func(r *do.Registry) error {
+		type Room struct {
+			do.Object
+			Say do.Event[string] `do:"clsend,broadcast,chat"`
+		}
+		return errors.Join(r.Class(Room{}), auth.Register(r))
+	},
 	// It has no accounts, and no UberDOG.
 	"bare": func(r *do.Registry) error {
 		type Oak struct {

@@ -43,6 +43,7 @@ func TestTraces(t *testing.T)                  { play(t, "trace") }
 func TestTheHistory(t *testing.T)              { play(t, "history") }
 func TestThePastOfObjects(t *testing.T)        { play(t, "past") }
 func TestUndo(t *testing.T)                    { play(t, "undo") }
+func TestMutes(t *testing.T)                   { play(t, "mutes") }
 func TestSums(t *testing.T)                    { play(t, "sums") }
 func TestOperators(t *testing.T)               { play(t, "operators") }
 func TestAnOutageOfTheDatabase(t *testing.T)   { play(t, "outage") }

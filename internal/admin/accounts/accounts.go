@@ -252,7 +252,7 @@ func (s *Service) ban(r *admin.Request) (any, error) {
 	}
 	return s.changeAccount(r, "ban", ban, banOf, func(a admin.Account) error {
 		until := sanctions.End(s.Director.Now(), term)
-		if err := moderation.CheckShortening(r, a.Name, "banned", a.Ban, until); err != nil {
+		if err := moderation.CheckShortening(r, a.Name, a.Ban, until); err != nil {
 			return err
 		}
 

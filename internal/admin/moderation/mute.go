@@ -11,6 +11,7 @@ import (
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/admin"
 	"github.com/otpd/otpd/internal/operator/api"
+	"github.com/otpd/otpd/internal/stored/sanctions"
 )
 
 func showMute(terms sqldb.Terms) *api.Mute {
@@ -103,16 +104,32 @@ func (s *Service) setMute(r *admin.Request, action string, terms *sqldb.Terms) (
 	}
 
 	change := admin.Change{Action: action, Target: p.Name, Old: old, New: muted.Mute}.Of(p.ID)
-	muted.Silent, err = restrict(r, change, func(ctx context.Context) error {
-		if terms == nil && old == nil {
-			return admin.Errorf(http.StatusConflict, "%s is not muted", p.Name)
-		}
-		if terms != nil {
-			if err := CheckShortening(r, p.Name, "muted", (*api.Ban)(old), terms.Until); err != nil {
-				return err
-			}
-		}
-		return s.Database.SetMute(ctx, p.ID, terms, s.Director.Now())
-	})
+	muted.Silent, err = restrict(r, change, func(context.Context) error { return s.storeMute(r, p, terms) })
 	return muted, err
+}
+
+// storeMute leaves the comparison with the present mute to the database's transaction, because a game may mute the
+// same player at this moment.
+func (s *Service) storeMute(r *admin.Request, p admin.Player, terms *sqldb.Terms) error {
+	if terms != nil {
+		keep, err := keepsLonger(r)
+		if err != nil {
+			return err
+		}
+		if !keep {
+			return s.Database.SetMute(r.Context(), p.ID, terms, s.Director.Now())
+		}
+	}
+
+	request := sanctions.Request{Op: sanctions.Mute, Account: p.ID, Terms: (*sanctions.Terms)(terms)}
+	answer, err := s.sanctions(r.Context(), request)
+	switch {
+	case err != nil:
+		return err
+	case answer.Longer != nil:
+		return errLonger(p.Name, "muted", (*api.Ban)(showMute(sqldb.Terms(*answer.Longer))))
+	case answer.Muted == nil:
+		return admin.Errorf(http.StatusConflict, "%s is not muted", p.Name)
+	}
+	return nil
 }

@@ -24,17 +24,29 @@ import (
 // keptMark begins the cursor of a list of bans that is done with the accounts, and reads the bans of deleted ones.
 const keptMark = "deleted:"
 
-// CheckShortening refuses to replace a ban or a mute by one that ends earlier, if the request has keep_longer. old may
-// be nil, and state is "banned" or "muted".
-func CheckShortening(r *admin.Request, name, state string, old *api.Ban, until time.Time) error {
+// keepsLonger reports whether a request must not replace a ban or a mute by one that ends earlier.
+func keepsLonger(r *admin.Request) (bool, error) {
 	keep, err := strconv.ParseBool(cmp.Or(r.Param("keep_longer"), "false"))
 	if err != nil {
-		return admin.Errorf(http.StatusBadRequest, "keep_longer is true or false")
+		return false, admin.Errorf(http.StatusBadRequest, "keep_longer is true or false")
+	}
+	return keep, nil
+}
+
+// CheckShortening refuses to replace a ban by one that ends earlier, if the request has keep_longer. old may be nil.
+func CheckShortening(r *admin.Request, name string, old *api.Ban, until time.Time) error {
+	keep, err := keepsLonger(r)
+	if err != nil {
+		return err
 	}
 	if !keep || old == nil || until.IsZero() || (old.Until != nil && !old.Until.After(until)) {
 		return nil
 	}
+	return errLonger(name, "banned", old)
+}
 
+// errLonger says that a player has a longer sanction. state is "banned" or "muted".
+func errLonger(name, state string, old *api.Ban) error {
 	end := "forever"
 	if old.Until != nil {
 		end = "until " + old.Until.UTC().Format("2006-01-02 15:04:05 MST")

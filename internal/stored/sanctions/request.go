@@ -25,6 +25,7 @@ const (
 	Bans     Op = "bans"     // returns a page of the kept bans that last, after that of Account
 	Sweep    Op = "sweep"    // removes the kept bans of such a page that have ended, with their logins
 	Mute     Op = "mute"     // mutes Account unless it has a longer mute, or lifts the mute if Terms is nil
+	SetMute  Op = "set mute" // replaces the mute of Account by Terms, which may be nil
 	Mutes    Op = "mutes"    // returns the mutes of Accounts that last
 )
 
@@ -42,8 +43,9 @@ type Request struct {
 // Answer is the result of a request.
 type Answer struct {
 	Entries []Entry `json:"entries,omitempty"`
-	Next    do.ID   `json:"next,omitzero"`   // the Account for the next page; zero after the last
-	Muted   *Entry  `json:"muted,omitempty"` // the mute that has changed
+	Next    do.ID   `json:"next,omitzero"`    // the Account for the next page; zero after the last
+	Muted   *Entry  `json:"muted,omitempty"`  // the mute that has changed
+	Longer  *Terms  `json:"longer,omitempty"` // the mute that has stayed instead
 }
 
 // Entry is an account with its ban or mute, if it has one.

@@ -50,6 +50,8 @@ func Run(table Table, request Request, secret string) (Answer, Rows, error) {
 		}
 	case Mute:
 		r.mute(account)
+	case SetMute:
+		r.setMute(account)
 	case Mutes:
 		for _, id := range r.Accounts {
 			r.reportLasting(muteRow, id.String())
@@ -181,9 +183,14 @@ func (r *run) mute(account string) {
 		return
 	}
 	if old != nil && r.Terms != nil && old.Outlasts(*r.Terms) {
+		r.answer.Longer = old
 		return
 	}
+	r.setMute(account)
+}
 
+// setMute is the one function that writes a mute, for games and for operators.
+func (r *run) setMute(account string) {
 	r.changes[muteRow+account] = r.Terms
 	r.answer.Muted = &Entry{Account: r.Account, Terms: r.Terms}
 }
