@@ -22,6 +22,7 @@ type project struct {
 	dir string
 	dev *process
 	url string
+	env []string // of a user who installs otpd; nil: commands use the otpd that the tests have built
 }
 
 // emptyProject is a folder with a space in its path.
@@ -41,15 +42,23 @@ func newProject(t *testing.T, template string) *project {
 // sh starts a command in the project's folder.
 func (p *project) sh(command string) *process {
 	p.t.Helper()
-	checkout, err := filepath.Abs("../..")
-	require.NoError(p.t, err)
-	if strings.HasPrefix(command, "otpd new") && strings.Contains(os.Getenv("GOFLAGS"), "-trimpath") { // then it cannot know its source
-		command += " --otpd '" + checkout + "'"
+	env := p.env
+	if env == nil {
+		env = []string{pathWith(filepath.Dir(otpd(p.t)))}
+		if strings.HasPrefix(command, "otpd new") { // with -trimpath it cannot know its source
+			checkout, err := filepath.Abs("../..")
+			require.NoError(p.t, err)
+			command += " --otpd '" + checkout + "'"
+		}
 	}
-	path := "PATH=" + filepath.Dir(otpd(p.t)) + string(filepath.ListSeparator) + os.Getenv("PATH")
-	shell := start(p.t, []string{path}, "sh", "-c", `cd "$0" && exec env `+command, p.dir)
+
+	shell := start(p.t, env, "sh", "-c", `cd "$0" && exec env `+command, p.dir)
 	shell.longer = 3 * patience // it may compile all of otpd, while other tests run
 	return shell
+}
+
+func pathWith(dir string) string {
+	return "PATH=" + dir + string(filepath.ListSeparator) + os.Getenv("PATH")
 }
 
 var playAt = regexp.MustCompile(`Play at (\S+)`)

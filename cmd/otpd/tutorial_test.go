@@ -65,10 +65,10 @@ func (p *project) applyDiff(diff string) {
 // command runs a line of the tutorial. This machine stands in for the server, outside of dev mode but without a domain.
 func (p *project) command(line string) {
 	switch word, rest, _ := strings.Cut(line, " "); {
-	case strings.HasPrefix(line, "go install"): // see TestGameIsMadeFromTheModule
 	case word == "scp", word == "sudo":
 	case word == "cd":
 		p.dir = filepath.Join(p.dir, rest)
+		p.findsOtpdCompiled()
 	case strings.HasPrefix(line, "otpd dev"):
 		if p.dev != nil {
 			p.interrupt()
@@ -94,7 +94,8 @@ func TestTutorial(t *testing.T) {
 	require.NoError(t, err)
 	steps := tutorialStep.Split(string(text), -1)
 	require.Len(t, steps, 8)
-	p, b := emptyProject(t), browser.Start(t)
+	p, b := freshClone(t), browser.Start(t)
+	clone := *p
 	open := func(query string) *browser.Page { return openWorld(b, p.url+query) }
 
 	p.follow(steps[1])
@@ -138,4 +139,8 @@ func TestTutorial(t *testing.T) {
 	require.NotContains(t, p.dev.out.String(), "dev mode")
 	require.NotContains(t, p.dev.get(p.url), "otpd-dev")
 	p.interrupt()
+
+	// These share the clone, since another one would be compiled again.
+	clone.followReadme(b, steps[1])
+	p.outlivesClone(clone.dir)
 }

@@ -5,7 +5,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -14,7 +13,11 @@ import (
 	"github.com/otpd/otpd/internal/rig/tier"
 )
 
-var installInReadme = regexp.MustCompile("(?s)```sh\n(go install " + module + "/cmd/otpd@latest\n[^`]*)otpd dev\n```")
+// newGame makes a game without a clone.
+const newGame = `go install ` + module + `/cmd/otpd@latest
+otpd new mygame
+cd mygame
+go test`
 
 // copyHello makes a game without otpd new.
 const copyHello = `mkdir hello && cd hello
@@ -24,18 +27,14 @@ cp "$(go list -m -f '{{.Dir}}' ` + module + `)"/examples/hello/*.go . && chmod u
 go mod tidy
 go install .`
 
-// The README's commands install otpd and make a game that passes its tests, and a copy of examples/hello can be played. They get the
-// last commit, not the working tree.
+// If a proxy has the module, go install and otpd new make a game that passes its tests, and a copy of examples/hello
+// can be played. They get the last commit, not the working tree. TestTutorial in cmd/otpd starts from a clone instead.
 //
 // They run with the user's module cache. The build cache knows packages by their directory, so with any other module cache all
 // dependencies would be compiled a second time.
 func TestGameIsMadeFromTheModule(t *testing.T) {
-	tier.Integration(t)
+	tier.Long(t)
 	t.Parallel()
-	readme, err := os.ReadFile("../../../README.md")
-	require.NoError(t, err)
-	commands := installInReadme.FindSubmatch(readme)
-	require.NotNil(t, commands, "the README's commands for a game of your own")
 
 	version := "v0.0.0-installtest.x" + strings.ToLower(rand.Text()) // so that runs at the same time do not share it
 	proxy := publish(t, version)
@@ -47,8 +46,8 @@ func TestGameIsMadeFromTheModule(t *testing.T) {
 		"PATH=" + installed.bin + string(os.PathListSeparator) + os.Getenv("PATH"), "GOBIN=" + installed.bin,
 		"GOFLAGS=" + os.Getenv("GOFLAGS") + " -buildvcs=false " + quickLink,
 	}
-	for _, script := range []string{string(commands[1]) + "go test", copyHello} {
-		_, err = runWith(env, home, "sh", "-ec", script)
+	for _, script := range []string{newGame, copyHello} {
+		_, err := runWith(env, home, "sh", "-ec", script)
 		require.NoError(t, err)
 	}
 	for _, game := range []string{"mygame", "hello"} {

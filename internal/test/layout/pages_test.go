@@ -143,3 +143,11 @@ func TestPagesHaveNoMergeConflicts(t *testing.T) {
 		assert.False(t, conflict.MatchString(page), name)
 	}
 }
+
+// Neither the module nor the clients' packages are in a public registry.
+func TestPagesFetchNoPublishedOtpd(t *testing.T) {
+	fetches := regexp.MustCompile(`go (get|install|run) ` + module + `|(npm (i|install|add)|npx) @?otpd|otpd\.git\?`)
+	for name, page := range readPages(t, root(t)) {
+		assert.Empty(t, fetches.FindString(page), name)
+	}
+}

@@ -45,6 +45,29 @@ func TestCheckoutMayHaveASpaceInItsPath(t *testing.T) {
 	require.Equal(t, dir, mod.Replace[0].New.Path)
 }
 
+// A program from a release's files knows its version, but no clone.
+func TestAVersionIsUsedOnlyIfItCanBeFetched(t *testing.T) {
+	proxy := t.TempDir()
+	_, err := write(filepath.Join(proxy, otpdModule, "@v"), map[string][]byte{
+		"v0.1.0.info": []byte(`{"Version":"v0.1.0"}`), "v0.1.0.mod": []byte("module " + otpdModule),
+	})
+	require.NoError(t, err)
+	t.Chdir(t.TempDir())
+	t.Setenv("GOPROXY", "file://"+filepath.ToSlash(proxy))
+	t.Setenv("GONOPROXY", "none")
+	t.Setenv("GOSUMDB", "off")
+	t.Setenv("GOMODCACHE", t.TempDir())
+
+	from, err := fetchableSource("v0.1.0")
+	require.NoError(t, err)
+	require.Equal(t, source{version: "v0.1.0"}, from)
+
+	for _, version := range []string{"v0.2.0", "v0.1.0+dirty", "(devel)", ""} {
+		_, err := fetchableSource(version)
+		require.ErrorContains(t, err, "--otpd", version)
+	}
+}
+
 func TestRefusalsLeaveNothingBehind(t *testing.T) {
 	from, err := findSource("")
 	require.NoError(t, err)

@@ -17,6 +17,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/goccy/go-yaml"
 	"golang.org/x/mod/modfile"
@@ -140,10 +141,27 @@ func findSource(checkout string) (source, error) {
 			}
 		}
 	}
-	if semver.IsValid(own.Version) && semver.Build(own.Version) == "" { // a release, without changes
-		return source{version: own.Version}, nil
+	return fetchableSource(own.Version)
+}
+
+var errNoSource = errors.New("a game is built with the source of otpd, which was not found: " +
+	"clone otpd, and name the clone's folder with --otpd")
+
+// lookupTime is how long the go command may look for a version of otpd.
+const lookupTime = 20 * time.Second
+
+// fetchableSource returns a version of the module if the go command can get it, as from a company's own proxy.
+func fetchableSource(version string) (source, error) {
+	if !semver.IsValid(version) || semver.Build(version) != "" { // built with changes
+		return source{}, errNoSource
 	}
-	return source{}, errors.New("this otpd was built from a checkout that cannot be found: name its folder with --otpd")
+
+	ctx, cancel := context.WithTimeout(context.Background(), lookupTime)
+	defer cancel()
+	if err := exec.CommandContext(ctx, "go", "list", "-m", "-mod=readonly", otpdModule+"@"+version).Run(); err != nil {
+		return source{}, errNoSource
+	}
+	return source{version: version}, nil
 }
 
 func isCheckout(dir string) bool {

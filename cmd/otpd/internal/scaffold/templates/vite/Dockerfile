@@ -1,7 +1,6 @@
+# go mod vendor    (the build cannot reach your clone of otpd)
 # docker build -t mygame .
 # docker run -p 443:443 -p 443:443/udp -v mygame:/data mygame --domain play.example.com
-#
-# If go.mod replaces otpd by a folder on your machine, run `go mod vendor` first.
 FROM node:22 AS web
 WORKDIR /src
 COPY package*.json ./
