@@ -9,6 +9,9 @@
 //   - Persistent objects and sleeping zones outlive the upgrade (places_test.go). The program is package places.
 //   - A database with a ledger, linked logins, waiting jobs and pruned zones opens whole, and without a migration
 //     (manor_test.go). The program is package manor.
+//   - Waiting and failed messages take effect once, and the instances of a pool pass between builds (post_test.go).
+//     The program is package post.
+//   - Players' records and bans hold (records_test.go).
 //   - After a start or a migration that is refused, the release goes on with its world (refused_test.go).
 //   - A game with a new keyword is served by no daemon that does not know it (keywords_test.go).
 //   - Recordings of a released daemon print.
@@ -18,7 +21,7 @@
 //
 // The released client libraries play their own conformance suite on today's daemon: see cmd/otpd/internal/conform/released_test.go.
 //
-// It also checks that HEAD could be released: the README's commands fetch it as a module and make a game (install_test.go).
+// It also checks that HEAD could be released: it can be fetched as a module, and makes a game (install_test.go).
 //
 // Additions are free. Where a test fails, fix the change: keep the old name as an alias, the old key, the old column.
 //

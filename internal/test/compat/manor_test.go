@@ -54,11 +54,8 @@ func TestDatabaseOfAReleaseOpensWhole(t *testing.T) {
 
 // manor is a world of package manor.
 type manor struct {
-	world
-	old, now side
-	data     string
-	args     []string // as those of onEachDatabase
-	tool     side     // has the otpd that belongs to the running daemon
+	upgrade
+	tool side // has the otpd that belongs to the running daemon
 
 	// What the release has left behind.
 	token, code string
@@ -84,12 +81,18 @@ var (
 // gift may be given to each purse only once.
 const gift = "object add Purse Gold=7 --once=outage"
 
-// writeManor plays with the programs of a release, and stops them.
-func writeManor(t *testing.T, r *release, args []string) *manor {
-	m := &manor{world: world{t: t}, old: must(t, r.built), now: must(t, checkout), data: t.TempDir(), args: args}
+// startManor starts the whole server of a release.
+func startManor(t *testing.T, r *release, args []string) *manor {
+	m := &manor{upgrade: newUpgrade(t, r, args)}
 	m.tool = m.old
 	m.serveBy(m.data, m.old.program("manor"), append([]string{"--migrate=auto"}, args...)...)
 	m.daemon.says("the manor stands\n")
+	return m
+}
+
+// writeManor plays with the programs of a release, and stops them.
+func writeManor(t *testing.T, r *release, args []string) *manor {
+	m := startManor(t, r, args)
 
 	// The second login is unlinked again, and both orders wait for the market to open.
 	require.Equal(t, "anna 1 2 1", m.session(m.old, "signup", "link=1401", "link=1402", "unlink=1402"))
@@ -135,13 +138,9 @@ func (m *manor) serveApart(daemon, game side) {
 	m.game.says("the manor stands\n")
 }
 
-// copyTo moves the world to another database with today's otpd, which compares both row by row.
+// copyTo is copyDatabase for a manor whose tables are compared later.
 func (m *manor) copyTo(url string) {
-	_, err := run(".", m.now.program("otpd"), "db", "copy", m.data, url)
-	require.NoError(m.t, err)
-
-	m.data = m.t.TempDir()
-	m.args = []string{"--db=" + url}
+	m.copyDatabase(url)
 	m.stored = m.tables() // the two databases print their values differently
 }
 
@@ -218,14 +217,6 @@ func (m *manor) session(s side, steps ...string) string {
 	return strings.Join(strings.Fields(string(out)), " ")
 }
 
-// otpd returns what a command of a side prints.
-func (m *manor) otpd(s side, words string) string {
-	m.t.Helper()
-	out, err := run(".", s.program("otpd"), append(strings.Fields(words), "--data="+m.data)...)
-	require.NoError(m.t, err)
-	return string(out)
-}
-
 func (m *manor) views() map[string]string {
 	all := map[string]string{}
 	for _, words := range manorViews {
@@ -243,13 +234,6 @@ func (m *manor) tables() map[string][]string {
 		some[table] = all[table]
 	}
 	return some
-}
-
-func (m *manor) query(text string) []string {
-	m.t.Helper()
-	db := openDatabase(m.t, addressOf(m.data, m.args))
-	defer func() { require.NoError(m.t, db.Close()) }()
-	return rowsOf(m.t, db, text)
 }
 
 // untilAsleep waits until only the estate is in memory.

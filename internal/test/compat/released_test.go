@@ -39,6 +39,9 @@ const firstWithPlaces = 3
 // firstWithLedger is the index of the first release that has a ledger, linked logins and pruning.
 const firstWithLedger = 4
 
+// firstWithMessages is the index of the first release that has durable messages, pools and players' records.
+const firstWithMessages = 5
+
 // release is a released commit. Its source and its programs are made when a test first needs them.
 type release struct {
 	commit string // the full hash
@@ -130,7 +133,7 @@ func buildNow(temp string) (side, error) {
 	}
 	_, err = run(s.src, "go", "build", "-buildvcs=false", quickLink, "-o", s.bin+"/", "./cmd/otpd",
 		"./internal/test/compat/game", "./internal/test/compat/places", "./internal/test/compat/manor",
-		"./internal/test/compat/roles")
+		"./internal/test/compat/post", "./internal/test/compat/roles")
 	if err != nil {
 		err = fmt.Errorf("a program for a release does not compile any more, or the checkout does not: %w", err)
 	}
@@ -165,6 +168,9 @@ func (r *release) build(temp string) (side, error) {
 	}
 	if slices.Index(releases, r) >= firstWithLedger {
 		programs = append(programs, "./"+present+"manor")
+	}
+	if slices.Index(releases, r) >= firstWithMessages {
+		programs = append(programs, "./"+present+"post")
 	}
 	overlay := struct{ Replace map[string]string }{map[string]string{}}
 	files, err := filepath.Glob("*/*.go")
