@@ -30,7 +30,7 @@ const (
 	// addition is sent only to a process that is known to understand it: see AskShard.
 	BusProtocol = 5
 	// DaemonProtocol is the version of the messages that only daemons exchange.
-	DaemonProtocol = 4
+	DaemonProtocol = 5
 )
 
 // packet returns the spec of a struct.

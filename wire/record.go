@@ -21,7 +21,7 @@ const (
 	recordingMagic = "otpd recording\n"
 	// recordingFormat is raised after each release, because the cores of the next one behave differently. A test in
 	// internal/test/compat fails until it is. The first two releases both wrote format 1.
-	recordingFormat = 5
+	recordingFormat = 6
 	// maxRecorded is the most bytes of one message in a recording.
 	maxRecorded = 64 << 20
 )

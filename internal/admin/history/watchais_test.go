@@ -23,7 +23,8 @@ func TestAPanicIsShownToDevelopersUnlessItsFieldIsSecret(t *testing.T) {
 	require.NoError(t, auth.Register(r))
 
 	h := &wire.Health{Panicked: []wire.Incident{
-		{Class: "Auth", Handler: "OnSignIn", Text: "hush"}, {Class: "Sample", Handler: "OnPin", Text: "hush"},
+		{Class: "Auth", Handler: "OnSignIn", Text: "hush"},
+		{Class: "Sample", Handler: "OnPin", Text: "hush"},
 		{Class: "Sample", Handler: "OnBuy", Text: "no rope"},
 	}}
 	texts := func(role api.Role) (all []string) {

@@ -269,8 +269,10 @@ func (s *Service) previewUndo(r *admin.Request) (any, error) {
 	if u.Field != "" {
 		list = append(list,
 			findChanges(r,
-				changesQuery{Filter: watch.Filter{Object: u.Object, Field: u.Field}, After: u.Stamp,
-					Limit: 100}).Changes...)
+				changesQuery{
+					Filter: watch.Filter{Object: u.Object, Field: u.Field}, After: u.Stamp,
+					Limit: 100,
+				}).Changes...)
 	}
 	all := credit(r, append(list, u.recorded))
 	p := api.UndoPreview{Change: all[len(list)], Others: all[:others], Later: all[others:len(list)], Refusal: u.refusal, Silent: same.silent}
