@@ -25,7 +25,7 @@ type Account struct {
 	api.Account
 	DoID        do.ID    `json:"-"`
 	Key         string   `json:"-"` // the column Name
-	Version     uint64   `json:"-"` // its version
+	Version     uint64   `json:"-"` // of the row
 	StoredRoles []string `json:"-"` // Roles as it is stored, with the ban
 }
 

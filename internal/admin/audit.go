@@ -83,8 +83,8 @@ func OutcomeOf(err error) api.Outcome {
 	switch {
 	case err == nil:
 		return api.OutcomeDone
-	case errors.Is(err, wire.CodeGone), errors.Is(err, database.ErrUnavailable), errors.Is(err,
-		ErrPartlyDeleted), strings.HasSuffix(err.Error(), wire.MaybeStored):
+	case errors.Is(err, wire.CodeGone), errors.Is(err, database.ErrUnavailable), errors.Is(err, ErrPartlyDeleted),
+		strings.HasSuffix(err.Error(), wire.MaybeStored):
 		return api.OutcomeUnknown
 	}
 	if status := ErrorOf(err).Status; status == http.StatusInternalServerError || status == http.StatusGatewayTimeout {

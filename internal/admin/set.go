@@ -91,8 +91,8 @@ func ParseValue(f *do.Field, text json.RawMessage) (value []byte, err error) {
 	case err == nil:
 		return value, nil
 	case secret.Is(f): // the error would quote the value
-		return nil, FieldError(http.StatusUnprocessableEntity, f.Name, "%s: the value does not fit the type %s", f.Name,
-			f.Type)
+		return nil, FieldError(http.StatusUnprocessableEntity, f.Name,
+			"%s: the value does not fit the type %s", f.Name, f.Type)
 	}
 	return nil, FieldError(http.StatusUnprocessableEntity, f.Name, "%.500s", err)
 }

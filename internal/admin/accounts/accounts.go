@@ -108,8 +108,7 @@ func callAccounts(r *admin.Request, dog do.ID, class *do.Class, name string, arg
 	switch {
 	case errors.Is(err, wire.CodeNoAI):
 		return nil, admin.Errorf(http.StatusServiceUnavailable,
-			"no AI process serves %s: start the game, and try again",
-			class)
+			"no AI process serves %s: start the game, and try again", class)
 	case errors.Is(err, context.DeadlineExceeded):
 		return nil, fmt.Errorf("the game's Auth does not answer, "+
 			"so check with otpd status that its AI process runs: %w", err)

@@ -47,8 +47,8 @@ func parseAddend(class *do.Class, text string) (addend, error) {
 		err = a.readValue(parts[5], parts[4] == "-")
 	}
 	if err != nil {
-		return addend{}, admin.FieldError(http.StatusUnprocessableEntity, f.Name, "cannot add to %s: %.300s", f.Name,
-			err)
+		return addend{}, admin.FieldError(http.StatusUnprocessableEntity, f.Name,
+			"cannot add to %s: %.300s", f.Name, err)
 	}
 	return a, nil
 }

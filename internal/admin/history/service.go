@@ -2,9 +2,7 @@
 // sees, traces, sums, recent changes and the ledger. Package watch gathers what they show from the States.
 package history
 
-import (
-	"github.com/otpd/otpd/internal/admin"
-)
+import "github.com/otpd/otpd/internal/admin"
 
 // Service is this package's part of the admin API of one daemon.
 type Service struct {

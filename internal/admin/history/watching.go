@@ -145,9 +145,8 @@ func parseFilterWithField(r *admin.Request, party, field string) (f watch.Filter
 	}
 	classes := slices.DeleteFunc(slices.Clone(schema.Classes()), func(c *do.Class) bool { return base != nil && !c.IsA(base) })
 	if f.Field != "" && !slices.ContainsFunc(classes, func(c *do.Class) bool { return c.FieldByName(f.Field) != nil }) {
-		return f, admin.Errorf(http.StatusNotFound,
-			"there is no field %.60q%s", strings.TrimPrefix(f.Class+"."+f.Field, "."), admin.SimilarField(f.Field,
-				classes...))
+		return f, admin.Errorf(http.StatusNotFound, "there is no field %.60q%s",
+			strings.TrimPrefix(f.Class+"."+f.Field, "."), admin.SimilarField(f.Field, classes...))
 	}
 	return f, nil
 }

@@ -267,12 +267,8 @@ func (s *Service) previewUndo(r *admin.Request) (any, error) {
 	list := slices.DeleteFunc(same.Changes, func(c recorded) bool { return c.Stamp == u.Stamp })
 	others := len(list)
 	if u.Field != "" {
-		list = append(list,
-			findChanges(r,
-				changesQuery{
-					Filter: watch.Filter{Object: u.Object, Field: u.Field}, After: u.Stamp,
-					Limit: 100,
-				}).Changes...)
+		later := changesQuery{Filter: watch.Filter{Object: u.Object, Field: u.Field}, After: u.Stamp, Limit: 100}
+		list = append(list, findChanges(r, later).Changes...)
 	}
 	all := credit(r, append(list, u.recorded))
 	p := api.UndoPreview{Change: all[len(list)], Others: all[:others], Later: all[others:len(list)], Refusal: u.refusal, Silent: same.silent}

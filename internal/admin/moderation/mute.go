@@ -44,14 +44,14 @@ func restricted(r *admin.Request, text string) (admin.Player, error) {
 	}
 
 	if list := r.Server.ListSessions(r, admin.SessionQuery{Of: p.ID, Most: 1}); len(list.Sessions) > 0 {
-		return admin.Player{admin.PlayerOf(list.Sessions[0]), r.Server.AuditTarget(r, p, list)}, nil
+		return admin.Player{ID: admin.PlayerOf(list.Sessions[0]), Name: r.Server.AuditTarget(r, p, list)}, nil
 	}
 
 	a, err := r.Server.LoadAccount(r.Context(), p.ID)
 	if admin.LacksAccounts(err) {
 		return p, nil
 	}
-	return admin.Player{a.DoID, a.Name}, err
+	return admin.Player{ID: a.DoID, Name: a.Name}, err
 }
 
 func (s *Service) mute(r *admin.Request) (any, error) {

@@ -2,9 +2,7 @@
 // on who may talk and play. A ban itself is a change of an account, and so is in package accounts.
 package moderation
 
-import (
-	"github.com/otpd/otpd/internal/admin"
-)
+import "github.com/otpd/otpd/internal/admin"
 
 // Service is this package's part of the admin API of one daemon.
 type Service struct {

@@ -124,8 +124,8 @@ func (c *Courier) adviseOfMethod(kind *messagekind.Kind) {
 		return
 	}
 	if q := c.queue(kind.Class); q.methods == 0 && q.leader.IsZero() && c.repo.Now() > c.since+int64(claimLasts) {
-		c.repo.Advise(fmt.Sprintf("the message %s waits, because no running process has a method On%s", kind,
-			kind.Name))
+		c.repo.Advise(fmt.Sprintf("the message %s waits, because no running process has a method On%s",
+			kind, kind.Name))
 	}
 }
 

@@ -122,8 +122,8 @@ func (v *visit) deliverPage(ctx context.Context) error {
 	}
 
 	limit := max(leastPage, pageBudget/c.running)
-	page, err := c.selectMessages(ctx, nil, limit, messagerow.To(v.target),
-		messagerow.Until(time.Unix(0, c.repo.Now())))
+	due := messagerow.Until(time.Unix(0, c.repo.Now()))
+	page, err := c.selectMessages(ctx, nil, limit, messagerow.To(v.target), due)
 	if err != nil {
 		return err
 	}
