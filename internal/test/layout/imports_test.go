@@ -20,13 +20,14 @@ const module = "github.com/otpd/otpd"
 const importMap = `
 # The folders of internal, from the bottom up. ARCHITECTURE.md says what belongs into each.
 internal/sys/...             :                          # knows nothing of otpd
+internal/agenda/...          :                          # the public ai.Timer embeds its type
 internal/messagekind/...     :                          # package do imports it
 internal/rules/...           : internal/sys/... wire do fields # what several roles agree on, and no role
 internal/stored/...          : internal/rules/... internal/messagekind internal/sys/... wire do fields # the meaning of rows, in any database
 internal/messagedirector/... : internal/rules/... internal/sys/... wire do fields # routes by channel: knows no game and no role
 internal/link/...            : internal/sys/... wire do fields # frames, no session
 internal/web/...             : internal/messagedirector internal/sys/... wire do # HTTP, also between daemons and AI processes
-internal/repository/...      : internal/stored/... internal/rules/... internal/messagekind internal/sys/... wire do fields # pure cores: no transport, no role
+internal/repository/...      : internal/stored/... internal/rules/... internal/messagekind internal/agenda internal/sys/... wire do fields # pure cores: no transport, no role
 internal/operator/...        : database internal/stored/... internal/rules/... internal/sys/... wire do fields # works without a daemon
 internal/admin/...           : stateserver clientagent database/... uberdog/auth internal/operator/... internal/link internal/messagedirector internal/stored/... internal/rules/... internal/sys/... wire do do/dc fields # looks into every role
 internal/daemon/...          : stateserver clientagent database/... messagedirector ai clients/typescript internal/admin/... internal/operator/... internal/repository/... internal/web/... internal/link internal/messagedirector/... internal/stored/... internal/rules/... internal/sys/... wire do do/dc fields # wires the roles together
@@ -42,7 +43,7 @@ do/dc               : do do/internal/lex fields         # reads .dc files into a
 wire                : do fields                         # the protocol in one place, for both ends
 link                : internal/link wire                # the same listeners and connections, for servers of one's own
 messagedirector     : internal/messagedirector internal/sys/... wire do # its public names, and the NATS server
-stateserver/...     : internal/messagedirector internal/stored/... internal/rules/... internal/sys/... wire do fields # siblings meet on channels, never by import
+stateserver/...     : internal/messagedirector internal/stored/... internal/rules/... internal/agenda internal/sys/... wire do fields # siblings meet on channels, never by import
 clientagent/...     : internal/messagedirector internal/link internal/rules/... internal/sys/... wire do do/dc fields # the same
 database/...        : internal/messagedirector internal/stored/... internal/rules/... internal/sys/... wire do fields # the same
 ai                  : internal/repository/... internal/web/... internal/messagedirector internal/stored/... internal/sys/... wire do fields # joins the cluster's bus; no server role

@@ -8,7 +8,7 @@ import (
 	"reflect"
 	"strings"
 
-	"github.com/otpd/otpd/internal/sys/agenda"
+	"github.com/otpd/otpd/internal/agenda"
 )
 
 // Options say what a run is. The zero value of each means its default.
