@@ -115,7 +115,11 @@ func writeManor(t *testing.T, r *release, args []string) *manor {
 	)
 	m.shown = m.views()
 	require.Regexp(t, `Gold: 90 -> 80 .*Market.Order, called by player anna`, m.shown["ledger --player=anna"])
-	require.Regexp(t, `Tree .* delete Wood: 5 -> none`, m.shown["ledger --zone=3000/1"])
+	pruned := "^No such entries" // since 0.6.0, those of generated things go with their rows
+	if r == releases[firstWithLedger] {
+		pruned = `Tree .* delete Wood: 5 -> none`
+	}
+	require.Regexp(t, pruned, m.shown["ledger --zone=3000/1"])
 
 	m.daemon.end()
 	m.stored = m.tables()
