@@ -13,22 +13,31 @@ import (
 	"github.com/otpd/otpd/internal/test/browser"
 )
 
-// freshClone is a copy of the working tree, for a user who has only Go. The go command cannot fetch otpd from anywhere.
-func freshClone(t *testing.T) *project {
+// newcomer is a user who has only Go and a clone, and whose go command cannot fetch otpd from anywhere. The clone is
+// this checkout. In the long tier it is a copy, which nobody has compiled yet.
+func newcomer(t *testing.T) *project {
 	tier.Integration(t)
 	p, bin := emptyProject(t), t.TempDir()
-	p.dir = filepath.Join(p.dir, "otpd")
 	p.env = []string{
-		pathWith(bin), "GOBIN=" + bin,
-		"GOFLAGS=-ldflags=-w", // in place of the tests' flags. It only links faster
-		"GONOPROXY=github.com/otpd", "GOVCS=github.com/otpd:off",
+		pathWith(bin), "GOBIN=" + bin, "GONOPROXY=github.com/otpd", "GOVCS=github.com/otpd:off",
+		"GOFLAGS=-ldflags=-w -buildvcs=false", // never -trimpath
 	}
 
-	const copyTree = `mkdir "$0" && cd ../.. && git ls-files -z --cached --others --exclude-standard |
-		tar --create --null --files-from=- --ignore-failed-read | tar --extract --directory="$0"`
-	start(t, nil, "sh", "-c", copyTree, p.dir).succeeds()
+	p.dir = filepath.Join(p.dir, "otpd")
+	require.NoError(t, os.Mkdir(p.dir, 0o777))
+	p.clone = "../.."
+
+	if tier.All() {
+		const copyTree = `cd ../.. && git ls-files -z --cached --others --exclude-standard |
+			tar --create --null --files-from=- --ignore-failed-read | tar --extract --directory="$0"`
+		start(t, nil, "sh", "-c", copyTree, p.dir).succeeds()
+		p.clone = p.dir
+	}
 	return p
 }
+
+// inClone returns the same user in the folder of the clone.
+func (p *project) inClone() *project { return &project{t: p.t, dir: p.clone, env: p.env} }
 
 // findsOtpdCompiled checks that the installation has filled the build cache for a game that was never built.
 func (p *project) findsOtpdCompiled() {
@@ -47,20 +56,24 @@ func (p *project) followReadme(b *browser.Browser, firstStep string) {
 	require.Equal(p.t, "make test\n", test)
 	require.Contains(p.t, p.read(".ci/run"), "\nmake test ", "that is where this command is tried")
 
-	game := p.sh("OTPD_LISTEN=127.0.0.1:0 OTPD_BUS=127.0.0.1:0 OTPD_ADMIN=127.0.0.1:0 setsid " + play)
+	data := p.t.TempDir()
+	const freePorts = "OTPD_LISTEN=127.0.0.1:0 OTPD_BUS=127.0.0.1:0 OTPD_ADMIN=127.0.0.1:0"
+	game := p.sh(freePorts + " OTPD_DATA=" + data + " setsid " + play)
 	interrupt := func() { _ = syscall.Kill(-game.cmd.Process.Pid, syscall.SIGINT) } // go run passes on no signal
 	defer game.wait()
 	defer interrupt()
 
-	page := b.Open("http://" + game.file(p.dir, "otpd-data", "client.addr"))
+	page := b.Open("http://" + game.file(data, "client.addr"))
 	page.Until(`window.game?.me && game.here('Thing').length > 0`)
 	page.Eval("location.href = 'about:blank'", nil)
 }
 
-// outlivesClone takes the advice of "Where your game finds otpd" in docs/games/developing.md.
-func (p *project) outlivesClone(clone string) {
+// outlivesClone takes the advice of "Where your game finds otpd" in docs/games/developing.md. It deletes the
+// clone, which has to be a copy.
+func (p *project) outlivesClone() {
 	const findPackages = "go list -deps ." // with their embedded files. A build would compile all of them again
-	require.NoError(p.t, os.Rename(clone, clone+"-moved"))
+	require.Equal(p.t, filepath.Join(p.dir, "../otpd"), p.clone)
+	require.NoError(p.t, os.Rename(p.clone, p.clone+"-moved"))
 
 	lost := p.sh("otpd new ../other")
 	require.Equal(p.t, 1, lost.wait())
@@ -70,6 +83,6 @@ func (p *project) outlivesClone(clone string) {
 	require.NotZero(p.t, p.sh(findPackages).wait())
 	p.sh("go mod edit -replace github.com/otpd/otpd=../otpd-moved").succeeds()
 	p.sh("go mod vendor").succeeds()
-	require.NoError(p.t, os.RemoveAll(clone+"-moved"))
+	require.NoError(p.t, os.RemoveAll(p.clone+"-moved"))
 	p.sh(findPackages).succeeds()
 }

@@ -22,7 +22,10 @@ type project struct {
 	dir string
 	dev *process
 	url string
-	env []string // of a user who installs otpd; nil: commands use the otpd that the tests have built
+
+	// Only for a newcomer. Other projects use the otpd that the tests have built.
+	env   []string
+	clone string
 }
 
 // emptyProject is a folder with a space in its path.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/internal/rig/tier"
 	"github.com/otpd/otpd/internal/test/browser"
 )
 
@@ -65,6 +66,8 @@ func (p *project) applyDiff(diff string) {
 // command runs a line of the tutorial. This machine stands in for the server, outside of dev mode but without a domain.
 func (p *project) command(line string) {
 	switch word, rest, _ := strings.Cut(line, " "); {
+	case strings.HasPrefix(line, "go install"):
+		p.inClone().sh(line).succeeds()
 	case word == "scp", word == "sudo":
 	case word == "cd":
 		p.dir = filepath.Join(p.dir, rest)
@@ -94,8 +97,7 @@ func TestTutorial(t *testing.T) {
 	require.NoError(t, err)
 	steps := tutorialStep.Split(string(text), -1)
 	require.Len(t, steps, 8)
-	p, b := freshClone(t), browser.Start(t)
-	clone := *p
+	p, b := newcomer(t), browser.Start(t)
 	open := func(query string) *browser.Page { return openWorld(b, p.url+query) }
 
 	p.follow(steps[1])
@@ -140,7 +142,8 @@ func TestTutorial(t *testing.T) {
 	require.NotContains(t, p.dev.get(p.url), "otpd-dev")
 	p.interrupt()
 
-	// These share the clone, since another one would be compiled again.
-	clone.followReadme(b, steps[1])
-	p.outlivesClone(clone.dir)
+	p.inClone().followReadme(b, steps[1])
+	if tier.All() {
+		p.outlivesClone()
+	}
 }
