@@ -16,9 +16,9 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 quick=(format vet short daemon)
 # make test-integration. Its tests mostly wait for processes and timers, so the linters run beside them.
 linters=(tidy shellcheck python pages typescript golangci staticcheck)
-integration=(compat csharp godot panda3d deploy systems race)
+integration=(compat csharp godot panda3d deploy race)
 # What make test-all adds to both.
-long=(long workers race-processes release sim fuzz mutants)
+long=(long workers race-games race-processes systems release sim fuzz mutants)
 
 # No test reads debug information, which is slow to link. Flags for the compiler would give the tests a build cache of
 # their own, so that everything would be compiled twice.
@@ -40,10 +40,13 @@ roomy() { GOGC=400 GOMEMLIMIT=3GiB "$@"; }
 # compile compiles packages and their tests. go build would also link every program, only to discard it.
 compile() { roomy go list -export -test "$@" >/dev/null; }
 
+# logged keeps the output of go test for the summary at the end.
+logged() { tee -a "${test_log:-/dev/null}"; }
+
 go_test() {
 	local flags
 	read -ra flags <<<"${TESTFLAGS:-}"
-	go test ${flags[@]+"${flags[@]}"} -vet=off "$@" | tee -a "${test_log:-/dev/null}"
+	go test ${flags[@]+"${flags[@]}"} -vet=off "$@" | logged
 }
 
 # read_packages COMMAND... sets the array packages to the lines that a command prints.
@@ -75,23 +78,32 @@ stage_format() {
 
 stage_vet() { roomy go vet ./...; }
 
-# The short tests of every package: see internal/rig/tier. Go repeats only those that a change may affect, as long as
-# no flag such as -shuffle or -exec turns its test cache off. The properties get the same cases each time, so that a
-# change fails here because of what it changed.
+# short_tests FLAG ARGUMENT... runs short tests, and prints what internal/test/shortreport makes of them with a flag.
+# Go repeats only those that a change may affect, as long as no flag such as -shuffle or -exec turns its test cache off.
+# The properties get the same cases each time, so that a change fails here because of what it changed.
+short_tests() {
+	RAPID_SEED=${RAPID_SEED:-1} go test -short -json -vet=off "${@:2}" | go run ./internal/test/shortreport "$1"
+}
+
+# The short tests of every package: see internal/rig/tier.
 stage_short() {
 	compile ./...
-	export RAPID_SEED=${RAPID_SEED:-1}
+	if [ -n "${TESTFLAGS:-}" ]; then
+		RAPID_SEED=${RAPID_SEED:-1} go_test -short -count=1 ./...
+		return
+	fi
 
 	# These two ask the go command about other packages, and the cache does not see what that reads.
 	local failed=0
 	read_packages without 'otpd/link|internal/test/layout' slowest_first
-	go_test -short "${packages[@]}" || failed=1
-	go_test -short -count=1 ./link ./internal/test/layout || failed=1
+	short_tests -left=false "${packages[@]}" | logged || failed=1
+	short_tests -left=false -count=1 ./link ./internal/test/layout | logged || failed=1
 	return $failed
 }
 
 # A real daemon on SQLite, with a game and with players that connect by QUIC.
-stage_daemon() { go_test -count=1 -run '^(TestDemoJSONHasItsKeys|TestWorldOutlivesItsAI)$' ./cmd/otpd; }
+daemon_tests='^(TestDemoJSONHasItsKeys|TestWorldOutlivesItsAI)$'
+stage_daemon() { go_test -count=1 -run "$daemon_tests" ./cmd/otpd; }
 
 # The stages of make test-integration.
 
@@ -103,11 +115,25 @@ stage_tools() {
 
 stage_build() { compile ./...; }
 
-# All tests but the long ones, in a random order and never from the cache. A cluster declares a process dead that gets
-# too little time, so there is only one package for each processor, and compat with its compilers runs apart.
+# with_tiers lists the packages whose tests can reach internal/rig/tier. All others have only short tests.
+with_tiers() {
+	local format='{{range .Deps}}{{if eq . "github.com/otpd/otpd/internal/rig/tier"}}{{$.ImportPath}}{{end}}{{end}}'
+	go list -test -f "$format" ./... | sed -n 's/\.test$//p'
+}
+
+# The tests that make test has left out, except for the long ones, in a random order and never from the cache. The
+# short run says which those are; after make test, Go's cache has its results. A cluster declares a process dead that
+# gets too little time, so there is only one package for each processor, and compat with its compilers runs apart.
 stage_tests() {
-	read_packages without internal/test/compat slowest_first
-	RAPID_SEED=${RAPID_SEED:-1} go_test -shuffle=on -p "$processors" -parallel 4 -timeout 35m "${packages[@]}"
+	local left names
+	read_packages without internal/test/compat with_tiers
+	left=$(short_tests -left "${packages[@]}")
+	[ -n "$left" ]
+
+	names=$(cut -d' ' -f2 <<<"$left" | sort -u | paste -sd'|')
+	read_packages grep -xF "$(cut -d' ' -f1 <<<"$left")" <(slowest_first)
+	RAPID_SEED=${RAPID_SEED:-1} go_test -shuffle=on -p "$processors" -parallel 4 -timeout 35m \
+		-run "^($names)\$" -skip "$daemon_tests" "${packages[@]}"
 }
 
 # What was released keeps working. The old side is built from the git history: see internal/test/compat.
@@ -187,18 +213,6 @@ stage_deploy() {
 	bash scripts/alerts.sh
 }
 
-# Windows and macOS have files of their own. This compiles what users build or import, with all that it needs; the
-# project's own test tools need Unix. Nothing runs the result, so it is not optimised.
-stage_systems() {
-	read_packages without 'internal/.*|bench(/.*)?' go list ./...
-	local target
-	for target in windows/amd64 darwin/arm64; do
-		echo "$target"
-		CGO_ENABLED=0 GOOS=${target%/*} GOARCH=${target#*/} \
-			roomy go list -export -gcflags='all=-N -l -dwarf=false' "${packages[@]}" >/dev/null
-	done
-}
-
 # with_goroutines lists the packages whose code or tests start a goroutine.
 with_goroutines() {
 	local starts='^[[:space:]]*go (func|[[:alnum:]_.]+\()|\.Go\(|time\.AfterFunc\('
@@ -215,12 +229,18 @@ with_goroutines() {
 # debug information.
 race_test() { go_test -race -gcflags=all=-dwarf=false -shuffle=on -timeout 30m "$@"; }
 
-# The stage race-processes has the three packages that take too long with the detector.
-stage_race() {
-	read_packages without 'cmd/otpd|database/sqldb|otpdtest' with_goroutines
+# race_short COMMAND... runs the short tests of the packages that a command lists, with the race detector.
+race_short() {
+	read_packages "$@"
 	compile -race -gcflags=all=-dwarf=false "${packages[@]}"
 	RAPID_SEED=${RAPID_SEED:-1} race_test -short -p "$processors" "${packages[@]}"
 }
+
+# These are games and measuring tools, and no part of a server or a client.
+games='(bench|examples|internal/test|internal/rig)(/.*)?'
+
+# The stage race-processes has the three packages that take too long with the detector.
+stage_race() { race_short without "cmd/otpd|database/sqldb|otpdtest|$games" with_goroutines; }
 
 # The stages that make test-all adds.
 
@@ -249,6 +269,8 @@ stage_workers() {
 	return $failed
 }
 
+stage_race-games() { race_short grep -E "/($games)\$" <(with_goroutines); }
+
 # Tests with real processes and databases, under the race detector. In cmd/otpd it watches the games and the players,
 # which run in the test's own process; in the other packages it watches the daemon, too.
 stage_race-processes() {
@@ -259,6 +281,18 @@ stage_race-processes() {
 	# SQLite is so slow with the detector that its queries miss their deadlines beside other tests.
 	race_test -short -p 1 ./database/sqldb ./otpdtest || failed=1
 	return $failed
+}
+
+# Windows and macOS have files of their own. This compiles what users build or import, with all that it needs; the
+# project's own test tools need Unix. Nothing runs the result, so it is not optimised.
+stage_systems() {
+	read_packages without 'internal/.*|bench(/.*)?' go list ./...
+	local target
+	for target in windows/amd64 darwin/arm64; do
+		echo "$target"
+		CGO_ENABLED=0 GOOS=${target%/*} GOARCH=${target#*/} \
+			roomy go list -export -gcflags='all=-N -l -dwarf=false' "${packages[@]}" >/dev/null
+	done
 }
 
 # A release, for one processor of each system.
@@ -383,12 +417,12 @@ case ${1:-} in
 "")
 	run "${quick[@]}"
 	left="Left to make test-integration: PostgreSQL, clusters, browsers, proxies, earlier releases, the clients for
-    TypeScript, C# and Godot, the linters, Windows and macOS, the files in deploy, and the race detector."
+    TypeScript, C# and Godot, the linters, the files in deploy, and the race detector."
 	;;
 --integration)
 	run_integration
-	left="Left to make test-all: the long tests, processes under the race detector, the files of a release,
-    fresh seeds, fuzzing and the mutants."
+	left="Left to make test-all: the long tests, games and processes under the race detector, Windows and macOS,
+    the files of a release, fresh seeds, fuzzing and the mutants."
 	;;
 --all)
 	run "${quick[@]}"

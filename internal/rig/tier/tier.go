@@ -18,12 +18,16 @@ type Test interface {
 	Skip(args ...any)
 }
 
+// LeftToIntegration is what a test says that Integration skips. make test-integration runs only the tests that have
+// said so, which is why no test may look at -short itself.
+const LeftToIntegration = "an integration test: run it without -short"
+
 // Integration skips the test under -short. It marks tests that build or start programs, need PostgreSQL or a browser, or take seconds.
 // The helpers that start PostgreSQL, a browser or the daemon call it themselves.
 func Integration(t Test) {
 	t.Helper()
 	if short := flag.Lookup("test.short"); short != nil && short.Value.String() == "true" {
-		t.Skip("an integration test: run it without -short")
+		t.Skip(LeftToIntegration)
 	}
 }
 

@@ -4,16 +4,20 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/internal/rig/tier"
 )
 
 // TestBypass simulates worlds in which steps and inputs bypass the States, until loans have met a recall, a refusal
 // and a failover.
-func TestBypass(t *testing.T) {
-	worlds := uint64(40)
-	if testing.Short() {
-		worlds = 8
-	}
+func TestBypass(t *testing.T) { simulateBypass(t, 8) }
 
+func TestBypassInMoreWorlds(t *testing.T) {
+	tier.Integration(t)
+	simulateBypass(t, 40)
+}
+
+func simulateBypass(t *testing.T, worlds uint64) {
 	var sum Counters
 	for s := uint64(1); s <= worlds || min(sum.InputsDirect, sum.LoansInherited, sum.ReportsRefused) == 0; s++ {
 		require.Less(t, s, uint64(200), "one of them never happens")
