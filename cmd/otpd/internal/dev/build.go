@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -63,6 +64,9 @@ func compile(ctx context.Context, pkg string, number int, debug bool) *build {
 	return b
 }
 
+// missingClone matches what the go command says if the folder of otpd in a game's go.mod is not there.
+var missingClone = regexp.MustCompile(`github\.com/otpd/otpd@\S+: replacement directory (.+) does not exist`)
+
 // goBuild compiles a main package into the file program.
 func goBuild(ctx context.Context, pkg, program string, debug bool) error {
 	args := []string{"build", "-buildvcs=false", "-o", program}
@@ -73,6 +77,11 @@ func goBuild(ctx context.Context, pkg, program string, debug bool) error {
 	}
 
 	out, err := command(ctx, "go", append(args, pkg)...).CombinedOutput()
+	if missing := missingClone.FindSubmatch(out); missing != nil {
+		advice := fmt.Appendf(nil, "go.mod expects a clone of otpd in %s. Put one there, or name yours:\n"+
+			"go mod edit -replace github.com/otpd/otpd=FOLDER", missing[1])
+		return failure("The game does not find otpd", advice, err)
+	}
 	if err != nil {
 		return failure("The game does not compile", out, err)
 	}

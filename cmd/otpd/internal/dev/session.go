@@ -76,7 +76,7 @@ func (s *session) run(ctx context.Context) error {
 
 func (s *session) loop(ctx context.Context) error {
 	s.stale, s.newWorld = true, true
-	s.say("Compiling the game for %s. The first time can take a minute or two.", s.url)
+	s.say("Compiling the game for %s. The first time can take a few minutes.", s.url)
 	built := make(chan *build, 1)
 	s.ended = ended(s.daemon)
 	for {
