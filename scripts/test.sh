@@ -14,9 +14,10 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 # make test. These stages need only Go, and install nothing.
 quick=(format vet short daemon)
-# make test-integration. Its tests mostly wait for processes and timers, so the linters run beside them.
+# make test-integration. Its tests mostly wait for processes and timers, so the linters run beside them. The stage race
+# comes last, alone.
 linters=(tidy shellcheck python pages typescript golangci staticcheck)
-integration=(compat csharp godot panda3d deploy race)
+integration=(tests compat csharp godot panda3d deploy)
 # What make test-all adds to both.
 long=(long workers race-games race-processes systems release sim fuzz mutants)
 
@@ -137,7 +138,7 @@ stage_tests() {
 }
 
 # What was released keeps working. The old side is built from the git history: see internal/test/compat.
-stage_compat() { go_test -shuffle=on -timeout 20m ./internal/test/compat; }
+stage_compat() { go_test -shuffle=on -parallel 4 -timeout 20m ./internal/test/compat; }
 
 stage_tidy() { go mod tidy -diff; }
 
@@ -393,7 +394,7 @@ run_integration() {
 	linting=$!
 	trap 'kill -- -$linting 2>/dev/null || true; rm -f "$lint_log"' EXIT
 
-	run tests
+	run "${integration[@]}"
 
 	# On a busy machine the lowest priority gets almost no time, and only root can raise it. So the linters that have
 	# not passed yet start again.
@@ -405,7 +406,7 @@ run_integration() {
 		grep -E "^    $stage: [0-9]+ s\$" "$lint_log" || run "$stage"
 	done
 
-	run "${integration[@]}"
+	run race
 }
 
 left=

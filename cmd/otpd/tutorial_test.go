@@ -71,7 +71,9 @@ func (p *project) command(line string) {
 	case word == "scp", word == "sudo":
 	case word == "cd":
 		p.dir = filepath.Join(p.dir, rest)
-		p.findsOtpdCompiled()
+		if p.clone != "" {
+			p.findsOtpdCompiled()
+		}
 	case strings.HasPrefix(line, "otpd dev"):
 		if p.dev != nil {
 			p.interrupt()
