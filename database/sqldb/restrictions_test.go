@@ -51,3 +51,21 @@ func TestRestrictionsAreStoredAndCopied(t *testing.T) {
 		})
 	}
 }
+
+// The reason of a mute is personal data, whether the mute has ended or not.
+func TestErasingRemovesAMuteThatHasEnded(t *testing.T) {
+	t.Parallel()
+	then := time.Date(2020, 5, 6, 7, 8, 0, 0, time.UTC)
+	ann, bob := do.NewID(1, 1, 1), do.NewID(1, 1, 2)
+	ended, forever := Terms{then.Add(time.Hour), "rude"}, Terms{Reason: "spam"}
+
+	whileOpen(t, newSQLite(t), func(b *Backend) {
+		require.NoError(t, b.SetMute(t.Context(), ann, &ended, then))
+		require.NoError(t, b.SetMute(t.Context(), bob, &forever, then))
+		require.NoError(t, b.EraseMute(t.Context(), ann))
+
+		stored, err := b.Restrictions(t.Context(), Restrictions{})
+		require.NoError(t, err)
+		require.Equal(t, map[do.ID]Terms{bob: forever}, stored.Mutes)
+	})
+}
