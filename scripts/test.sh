@@ -19,7 +19,7 @@ quick=(format vet short daemon)
 linters=(tidy shellcheck python pages typescript golangci staticcheck)
 integration=(tests compat csharp godot panda3d deploy)
 # What make test-all adds to both.
-long=(long workers race-games race-processes systems release sim fuzz mutants)
+long=(long workers race-all race-processes systems release sim fuzz mutants)
 
 # No test reads debug information, which is slow to link. Flags for the compiler would give the tests a build cache of
 # their own, so that everything would be compiled twice.
@@ -230,18 +230,25 @@ with_goroutines() {
 # debug information.
 race_test() { go_test -race -gcflags=all=-dwarf=false -shuffle=on -timeout 30m "$@"; }
 
-# race_short COMMAND... runs the short tests of the packages that a command lists, with the race detector.
+# race_short PATTERN FLAG... runs the short tests of the packages with goroutines, except for those that end in a
+# pattern, with the race detector.
 race_short() {
-	read_packages "$@"
+	read_packages without "$1" with_goroutines
 	compile -race -gcflags=all=-dwarf=false "${packages[@]}"
-	RAPID_SEED=${RAPID_SEED:-1} race_test -short -p "$processors" "${packages[@]}"
+	RAPID_SEED=${RAPID_SEED:-1} race_test -short -p "$processors" "${@:2}" "${packages[@]}"
 }
 
-# These are games and measuring tools, and no part of a server or a client.
-games='(bench|examples|internal/test|internal/rig)(/.*)?'
+# These take too long with the detector. The stage race-processes has them.
+slow_in_a_race='cmd/otpd|database/sqldb|otpdtest'
 
-# The stage race-processes has the three packages that take too long with the detector.
-stage_race() { race_short without "cmd/otpd|database/sqldb|otpdtest|$games" with_goroutines; }
+# Only where a race would be one in a server or a client: not in games, measuring tools or the AI's pure core, and not
+# in the slower tests that drive a core from one goroutine, or count allocations. The stage race-all has those, too.
+stage_race() {
+	local pure='Scenarios|StoredScenarios|ExplainAgrees|NothingIsLeftOfSessions|Views.*BecomeExact|SmallValuesSave'
+	pure+='|ASlowLinkFinds|AHealthyClientIsNotThrottled|ABudget|FogKeeps|WaitlistsFollow|LatestValuesAgainst'
+	pure+='|KeptTransactionsAreBounded|.*AllocatesLinearly'
+	race_short "$slow_in_a_race|aicore|(bench|examples|internal/test|internal/rig)(/.*)?" -skip "^Test($pure)"
+}
 
 # The stages that make test-all adds.
 
@@ -270,7 +277,7 @@ stage_workers() {
 	return $failed
 }
 
-stage_race-games() { race_short grep -E "/($games)\$" <(with_goroutines); }
+stage_race-all() { race_short "$slow_in_a_race"; }
 
 # Tests with real processes and databases, under the race detector. In cmd/otpd it watches the games and the players,
 # which run in the test's own process; in the other packages it watches the daemon, too.
