@@ -235,7 +235,7 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 	// Deadlines of calls are by the wall clock, so the AI uses its process's, as servers use theirs.
 	core := repository.Config{
 		Registry: cfg.Registry, Side: do.SideAI, Random: random, Timeout: cfg.Timeout, Recover: true, Dev: cfg.Dev,
-		Advise: func(text string) { repository.LogAdvice(r.log, "ai: "+text, "name", r.name) },
+		Advise: func(advice repository.Advice) { repository.LogAdvice(r.log, "ai", advice, "name", r.name) },
 		Report: r.report, Now: func() int64 { return r.director.Now().UnixNano() },
 	}
 	core.Explain = func(text string, attrs ...any) { r.log.Info("ai: "+text, append(attrs, "name", r.name)...) }

@@ -267,7 +267,7 @@ func open(ctx context.Context, conn link.Conn, dial dialFunc, host repository.Ho
 		Report: func(err error) {
 			r.log.Warn("client", append(repository.LogAttrs(err), "session", r.core.Session())...)
 		},
-		Advise: func(text string) { repository.LogAdvice(r.log, "client: "+text) },
+		Advise: func(advice repository.Advice) { repository.LogAdvice(r.log, "client", advice) },
 		Now:    func() int64 { return r.loop.Now() },
 	}
 	shell := repository.Shell{Flush: r.flush, Ended: r.ended, Host: host}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository"
 )
 
 // getAdvice sets a field of a row that was read, which saves nothing.
@@ -41,4 +42,25 @@ func TestAdviceFailsATestOnRequest(t *testing.T) {
 	require.Empty(t, failure(t, func(t testing.TB) { getAdvice(t, "") }))
 	require.Contains(t, failure(t, func(t testing.TB) { getAdvice(t, "", FailOnAdvice()) }), advice)
 	require.Empty(t, failure(t, func(t testing.TB) { getAdvice(t, advice, FailOnAdvice()) }))
+}
+
+func TestNewAdviceFailsOnlyTestsThatNameItsRelease(t *testing.T) {
+	t.Parallel()
+	advise := func(since string, options ...Option) string {
+		return failure(t, func(t testing.TB) {
+			advice := repository.Advice{Text: "think again", Since: since}
+			repository.LogAdvice(New(t, nil, options...).Log("game"), "ai", advice)
+		})
+	}
+
+	require.Empty(t, advise("0.7.0"))
+	require.Empty(t, advise("0.7.0", FailOnAdvice()))
+	require.Empty(t, advise("0.10.0", FailOnAdviceOf("0.7.0")))
+	require.Contains(t, advise("0.7.0", FailOnAdviceOf("0.7.0")), "think again")
+	require.Contains(t, advise("0.7.0", FailOnAdviceOf("v0.7.0"), FailOnAdvice()), "think again")
+	require.Contains(t, advise("", FailOnAdviceOf("0.7.0")), "think again")
+
+	for _, bad := range []string{"", "latest", "0.7", "0.7.0.1"} {
+		require.Contains(t, advise("", FailOnAdviceOf(bad)), "is not the number of a release", "%q", bad)
+	}
 }

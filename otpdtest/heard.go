@@ -150,8 +150,8 @@ const maxHistory = 300
 
 // logs receives the logs of all repositories in a world. A warning or an error fails the test, unless it is expected.
 type logs struct {
-	t            testing.TB
-	failOnAdvice bool
+	t              testing.TB
+	failOnAdviceOf release
 
 	mu       sync.Mutex
 	expected []*expectation // Guarded by mu.
@@ -234,7 +234,7 @@ func (h handler) Handle(ctx context.Context, r slog.Record) error {
 			fmt.Fprintf(&b, " %s", a)
 			return true
 		})
-		if h.logs.failOnAdvice || !repository.IsAdvice(ctx) {
+		if advice, ok := repository.AdviceIn(ctx); !ok || h.logs.failOnAdviceOf.gives(advice) {
 			h.logs.fail(h.name, b.String())
 		} else if !h.logs.came(b.String()) {
 			h.logs.t.Logf("otpdtest: %s: %s", h.name, b.String())

@@ -59,9 +59,9 @@ type config struct {
 	data   database.Backend
 	beats  bool
 
-	inMemory     bool // see DeliverInMemory
-	failOnAdvice bool
-	borrowing    repository.Borrowing
+	inMemory       bool // see DeliverInMemory
+	failOnAdviceOf []string
+	borrowing      repository.Borrowing
 }
 
 // Option is an option of New.
@@ -74,11 +74,6 @@ func Seed(seed uint64) Option { return func(c *config) { c.seed = seed } }
 // Shards cuts the world into n state servers, like the daemon's setting shards. The default is 1. A world has five partitions, so
 // more than five shards are five.
 func Shards(n int) Option { return func(c *config) { c.shards = n } }
-
-// FailOnAdvice makes advice fail the test, like any other warning. Advice is about code that works, but probably not as
-// its author thinks, such as a refund that an error undoes. Without this option it is only logged, and go test hides
-// the log of a test that passes. Call [World.Expect] for advice that you accept. A later release may give new advice.
-func FailOnAdvice() Option { return func(c *config) { c.failOnAdvice = true } }
 
 // DirectSteps lets the steps of moving objects go from the game straight to the players, as they do on a real server.
 // Other processes and the database then have positions that are up to 100 ms old, and [World.Kill] takes the last steps
@@ -108,7 +103,10 @@ func New(t testing.TB, registry *do.Registry, options ...Option) *World {
 	for _, o := range options {
 		o(&w.cfg)
 	}
-	w.log.failOnAdvice = w.cfg.failOnAdvice
+	var err error
+	if w.log.failOnAdviceOf, err = latestOf(w.cfg.failOnAdviceOf); err != nil {
+		t.Fatalf("otpdtest: FailOnAdviceOf: %v", err)
+	}
 	if w.cfg.data == nil {
 		w.cfg.data = database.NewMemory()
 	}

@@ -34,7 +34,7 @@ type player struct {
 func newDuel(t *testing.T, loss float64) *duel {
 	d, classes := &duel{t: t}, do.NewRegistry()
 	require.NoError(t, d.classes(classes))
-	d.World = otpdtest.New(t, classes, otpdtest.FailOnAdvice(), otpdtest.DirectSteps())
+	d.World = otpdtest.New(t, classes, otpdtest.FailOnAdviceOf("0.7.0"), otpdtest.DirectSteps())
 	d.Start("game", func(ctx context.Context) error { return d.program().Run(ctx, ai.Config{}) })
 	d.Advance(time.Second)
 

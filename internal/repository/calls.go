@@ -115,7 +115,7 @@ func (s *State) sheds(waited int64, expired bool, cause string) bool {
 	}
 	o.until = s.now + overloadFor
 	if s.Config.Advise != nil && o.warned.Allow(time.Unix(0, s.now), warnStuckEvery) {
-		s.Config.Advise("the game is overloaded, and refuses calls that would have to wait: " + cause)
+		s.Config.Advise(Advice{Text: "the game is overloaded, and refuses calls that would have to wait: " + cause})
 	}
 	return true
 }

@@ -3,9 +3,7 @@ package repository
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"fmt"
-	"log/slog"
 	"reflect"
 	"runtime"
 	"strconv"
@@ -93,28 +91,6 @@ func stackOf(id uint64) []byte {
 		}
 	}
 	return []byte("(ended)\n")
-}
-
-// Advice is a warning about code that works, but probably not as its author thinks. Unlike other warnings it does not fail a
-// test in otpdtest, because the author may have meant it, unless the test has FailOnAdvice.
-
-type adviceKey struct{}
-
-// LogAdvice logs advice as a warning.
-func LogAdvice(log *slog.Logger, text string, attrs ...any) {
-	log.WarnContext(context.WithValue(context.Background(), adviceKey{}, true), text, attrs...)
-}
-
-// IsAdvice reports whether the context of a log record is that of LogAdvice.
-func IsAdvice(ctx context.Context) bool { return ctx.Value(adviceKey{}) != nil }
-
-// Advise passes on advice in dev mode, once for each text.
-func (s *State) Advise(text string) {
-	if !s.Config.Dev || s.Config.Advise == nil || s.advised[text] {
-		return
-	}
-	s.advised[text] = true
-	s.Config.Advise(text)
 }
 
 // Assigning a map or slice does not copy it. If a game gives one to two objects, a handler of either changes both. That looks like a stray

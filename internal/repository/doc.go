@@ -127,7 +127,8 @@
 //
 //	loop.go          Loop, which drives a State
 //	health.go        slow handlers, panics, and a loop that is stuck
-//	dev.go           the checks of dev mode, and advice
+//	dev.go           the checks of dev mode
+//	advice.go        warnings about code that may be intended
 //	callsite.go      the line of the game that advice is about
 //	refunds.go       advice on a refund that an error undoes
 //	besidegrid.go    advice on an object beside its grid

@@ -120,6 +120,6 @@ const warnAgain = 10 * time.Minute
 // warnSeldom passes on advice, also outside of dev mode. The text must not name an object.
 func (s *State) warnSeldom(text string) {
 	if s.Config.Advise != nil && s.warned.AllowAbout(text, time.Unix(0, s.now), warnAgain) {
-		s.Config.Advise(text)
+		s.Config.Advise(Advice{Text: text})
 	}
 }

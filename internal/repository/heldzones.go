@@ -208,10 +208,11 @@ func (s *State) admitWalker(need *asleepError) wire.WakeReasons {
 	}
 
 	if s.Config.Advise != nil && w.warned.Allow(time.Unix(0, s.now), warnOfWalkersEvery) {
-		s.Config.Advise(fmt.Sprintf("persistent objects of the class %s walk where nobody is, and would keep more "+
+		text := fmt.Sprintf("persistent objects of the class %s walk where nobody is, and would keep more "+
 			"than %d zones of %s awake, so some stop at a border: give those that must arrive a field with the "+
 			"keyword awake, and let the others stand still unless repo.Awake is true",
-			class, MaxWalkerZones, need.parent))
+			class, MaxWalkerZones, need.parent)
+		s.Config.Advise(Advice{Text: text})
 	}
 	return 0
 }

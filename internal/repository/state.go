@@ -25,8 +25,8 @@ type Config struct {
 	Random func() uint64
 	// Report receives errors that nobody waits for: of handlers, refused sets, and malformed values.
 	Report func(err error)
-	// Advise receives the text of advice in dev mode.
-	Advise func(text string)
+	// Advise receives advice, most of it only in dev mode.
+	Advise func(Advice)
 	// Explain receives, in dev mode, why a handler runs again, with attributes for a log. nil: nobody is told.
 	Explain func(text string, attrs ...any)
 	// Timeout limits calls and requests whose context has no deadline. 0: 10 s.

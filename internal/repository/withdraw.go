@@ -259,8 +259,9 @@ func (ws *writes) warnOfStuck(w *Write) {
 	if w.HasRows() {
 		whom = "the database"
 	}
-	ws.s.Config.Advise(fmt.Sprintf("%s has waited for %s for %v; %d later changes and handlers wait, too",
-		what, whom, time.Duration(ws.age(w)).Round(time.Second), ws.queued+ws.turns.waiting))
+	text := fmt.Sprintf("%s has waited for %s for %v; %d later changes and handlers wait, too",
+		what, whom, time.Duration(ws.age(w)).Round(time.Second), ws.queued+ws.turns.waiting)
+	ws.s.Config.Advise(Advice{Text: text})
 }
 
 // dropExpired refuses a write whose turn has come after its call has expired, so that a long queue clears quickly.

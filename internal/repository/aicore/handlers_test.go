@@ -197,7 +197,9 @@ func TestRequestsToSeveralChannelsLeaveAtOnceAndShareADeadline(t *testing.T) {
 
 func TestBacklogIsShedOnlyAfterACallHasExpiredInIt(t *testing.T) {
 	var advice []string
-	x := newAITest(t, func(c *repository.Config) { c.Advise = func(text string) { advice = append(advice, text) } })
+	x := newAITest(t, func(c *repository.Config) {
+		c.Advise = func(a repository.Advice) { advice = append(advice, a.Text) }
+	})
 	tooLate := func(left, waited, before time.Duration) bool {
 		return x.a.TooLate(x.now+int64(left), x.now, int64(waited), int64(before))
 	}

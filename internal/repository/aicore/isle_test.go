@@ -190,7 +190,7 @@ func (x *isleTest) join(t testing.TB, game *do.Registry, schema []byte, edit ...
 		Registry: game, Recover: true,
 		Random: func() uint64 { w.Random++; return w.Random },
 		Report: func(err error) { w.Errs = append(w.Errs, err) },
-		Advise: func(text string) { x.advice = append(x.advice, text) },
+		Advise: func(a repository.Advice) { x.advice = append(x.advice, a.Text) },
 	}
 	for _, e := range edit {
 		e(&cfg)

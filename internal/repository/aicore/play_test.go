@@ -112,7 +112,7 @@ func newPlay(t *testing.T) *play {
 	p.aiTest = newAITest(t, func(c *repository.Config) {
 		require.NoError(t, c.Registry.Behave(func() *PawnAI { return &PawnAI{p: p} }))
 		c.Report = func(err error) { p.say("reported: %v", err) }
-		c.Advise = func(text string) { p.say("advice: %s", text) }
+		c.Advise = func(a repository.Advice) { p.say("advice: %s", a.Text) }
 	})
 	p.class = p.a.Schema().Class("Pawn")
 	p.Login = func(ctx context.Context, _ *coretest.AuthUD, name string) (int64, error) {

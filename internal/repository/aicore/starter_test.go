@@ -32,7 +32,7 @@ func TestAdviceOnWhatAnUndoneHandlerHasStarted(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var advice []string
 			x := newAITest(t, inDevMode, func(c *repository.Config) {
-				c.Advise = func(text string) { advice = append(advice, text) }
+				c.Advise = func(a repository.Advice) { advice = append(advice, a.Text) }
 			})
 			buyer, sword := x.made("Buyer", Place{}), x.made("Sword", Place{})
 

@@ -173,11 +173,10 @@ type methodError struct{ error }
 
 func (e *methodError) Unwrap() error { return e.error }
 
-// call decodes the argument of a message and calls its method. A value that has no place in the argument is an error,
-// because it may be somebody's goods.
+// call decodes the argument of a message and calls its method.
 func call(ctx context.Context, method *messagekind.Method, target *do.Instance, m *messagerow.Row) error {
 	arg := reflect.New(method.Arg)
-	_, err := storedargs.Reader{Of: "message", Strict: true}.Decode(m.JSON(), arg.Interface())
+	err := storedargs.DecodeMessage(m.JSON(), arg.Interface())
 	switch {
 	case err != nil && m.Secret(): // the error may quote a value
 		return fmt.Errorf("its secret argument does not fit %s", method.Arg)

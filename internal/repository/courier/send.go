@@ -42,7 +42,7 @@ func (c *Courier) insert(to do.ID, kind *messagekind.Kind, arg any, at time.Time
 		return do.ID{}, fmt.Errorf("%w: its time is after the year %d", wire.CodeValue, lastDue.Year())
 	}
 
-	text, err := storedargs.Encode(arg)
+	text, err := storedargs.EncodeMessage(arg)
 	if err != nil {
 		return do.ID{}, err
 	}

@@ -98,7 +98,8 @@ func (s *service) OnSetRoles(ctx context.Context, c auth.RoleChange) (auth.Ident
 	}
 	s.log.Info("accounts: roles", "do", a.id, "name", a.displayName(), "roles", roles, "by", by.Name)
 	if wasBanned && !a.identity().Has(auth.RoleBanned) {
-		repository.LogAdvice(s.log, "accounts: SetRoles has lifted a ban: to keep one, pass the role banned with the others",
+		const text = "SetRoles has lifted a ban: to keep one, pass the role banned with the others"
+		repository.LogAdvice(s.log, "accounts", repository.Advice{Text: text},
 			"do", a.id, "name", a.displayName(), "by", by.Name)
 	}
 	return a.identity(), nil
