@@ -236,6 +236,12 @@ type Op struct {
 	Survey bool
 	// Notes, for otpd's own packages, explain a create, set or delete to the ledger. Only otpd's backends keep one.
 	Notes []wire.Note
+
+	// Keep says that a repeatable create leaves an existing row as it is. The result then has no version.
+	Keep bool
+	// FirstVersion is the version with which a create begins a new row; 0 means 1. The row of an alarm comes and goes
+	// under one id, and a condition that was read from an earlier one must not hold.
+	FirstVersion uint64
 }
 
 // Order orders rows by the value of an index or unique field, and rows with the same value by id, ascending. Rows without a value

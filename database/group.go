@@ -53,7 +53,8 @@ func (s *State) understandWrite(w *wire.DBWrite, op *Op) (code wire.Code, text s
 		return wire.CodeNoClass, class.Name() + " has no db field"
 	}
 	*op = Op{ID: w.DO, Class: class, Epoch: w.Epoch, Expect: w.Row}
-	op.Repeatable = w.Kind == wire.DBWritePut || w.Kind == wire.DBWriteErase
+	op.Keep = w.Kind == wire.DBWriteEnsure
+	op.Repeatable = op.Keep || w.Kind == wire.DBWritePut || w.Kind == wire.DBWriteErase
 	if w.Kind == wire.DBWriteDelete || w.Kind == wire.DBWriteErase {
 		op.Kind = OpDelete
 		return wire.CodeOK, ""
@@ -64,7 +65,10 @@ func (s *State) understandWrite(w *wire.DBWrite, op *Op) (code wire.Code, text s
 	if op.Fields, code, text = stored(class, w.Fields); code != wire.CodeOK {
 		return code, text
 	}
-	if w.Kind == wire.DBWriteCreate || w.Kind == wire.DBWritePut {
+	if op.Repeatable {
+		op.FirstVersion = w.Row
+	}
+	if w.Kind != wire.DBWriteSet {
 		op.Kind, op.Expect = OpCreate, 0
 		op.Fields = fields.Merge(defaults(class), op.Fields)
 		return wire.CodeOK, ""

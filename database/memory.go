@@ -289,7 +289,10 @@ func (b *Memory) create(class *do.Class, op *Op, r *Result) error {
 	if err != nil {
 		return err
 	}
-	row := &memoryRow{class: class.Name(), version: 1, values: make(map[string][]byte)}
+	if old != nil && op.Keep {
+		return nil
+	}
+	row := &memoryRow{class: class.Name(), version: max(op.FirstVersion, 1), values: make(map[string][]byte)}
 	if old != nil {
 		row.version = old.version + 1
 		_ = b.remove(old.clone(), &Op{ID: op.ID}, new(Result)) // which has no condition, and empties the row that it gets

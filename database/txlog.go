@@ -92,6 +92,7 @@ func (t *keptTx) appendOps(ops []Op) []Op {
 // unconditional returns a copy of an operation without its conditions. They held when it was done, and its epoch may be over.
 func (t *keptTx) unconditional(op *Op) Op {
 	kept := Op{Kind: op.Kind, ID: op.ID, Class: op.Class, Fields: slices.Clone(op.Fields), Unset: op.Unset, Repeatable: op.Repeatable}
+	kept.Keep, kept.FirstVersion = op.Keep, op.FirstVersion
 	kept.Notes = t.keepNotes(op)
 	t.bytes += 384 + len(op.Fields)
 	for i := range op.Parts {

@@ -471,7 +471,7 @@ func (s *stage) together(cmd *scenario.Command, context uint32) (b *wire.DBWrite
 			}
 		}
 		w.Group = s.number(sub, "group", 0)
-		for kind := wire.DBWriteSet; kind <= wire.DBWriteErase; kind++ {
+		for kind := wire.DBWriteSet; kind <= wire.DBWriteEnsure; kind++ {
 			if kind.String() == sub.Name {
 				w.Kind = kind
 			}

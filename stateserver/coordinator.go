@@ -270,7 +270,11 @@ func (c *coordinator) walked(context uint32, refusal *wire.Failed, out *wire.Out
 }
 
 // writeOrder lets a row take the unique value that another one gives up in the same transaction.
-var writeOrder = [...]int{wire.DBWriteDelete: 0, wire.DBWriteSet: 1, wire.DBWriteCreate: 2, wire.DBWritePut: 2, wire.DBWriteErase: 0}
+var writeOrder = [...]int{
+	wire.DBWriteDelete: 0, wire.DBWriteErase: 0,
+	wire.DBWriteSet:    1,
+	wire.DBWriteCreate: 2, wire.DBWritePut: 2, wire.DBWriteEnsure: 2,
+}
 
 // submit sends the rows to the database. From now on only the outcome record tells what is decided.
 func (c *coordinator) submit(t *transaction, out *wire.Outbox) {

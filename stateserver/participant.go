@@ -470,7 +470,10 @@ func (ps *participant) applySteps(p *part, out *wire.Outbox) {
 		}
 		switch w := &p.Writes[i]; {
 		case p.Recorded:
-			if written[w.DO] = w; w.Kind == wire.DBWriteErase && ps.world.objects[w.DO] == nil { // it was unloaded meanwhile
+			written[w.DO] = w
+			k := s.class(w.Class)
+			erased := w.Kind == wire.DBWriteErase && (k == nil || k.persistent) // an alarm has no rows below it
+			if erased && ps.world.objects[w.DO] == nil {                        // it was unloaded meanwhile
 				s.paging.sweep(w.DO, sweepBelow(w.DO, &p.Bundle))
 			}
 		case ps.world.objects[w.DO] != nil:

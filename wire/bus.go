@@ -28,7 +28,7 @@ type PacketType uint16
 const (
 	// BusProtocol is the version of the packets, and of the messages that AI processes send or receive. These only grow, and an
 	// addition is sent only to a process that is known to understand it: see AskShard.
-	BusProtocol = 5
+	BusProtocol = 6
 	// DaemonProtocol is the version of the messages that only daemons exchange.
 	DaemonProtocol = 5
 )

@@ -9,8 +9,10 @@ import "github.com/otpd/otpd/do"
 func CouriersChannel() do.Channel { return do.ControlOf(do.RoleStateServer, do.WellKnown(1<<16+5684)) }
 
 // Dispatching names the classes whose durable messages its sender looks for in the database. It is repeated each
-// second, and has no classes when the sender ends. Of several senders for one class, the one with the most methods
-// goes on, and of those the oldest. Since BusProtocol 5.
+// second, and has no classes when the sender ends. Since BusProtocol 5.
+//
+// Further entries, whose names have a dot, claim single methods. Of several senders with one claim, the oldest goes on.
+// A sender of BusProtocol 5 has no such entries. It keeps a whole class if it has more methods, or as many and is older.
 //
 //	AI → CouriersChannel
 type Dispatching struct {
@@ -60,9 +62,9 @@ func (m *MessagesDue) code(c *coder) { list(c, "targets", &m.Targets, 4, nest[*D
 // DueTarget is an object for which a durable message is due, or will be soon.
 type DueTarget struct {
 	DO    do.ID
-	Class string // that declares the message
+	Class string // that declares the message; or a claim, whose leader the object's AI asks to deliver to the row
 	At    int64  // when it is due, unix nanoseconds; 0: now
-	Found bool   // the dispatcher of the class has found it in the database, and passes it on to the object's AI
+	Found bool   // the dispatcher of the class passes it on from a backlog, only to the object's AI
 }
 
 func (m *DueTarget) code(c *coder) {

@@ -38,7 +38,8 @@ func (m *DBWriteAll) code(c *coder) {
 	notes(c, &m.Notes)
 }
 
-// DBWrite is the write of one row. Epoch and Row are as in DBSet. Only db fields are stored.
+// DBWrite is the write of one row. Epoch and Row are as in DBSet. Only db fields are stored. Since BusProtocol 6, the
+// Row of a put or an ensure is the version with which a new row begins, unless it is 0.
 type DBWrite struct {
 	Kind   DBWriteKind
 	DO     do.ID
@@ -51,7 +52,7 @@ type DBWrite struct {
 }
 
 func (m *DBWrite) code(c *coder) {
-	enum(c, "kind", &m.Kind, DBWriteSet, DBWriteErase)
+	enum(c, "kind", &m.Kind, DBWriteSet, DBWriteEnsure)
 	c.id("do", &m.DO)
 	c.class(&m.Class)
 	num(c, "epoch", &m.Epoch)
@@ -73,11 +74,15 @@ const (
 	DBWriteDelete DBWriteKind = 3 // removes the row, like DBDelete
 	DBWritePut    DBWriteKind = 4 // makes the row of a persistent object, or replaces it, so it can be repeated
 	DBWriteErase  DBWriteKind = 5 // removes such a row if it is there
+	DBWriteEnsure DBWriteKind = 6 // makes the row unless it is there; since BusProtocol 6
 )
 
-// String is "set", "create", "delete", "put" or "erase".
+// String is "set", "create", "delete", "put", "erase" or "ensure".
 func (k DBWriteKind) String() string {
-	return enumName(k, "write", []string{DBWriteSet: "set", DBWriteCreate: "create", DBWriteDelete: "delete", DBWritePut: "put", DBWriteErase: "erase"})
+	return enumName(k, "write", []string{
+		DBWriteSet: "set", DBWriteCreate: "create", DBWriteDelete: "delete",
+		DBWritePut: "put", DBWriteErase: "erase", DBWriteEnsure: "ensure",
+	})
 }
 
 // DBWritten says that a DBWriteAll was done, and what was left out of it.

@@ -390,7 +390,7 @@ type bulkRow struct {
 // fill makes r the row of a set or a repeatable create, and returns it. It returns nil if the write needs statements of its own: if it is
 // wrong, has conditions besides the version, removes values, sets a unique field or an SQL array, or leaves a new row's value to its default.
 func (r *bulkRow) fill(d dialect, t *table, op *database.Op) *bulkRow {
-	n, creates := op.Fields.Len(), op.Kind == database.OpCreate && op.Repeatable
+	n, creates := op.Fields.Len(), op.Kind == database.OpCreate && op.Repeatable && !op.Keep && op.FirstVersion == 0
 	if t == nil || op.Kind != database.OpSet && !creates || len(op.Unset)+op.Equals.Len()+len(op.Empty) > 0 || n == 0 || n > maxBulkColumns {
 		return nil
 	}

@@ -130,6 +130,9 @@ func (j *job) create(d dialect, t *table) error {
 	row := builder{d: d}
 	names := []string{"otpd_id", "otpd_version", "otpd_created", "otpd_updated"}
 	values := []string{row.param(d.id(j.op.ID)), "1", d.now(), d.now()}
+	if j.op.FirstVersion != 0 {
+		values[1] = row.param(int64(j.op.FirstVersion))
+	}
 	it := j.op.Fields.Iter()
 	for it.Next() {
 		col, err := t.column(it.Number())
@@ -159,6 +162,10 @@ func (j *job) create(d dialect, t *table) error {
 	row.text("INSERT INTO %s (%s) VALUES (%s)", t.name, strings.Join(names, ", "), strings.Join(values, ", "))
 	if j.op.Repeatable {
 		entry.text(" ON CONFLICT (otpd_id) DO NOTHING")
+	}
+	if j.op.Repeatable && j.op.Keep {
+		row.text(" ON CONFLICT (otpd_id) DO NOTHING")
+	} else if j.op.Repeatable {
 		row.text(" ON CONFLICT (otpd_id) DO UPDATE SET otpd_version = %s.otpd_version + 1, otpd_updated = excluded.otpd_updated", t.name)
 		for i := range t.columns {
 			if col := &t.columns[i]; col.nocase() {
