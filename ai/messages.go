@@ -28,7 +28,8 @@ func To[T any](r *Repository, id do.ID) *T {
 	return obj
 }
 
-// Cancel takes back a message that SendAt has sent, within the running handler's transaction. It does not wait.
+// Cancel takes back a message that SendAt has sent, within the running handler's transaction. It does not wait. The
+// same transaction may have sent it.
 //
 // Either the message is delivered or it is cancelled, never both. If it is no longer there, the whole handler is
 // undone, and runs again or fails with [CodeConflict]. So keep the id in a field, and let the message's method clear

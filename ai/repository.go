@@ -159,7 +159,6 @@ type Repository struct {
 	hasRole  bool
 
 	// Owned by the loop.
-	begun     bool // the loop has run
 	batch     []wire.Message
 	behind    int64 // how long the last batch took, nanoseconds
 	onStop    []func(context.Context) error
@@ -168,7 +167,8 @@ type Repository struct {
 	rowless   map[*do.Class]bool // classes that noteRowless has looked at
 
 	closed   atomic.Bool
-	watchdog watchdog // unused with a host
+	begun    atomic.Bool // the loop has run since Connect, so the game's Start is over
+	watchdog watchdog    // unused with a host
 
 	link link // unused in the director's own process
 }
@@ -495,6 +495,9 @@ func (r *Repository) Close() {
 // that this one may: see
 // https://github.com/otpd/otpd/blob/main/docs/games/sleeping-in-depth.md#which-handlers-may-wake-a-zone.
 func (r *Repository) Do(fn func(ctx context.Context) error) error {
+	if !r.begun.Load() {
+		return r.loop.DoWith(repository.AtStart(), fn)
+	}
 	return r.loop.DoWith(r.core.Caused(context.Background()), fn)
 }
 

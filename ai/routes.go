@@ -30,13 +30,13 @@ func (r *Repository) HandleHTTP(pattern string, h http.Handler) error {
 
 // beginRoutes is called when the loop begins to run. By then the game has registered its routes.
 func (r *Repository) beginRoutes() {
-	r.begun = true
+	r.begun.Store(true)
 	r.serveRoutes()
 }
 
 // serveRoutes offers the routes to the cluster that the process has joined.
 func (r *Repository) serveRoutes() {
-	if !r.begun || r.member == nil || r.closed.Load() {
+	if !r.begun.Load() || r.member == nil || r.closed.Load() {
 		return
 	}
 

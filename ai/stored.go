@@ -203,6 +203,9 @@ func found[T any](ctx context.Context, r *Repository, ask func(context uint32) w
 // is undone: with [CodeUnique] if a unique value is taken, with [CodeAway] while the database is away. Later queries of this process wait
 // for the outcome. A handler that runs again gets another id.
 //
+// The row has the values that obj has now. Only the id of a message to the new row, or about it, can be assigned later
+// in the same transaction.
+//
 // obj stays outside of the repository, unless the same handler also passes it to Create. Later, [Activate] brings the row into the world. Outside of a handler the error is [ErrNoHandler], and in
 // a tick outside of [Atomic] it is [ErrTick]. See
 // https://github.com/otpd/otpd/blob/main/docs/games/storage.md#inserting-and-removing-rows.

@@ -52,7 +52,7 @@ type Behaviour struct {
 	away     *handler // of the owner's client
 	back     *handler
 	zones    [len(zoneHooks)]*handler
-	messages []messagekind.Method
+	messages messagekind.Set
 }
 
 // handler is one method. Its argument and its reply are passed by pointers, which codecs decode to and encode from.

@@ -21,6 +21,10 @@ var (
 func matchMethods(p *plan, side Side, construct func([]reflect.Value) []reflect.Value) (*Behaviour, error) {
 	n := len(p.members)
 	b := &Behaviour{plan: p, side: side, make: construct, added: p.added(), on: make([]*handler, n), clean: make([]*handler, n), validate: make([]*handler, n)}
+	for _, m := range p.messages {
+		b.messages.Kinds = append(b.messages.Kinds, m.kind)
+	}
+
 	ptr := reflect.PointerTo(p.rt)
 	for i := range ptr.NumMethod() {
 		method := ptr.Method(i)
@@ -68,6 +72,9 @@ func (b *Behaviour) match(method reflect.Method) error {
 			return err
 		}
 		if ok, err := b.matchZoneHook(method); ok {
+			return err
+		}
+		if ok, err := b.matchGone(method, name); ok {
 			return err
 		}
 		if name == "BeforeLeave" {

@@ -1,10 +1,8 @@
 package do
 
 import (
-	"context"
 	"fmt"
 	"reflect"
-	"slices"
 	"time"
 	"unsafe"
 
@@ -26,6 +24,9 @@ import (
 // A message exists if the transaction that sends it does, and it is removed in the transaction of its On method. Send
 // it through the object, through a row that a query has returned, or through the result of ai.To.
 //
+// If the target is gone when the message is due, a method such as OnPayGone(gold int64, sender do.ID) gets it instead,
+// and can send the goods back. Without one the message stays in the database.
+//
 // T is any type that a field can have. A tag is optional: it may have limits for the argument, secret and was=.
 // Clients know nothing of messages, and they take no field numbers. See
 // https://github.com/otpd/otpd/blob/main/docs/games/messages.md.
@@ -39,16 +40,14 @@ func (m *Message[T]) Send(arg T) error {
 
 // SendAt is Send for a message that is delivered at a time, or as soon as possible after it. It returns an id, with
 // which ai.Cancel takes the message back. A handler that runs again gets another id.
+//
+// A target gets its messages in the order of their times, also of those in the past. The zero time means now.
 func (m *Message[T]) SendAt(at time.Time, arg T) (ID, error) {
-	if m.in == nil {
-		return ID{}, fmt.Errorf("do: send a message: %w: it was not made by New", ErrDetached)
-	}
-	kind := m.member.kind
-	if m.in.sender == nil {
-		return ID{}, fmt.Errorf("do: send %s: %w: only AIs send messages, through an object, a row that was read, "+
-			"or ai.To", kind, ErrDetached)
+	if err := m.checkAttached(); err != nil {
+		return ID{}, err
 	}
 
+	kind := m.member.kind
 	if err := m.member.limits.Check(m.member.codec.Append(nil, unsafe.Pointer(&arg))); err != nil {
 		return ID{}, fmt.Errorf("do: send %s to %s: %w", kind, m.in.id, err)
 	}
@@ -57,13 +56,25 @@ func (m *Message[T]) SendAt(at time.Time, arg T) (ID, error) {
 
 func (*Message[T]) argument() reflect.Type { return reflect.TypeFor[T]() }
 
-// messageHandle is all that a Message contains: it says which member of which object it is.
+// messageHandle is all that a Message or an Alarm contains: it says which member of which object it is.
 type messageHandle struct {
 	in     *Instance
 	member *messageMember
 }
 
-// messageMember is a Message and its place in the Go type. It is no field of the class.
+// checkAttached fails unless the member belongs to an object of an AI, or to a copy of one.
+func (m *messageHandle) checkAttached() error {
+	if m.in == nil {
+		return fmt.Errorf("do: send a message: %w: it was not made by New", ErrDetached)
+	}
+	if m.in.sender == nil {
+		return fmt.Errorf("do: send %s: %w: only AIs send messages, through an object, a row that was read, "+
+			"or ai.To", m.member.kind, ErrDetached)
+	}
+	return nil
+}
+
+// messageMember is a Message or an Alarm, and its place in the Go type. It is no field of the class.
 type messageMember struct {
 	kind   *messagekind.Kind
 	offset uintptr
@@ -71,7 +82,7 @@ type messageMember struct {
 	codec  *fields.Codec
 }
 
-// messageArgOf returns the T of a Message[T], or nil for any other type.
+// messageArgOf returns the T of a Message[T], an empty struct for an Alarm, or nil for any other type.
 func messageArgOf(rt reflect.Type) reflect.Type {
 	// A struct that embeds a Message has its methods, too.
 	if rt.Kind() != reflect.Struct || rt.PkgPath() != objectType.PkgPath() {
@@ -101,7 +112,7 @@ func (w *walker) message(class *ClassDecl, f reflect.StructField, base uintptr) 
 
 	m := &messageMember{offset: base + f.Offset, kind: &messagekind.Kind{
 		Class: class.Name, ClassWas: class.Was, Name: f.Name, Was: tag.Was,
-		Secret: tag.Secret, Arg: messageArgOf(f.Type),
+		Secret: tag.Secret, Alarm: f.Type == reflect.TypeFor[Alarm](), Arg: messageArgOf(f.Type),
 	}}
 	m.limits, err = fields.TypeOf(m.kind.Arg, tag)
 	if err == nil {
@@ -150,32 +161,6 @@ func (in *Instance) bindMessages() {
 
 // Assign gives a state field the Go value of an encoding that it has had, as an assignment by the game would.
 func (in *Instance) Assign(n fields.Number, value []byte) { in.decode(in.plan.find(n), value) }
-
-// matchMessage takes a method if it is the On method of a message.
-func (b *Behaviour) matchMessage(method reflect.Method, name string) (ok bool, err error) {
-	i := slices.IndexFunc(b.plan.messages, func(m *messageMember) bool { return m.kind.Name == name })
-	if i < 0 {
-		return false, nil
-	}
-	kind := b.plan.messages[i].kind
-	if b.side != SideAI && b.side != SideAny {
-		return true, fmt.Errorf("%w: only AIs get the message %s, and this is a %s behaviour", ErrSchema, kind, b.side)
-	}
-
-	h, err := newHandler(method, kind.Arg, nil, false)
-	if err != nil {
-		return true, err
-	}
-	call := func(ctx context.Context, target any, arg reflect.Value) error {
-		_, err := h.invoke(ctx, &Instance{target: target}, arg.UnsafePointer())
-		return err
-	}
-	b.messages = append(b.messages, messagekind.Method{Kind: kind, Reads: h.ctx, Call: call})
-	return true, nil
-}
-
-// Messages returns the On methods of messages, in a form that only the core of an AI reads.
-func (b *Behaviour) Messages() any { return b.messages }
 
 // messageRowDecl declares the class of stored messages. Package messagerow says what its fields mean. Programs of
 // several releases share it, so it may only grow at its end.

@@ -76,3 +76,36 @@ func TestWrongMessagesAreRefused(t *testing.T) {
 	err = NewRegistry().Behave(func() *payeeAI { return nil })
 	require.ErrorContains(t, err, "want func([context.Context,] int64)")
 }
+
+type sleeper struct {
+	Object
+	Wake    Alarm
+	Pay     Message[int64]
+	PayGone Message[bool]
+	Owe     Message[int64]
+}
+
+type (
+	sleeperAI    struct{ sleeper }
+	argumentAI   struct{ sleeper }
+	senderlessAI struct{ sleeper }
+)
+
+func (*sleeperAI) OnWake() error             { return nil }
+func (*sleeperAI) OnWakeGone(ID)             {}
+func (*sleeperAI) OnPayGone(bool)            {} // a member with that name comes first
+func (*sleeperAI) OnOweGone(int64, ID) error { return nil }
+func (*argumentAI) OnWake(struct{})          {}
+func (*senderlessAI) OnOweGone(int64)        {}
+
+func TestMethodsOfAlarmsAndOfMissingTargets(t *testing.T) {
+	require.NoError(t, NewRegistry().Behave(func() *sleeperAI { return new(sleeperAI) }))
+
+	err := NewRegistry().Behave(func() *argumentAI { return nil })
+	require.ErrorContains(t, err, "want func([context.Context]) [error]")
+	err = NewRegistry().Behave(func() *senderlessAI { return nil })
+	require.ErrorContains(t, err, "want func([context.Context,] int64, do.ID) [error]")
+
+	require.ErrorIs(t, new(sleeper).Wake.Clear(), ErrDetached)
+	require.ErrorIs(t, New[sleeper]().Wake.Clear(), ErrDetached)
+}

@@ -18,20 +18,37 @@ const MaxArgs = 16 << 10
 // MaxText is the most bytes of an error or a sender's name that a row keeps.
 const MaxText = 500
 
-// Kind is a member of the type do.Message. It is immutable.
+// Kind is a member of the type do.Message or do.Alarm. It is immutable.
 type Kind struct {
 	Class    string // that declares it
 	Name     string
 	ClassWas string // the earlier name of the class, or ""
 	Was      string // the earlier name of the member, or ""
 	Secret   bool
+	Alarm    bool // then Arg is an empty struct
 	Arg      reflect.Type
 }
 
 // String returns the name as in "Hero.Receive".
 func (k *Kind) String() string { return k.Class + "." + k.Name }
 
-// Method is the On method of a kind in one behaviour.
+// Names returns the name of the member, followed by its earlier one if it has one.
+func (k *Kind) Names() []string { return withEarlier(k.Name, k.Was) }
+
+// Classes returns the name of the class, followed by its earlier one if it has one.
+func (k *Kind) Classes() []string { return withEarlier(k.Class, k.ClassWas) }
+
+func withEarlier(name, was string) []string {
+	if was == "" {
+		return []string{name}
+	}
+	return []string{name, was}
+}
+
+// GoneSuffix ends the name of the method that gets a message if its target is gone, as in OnDepositGone.
+const GoneSuffix = "Gone"
+
+// Method is a method for a kind in one behaviour.
 type Method struct {
 	*Kind
 
@@ -39,16 +56,33 @@ type Method struct {
 	Reads bool
 
 	// Call calls the method of a Go object. arg is a pointer to a value of Kind.Arg.
-	Call func(ctx context.Context, target any, arg reflect.Value) error
+	Call func(ctx context.Context, target any, arg reflect.Value, sender [16]byte) error
 }
 
-// MethodsOf returns the methods of a do.Behaviour. The caller must not change the list.
-func MethodsOf(behaviour interface{ Messages() any }) []Method {
-	return behaviour.Messages().([]Method)
+// Set is what a behaviour has to do with messages.
+type Set struct {
+	Kinds   []*Kind  // of its class, including those of base classes
+	Methods []Method // its On methods
+	Gone    []Method // its methods for a target that is gone
 }
 
-// Sender is a do.Link that adds messages to the running handler. Its ids are those of package do.
+// Of returns the messages of a do.Behaviour. The caller must not change them.
+func Of(behaviour interface{ Messages() any }) *Set { return behaviour.Messages().(*Set) }
+
+// AlarmChange is a method of do.Alarm.
+type AlarmChange uint8
+
+// The changes of an alarm.
+const (
+	SetAlarm AlarmChange = iota
+	SetAlarmIfUnset
+	ClearAlarm
+)
+
+// Sender is a do.Link that adds messages to the running handler. Its ids are those of package do. A zero time is now.
 type Sender interface {
-	// SendMessage sends a value of kind.Arg that is within its limits. A time in the past means now.
+	// SendMessage sends a value of kind.Arg that is within its limits.
 	SendMessage(to [16]byte, kind *Kind, arg any, at time.Time) (id [16]byte, err error)
+	// ChangeAlarm sets or clears the alarm of an object.
+	ChangeAlarm(of [16]byte, kind *Kind, change AlarmChange, at time.Time) error
 }

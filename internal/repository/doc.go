@@ -71,6 +71,8 @@
 //	link.go          Save, Commit, Move, Delete, events and calls
 //	op.go            ops, and how changed fields become ops
 //	rows.go          inserted and removed rows, copies of rows, and objects that are gone
+//	rowfold.go       several writes of the row of a message in one transaction
+//	rowids.go        ids of messages in a row that was inserted before they were sent
 //	lastvalues.go    the values with which OnDisable and OnDelete begin
 //	expect.go        what a deletion expects of its objects
 //	strays.go        untracked changes

@@ -39,6 +39,7 @@ type Handler struct {
 	steps    bool  // it handles an input, so its change may take the lane
 	forAI    bool  // it handles an event that this side was sent as the object's AI
 	missed   bool  // it handles a value that was set earlier, when this side was not told
+	AtStart  bool  // it runs at every start of the game: it is Restore, or Start has asked for it
 	reusable bool  // its method takes no context, so the game cannot have kept a reference to it
 
 	// Who is told of its end.
@@ -610,6 +611,8 @@ func errorReply(in *Incoming, err error) wire.CallReply {
 
 // take returns the ops in the order in which they leave, and removes them.
 func (a *Handler) take() []Op {
+	a.ops = a.foldRows(a.ops)
+	a.rows = rowIndex{}
 	if a.zone != nil {
 		a.s.zoneClasses.noteSpawned(a.ops)
 	}

@@ -78,7 +78,9 @@ func (s *State) AdviseOfJob(changes []FieldChange, ops []Op) {
 	for i := range ops {
 		switch p := &ops[i]; p.Kind {
 		case OpRemove, OpDelete, OpUnset:
-			return
+			if p.Mode == RowStrict { // an alarm can be cleared twice
+				return
+			}
 		case OpInsert:
 			if !messagerow.Is(p.Object.Class) { // a second run would only send a second message
 				return

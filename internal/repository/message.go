@@ -7,19 +7,25 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/messagekind"
 )
 
 // The On method of a durable message runs inside a handler that also removes the message's row. A wait would send the
-// method's changes without that removal, so the method cannot wait once it has changed something. Package aicore has
+// method's changes without that removal, so the method cannot wait once it has changed something. Package courier has
 // the delivery itself.
 
 // MessageRun is one call of the On method of a message.
 type MessageRun struct {
 	// Row is the Go object of a target that is not in memory, or nil.
 	Row *do.Instance
+	// Gone says that the target does not exist, so Row has only its id.
+	Gone bool
 	// MayRead says that the method may query the database, as long as it has changed nothing.
 	MayRead bool
+
+	// Clashed is set if the method was refused a row that the handler had already inserted or removed.
+	Clashed bool
 
 	reading bool // it is in such a query
 }
@@ -40,11 +46,26 @@ func (s *State) SendMessage(to [16]byte, kind *messagekind.Kind, arg any, at tim
 	return s.MessageSender.SendMessage(to, kind, arg, at)
 }
 
+// ChangeAlarm implements messagekind.Sender.
+func (s *State) ChangeAlarm(of [16]byte, kind *messagekind.Kind, change messagekind.AlarmChange, at time.Time) error {
+	if s.MessageSender == nil {
+		return fmt.Errorf("repository: alarm %s: %w: only AIs set alarms", kind, ErrDenied)
+	}
+	return s.MessageSender.ChangeAlarm(of, kind, change, at)
+}
+
 // RunMessage calls the method of a message within the handler. A panic is its error.
-func (a *Handler) RunMessage(run MessageRun, method func() error) error {
-	a.message = &run
+func (a *Handler) RunMessage(run *MessageRun, method func() error) error {
+	a.message = run
 	defer func() { a.message = nil }()
 	return a.s.guarded(method)
+}
+
+// noteClash sets Clashed. m is nil outside of such a method.
+func (m *MessageRun) noteClash() {
+	if m != nil {
+		m.Clashed = true
+	}
 }
 
 // checkWait returns why the method may not wait now. m is nil outside of such a method.
@@ -84,9 +105,10 @@ func firstChanged(in *do.Instance) (changed *do.Field) {
 	return changed
 }
 
-// MessageRow returns the id of the row on which the running method of a message works, or zero.
+// MessageRow returns the id of the row on which the running method of a message works, or zero. A target that is
+// gone is no sender, or two of them could return the same goods to each other for ever.
 func (s *State) MessageRow() do.ID {
-	if a := s.running(); a != nil && a.message != nil && a.message.Row != nil {
+	if a := s.running(); a != nil && a.message != nil && a.message.Row != nil && !a.message.Gone {
 		return a.message.Row.Object().ID()
 	}
 	return do.ID{}
@@ -96,28 +118,55 @@ func (s *State) MessageRow() do.ID {
 func (s *State) NewInstance(b *do.Behaviour) (*do.Instance, error) { return s.newInstance(b) }
 
 // Removes reports whether the handler has removed a row since its last wait.
-func (a *Handler) Removes(id do.ID) bool { return a.hasRow(id) && a.ops[a.rows[id]].Kind == OpRemove }
+func (a *Handler) Removes(id do.ID) bool {
+	return a.HasRow(id) && a.ops[a.lastOpOn(id)].Kind == OpRemove
+}
 
 // TakesMessages reports whether a handler that starts now can change the object as its AI.
 func (o *Object) TakesMessages() bool {
 	return o != nil && o.Runs && !o.Gone && !o.UberDOG && !o.isDeleting()
 }
 
-// Moves reports whether the handler has moved an object since its last wait, perhaps to another AI.
-func (a *Handler) Moves() bool {
-	return slices.ContainsFunc(a.ops, func(p Op) bool { return p.Kind == OpMove })
+// MustEndBatch reports whether the next method would find something else in this transaction than in one of its own.
+// That is so if the handler has moved an object, has work that follows its transaction, or has a value that is going to
+// be refused, and that the next method could hide.
+func (a *Handler) MustEndBatch() (must bool) {
+	if a.started != nil || len(a.timers) > 0 || slices.ContainsFunc(a.ops, Op.hasSequel) {
+		return true
+	}
+
+	for o := range a.involved() {
+		if o.Instance != nil {
+			o.Instance.EachChanged(func(f *do.Field, _ []byte, refused error) {
+				must = must || refused != nil || f.Keywords.Has(fields.Position)
+			})
+		}
+	}
+	return must
 }
 
-// CheckOnlyRows fails if the handler has done something that cannot be part of a Transact, nor follow it.
-func (a *Handler) CheckOnlyRows() error {
+// hasSequel reports whether the op may give an object another AI, or has one of the game's hooks run.
+func (p Op) hasSequel() bool {
+	switch p.Kind {
+	case OpCreate:
+		return p.Object.Behaviour != nil && p.Object.Behaviour.Generates()
+	case OpMove, OpDelete:
+		return true
+	}
+	return false
+}
+
+// CheckOnlyRows fails if the handler has done something that cannot be part of a Transact, nor follow it. The
+// error wraps why.
+func (a *Handler) CheckOnlyRows(why error) error {
 	for i := range a.ops {
 		if p := &a.ops[i]; !p.isRow() && !p.isSent() {
-			return fmt.Errorf("repository: %s %s: %w", verbOf(p), p.Object, ErrNeedsObject)
+			return fmt.Errorf("repository: %s %s: %w", verbOf(p), p.Object, why)
 		}
 	}
 	for o := range a.involved() {
 		if f := o.changedField(); f != nil {
-			return fmt.Errorf("repository: set %s of %s: %w", f.Name, o, ErrNeedsObject)
+			return fmt.Errorf("repository: set %s of %s: %w", f.Name, o, why)
 		}
 	}
 	return nil
@@ -134,16 +183,20 @@ func verbOf(p *Op) string {
 }
 
 // TakeRowsAndSends takes all that a handler has done which has passed CheckOnlyRows.
-func (a *Handler) TakeRowsAndSends() (rows, sends []Op) {
-	for _, p := range a.ops {
+func (a *Handler) TakeRowsAndSends() (rows, sends []Op, err error) {
+	if err := a.keepMessageIDs(); err != nil {
+		return nil, nil, err
+	}
+
+	for _, p := range a.foldRows(a.ops) {
 		if p.isRow() {
 			rows = append(rows, p)
 		} else {
 			sends = append(sends, p)
 		}
 	}
-	a.ops = nil
-	return rows, sends
+	a.ops, a.rows = nil, rowIndex{}
+	return rows, sends, nil
 }
 
 // MovedOrWent reports whether a handler has failed because its object is no longer this process's.

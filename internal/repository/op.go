@@ -32,10 +32,11 @@ const (
 // Op is one effect of a handler that has not been sent yet. It owns all its bytes.
 type Op struct {
 	Kind    opKind
-	Class   uint32 // OpInsert, OpRemove: the class that the handler named
+	Mode    RowMode // OpInsert, OpRemove
+	Class   uint32  // OpInsert, OpRemove: the class that the handler named
 	Object  *Object
 	Fields  fields.Map      // OpSet, OpEvent, OpCreate, OpInsert
-	Row     uint64          // OpRemove: the version of the row, or 0 for any; OpZone: the turn
+	Row     uint64          // OpRemove, OpInsert: the version that the row must have, or 0; OpZone: the turn
 	Numbers []fields.Number // OpUnset
 	Old     []OldValue      // OpSet, OpUnset: the values before, of stored fields
 	rowOnly []rowValue      // OpSet: the same of fields that only the row has

@@ -30,7 +30,7 @@ func (w *Write) HasRows() bool { return slices.ContainsFunc(w.Ops, Op.isRow) }
 
 // InsertRow adds a new row to what the running handler does. It keeps values, which are those of the Go object of, if that is not nil.
 func (s *State) InsertRow(id do.ID, class *do.Class, values fields.Map, of *do.Object) error {
-	return s.addRow(id, class, Op{Kind: OpInsert, Class: class.Number(), Fields: values, of: of})
+	return s.WriteRow(id, class, Op{Kind: OpInsert, Fields: values, of: of})
 }
 
 // unsent returns the last op of the running handler that has not left and that is wanted, or nil.
@@ -48,17 +48,12 @@ func (s *State) unsent(wanted func(*Op) bool) *Op {
 // Inserts reports whether the running handler has inserted a row since its last wait.
 func (s *State) Inserts(id do.ID) bool {
 	a := s.running()
-	return a != nil && a.hasRow(id) && a.ops[a.rows[id]].Kind == OpInsert
-}
-
-func (a *Handler) hasRow(id do.ID) bool {
-	i, named := a.rows[id]
-	return named && i < len(a.ops) && a.ops[i].isRow() && a.ops[i].Object.ID == id
+	return a != nil && a.HasRow(id) && a.ops[a.lastOpOn(id)].Kind == OpInsert
 }
 
 // InsertedAs returns the id under which the running handler has inserted a Go object since its last wait, or zero.
 func (s *State) InsertedAs(x *do.Object) do.ID {
-	if a := s.running(); a == nil || len(a.rows) == 0 {
+	if a := s.running(); a == nil || len(a.rows.byID) == 0 {
 		return do.ID{}
 	}
 	if p := s.unsent(func(p *Op) bool { return p.of == x }); p != nil && s.Objects[p.Object.ID] == nil {
@@ -74,10 +69,11 @@ func (s *State) Does(kind opKind, id do.ID) bool {
 
 // RemoveRow adds the removal of a row to what the running handler does. The row must have the version, or with 0 the class.
 func (s *State) RemoveRow(id do.ID, class *do.Class, version uint64) error {
-	return s.addRow(id, class, Op{Kind: OpRemove, Class: class.Number(), Row: version})
+	return s.WriteRow(id, class, Op{Kind: OpRemove, Row: version})
 }
 
-func (s *State) addRow(id do.ID, class *do.Class, p Op) error {
+// WriteRow adds an OpInsert or OpRemove to what the running handler does. It fills in the op's object and class.
+func (s *State) WriteRow(id do.ID, class *do.Class, p Op) error {
 	if err := s.CheckLoop("change row", id); err != nil {
 		return err
 	}
@@ -88,6 +84,7 @@ func (s *State) addRow(id do.ID, class *do.Class, p Op) error {
 	if err != nil {
 		return err
 	}
+	p.Class = class.Number()
 	with := OpDelete
 	if p.Kind == OpInsert {
 		with = OpCreate
@@ -97,20 +94,19 @@ func (s *State) addRow(id do.ID, class *do.Class, p Op) error {
 		return &wire.Error{Code: wire.CodeNoObject}
 	case s.Objects[id] != nil && !s.Does(with, id):
 		return clusterError{&wire.Error{Code: wire.CodeActive, Text: "its object is in the world: Delete it first, in the same handler"}}
-	case a.hasRow(id):
+	case p.Mode != RowStrict && s.Shards.Before(alarmsProtocol):
+		return errNoAlarms
+	case a.HasRow(id) && !a.ops[a.lastOpOn(id)].foldsWith(&p):
+		a.message.noteClash()
 		return clusterError{&wire.Error{Code: wire.CodeConflict, Text: "this handler has inserted or removed it already"}}
 	}
 	if p.Object = s.Writes.rows[id]; p.Object == nil || p.Object.Instance != nil {
 		p.Object = &Object{s: s, profile: profile{ID: id, Class: class}}
 	}
-	if a.rows == nil {
-		a.rows = make(map[do.ID]int)
-	}
 	if p.Kind == OpRemove && !s.InTransaction { // the function of a transaction may run again
 		a.copies = slices.DeleteFunc(a.copies, func(c handlerCopy) bool { return c.in.Object().ID() == id })
 	}
-	a.rows[id], a.ops = len(a.ops), append(a.ops, p)
-	return nil
+	return a.addRow(p)
 }
 
 // TakenRows are the insertions and removals that the function of a transaction has made. They leave with the
@@ -125,7 +121,7 @@ type TakenRows struct {
 func (a *Handler) TakeRows(fn func() error) (rows TakenRows, err error) {
 	before := len(a.ops)
 	defer func() {
-		rows.Ops = slices.Clone(a.ops[before:])
+		rows.Ops = a.foldRows(slices.Clone(a.ops[before:]))
 		a.ops = a.ops[:before]
 
 		inserted := make(map[*do.Object]bool, len(rows.Ops))
@@ -139,7 +135,11 @@ func (a *Handler) TakeRows(fn func() error) (rows TakenRows, err error) {
 			return inserted[c.in.Object()]
 		})
 	}()
-	return rows, fn()
+
+	if err := fn(); err != nil {
+		return rows, err
+	}
+	return rows, a.keepMessageIDs()
 }
 
 // WatchCopies has the inserted objects of a committed transaction compared when the handler ends, like any others.
@@ -154,6 +154,8 @@ func (a *Handler) AdviseOfRows() {
 
 	verb := "Insert"
 	switch isMessage := messagerow.Is(a.ops[i].Object.Class); {
+	case a.ops[i].Mode != RowStrict:
+		verb = "a method of do.Alarm"
 	case isMessage && a.ops[i].Kind == OpRemove:
 		verb = "Cancel"
 	case isMessage:
@@ -256,6 +258,11 @@ func (s *State) LearnShard(b *wire.Shard) {
 	s.Shards.learn(b)
 	if w := s.Writes.greeting; w != nil {
 		s.Writes.greeting = nil
+		for _, f := range w.followers {
+			if err := s.CheckAlarms(f.Ops); err != nil && !f.Settled {
+				s.Writes.Refuse(f.Write, Refusal{Err: err})
+			}
+		}
 		s.Writes.Settle(w, nil)
 	}
 }
@@ -342,7 +349,7 @@ func (a *Handler) OnlyChanging(listed func(*do.Object) bool, fn func() error) er
 	err, forgotten := fn(), ""
 	for _, c := range others {
 		for _, before := range c.changed(a.s) {
-			if !a.hasRow(c.in.Object().ID()) { // the change of a row that is removed is not missed
+			if !a.HasRow(c.in.Object().ID()) { // the change of a row that is removed is not missed
 				forgotten = c.name(before.Number)
 			}
 			if before.Value == nil {

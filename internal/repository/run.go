@@ -27,12 +27,12 @@ type run struct {
 	looks   int           // how often its events have looked at an object: see maxLooks
 
 	// Its present transaction.
-	ops     []Op          // what it has done since the last save point, in order
-	rows    map[do.ID]int // the index in ops at which a row was inserted or removed. An entry may be out of date
-	atomics int           // the calls of Atomic that have not returned
-	takes   int           // grows whenever ops is emptied by a save point
-	torn    error         // not nil: the transaction has lost a change, and can only be undone
-	message *MessageRun   // nil: it is not in the method of a durable message
+	ops     []Op        // what it has done since the last save point, in order
+	rows    rowIndex    // finds those of the ops that insert or remove rows
+	atomics int         // the calls of Atomic that have not returned
+	takes   int         // grows whenever ops is emptied by a save point
+	torn    error       // not nil: the transaction has lost a change, and can only be undone
+	message *MessageRun // nil: it is not in the method of a durable message
 
 	// What has left. A run that ends as sent is the last one.
 	sent      bool                // something has left that cannot be undone, or may have. It is always true in a tick

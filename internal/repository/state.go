@@ -226,9 +226,15 @@ func (s *State) Do(parent context.Context, fn func(ctx context.Context) error, d
 	s.Writes.loans.reportAll() // a step may have started it, and must not be made again after a crash
 	a := &Handler{What: taskName, Task: fn, After: done, cause: s.inheritedCause(parent)}
 	a.parent = parent
+	a.AtStart = s.Config.Dev && parent.Value(atStartKey{}) != nil
 	s.Spawn(a)
 	s.Scheduler.Drain()
 }
+
+type atStartKey struct{}
+
+// AtStart returns a parent for Do that sets Handler.AtStart.
+func AtStart() context.Context { return context.WithValue(context.Background(), atStartKey{}, true) }
 
 // Spawn queues a handler.
 func (s *State) Spawn(a *Handler) { s.Scheduler.Enqueue(s.admit(a)) }

@@ -179,7 +179,7 @@ func (t *terrain) insertions(wanted map[do.ID]bool) (ops []Op, err error) {
 	isParent := fields.MapOf(fields.Pair{Number: do.ParentField, Value: fields.AppendBool(nil, true)})
 
 	for _, o := range t.objects {
-		hasRow := o.Class.Traits().Persistent || t.a.hasRow(o.ID)
+		hasRow := o.Class.Traits().Persistent || t.a.HasRow(o.ID)
 		if !wanted[o.ID] || !hasRow || o.isDeleting() {
 			continue
 		}

@@ -425,6 +425,9 @@ func (a *Handler) checkInTick() error {
 	if err := a.checkSeen(); err != nil {
 		return err
 	}
+	if err := a.keepMessageIDs(); err != nil {
+		return err
+	}
 	if err := a.followPositions(); err != nil {
 		return err
 	}

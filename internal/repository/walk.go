@@ -124,6 +124,9 @@ func (a *Handler) gatherToSend() error {
 	if err := a.gatherAll(); err != nil {
 		return err
 	}
+	if err := a.keepMessageIDs(); err != nil {
+		return err
+	}
 	return a.followPositions()
 }
 

@@ -17,7 +17,7 @@ type Message struct {
 	Target ObjectRef       `json:"target"`
 	Args   json.RawMessage `json:"args,omitempty"`
 	Hidden Hidden          `json:"hidden,omitempty"` // why it has no Args
-	Sent   time.Time       `json:"sent"`
+	Sent   time.Time       `json:"sent,omitzero"`    // zero for an alarm
 	Due    time.Time       `json:"due"`
 
 	Sender  string `json:"sender,omitempty"`  // the id of the object whose handler has sent it

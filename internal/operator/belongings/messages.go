@@ -18,9 +18,12 @@ import (
 func ShowMessage(m *messagerow.Row) api.Message {
 	shown := api.Message{
 		ID: m.ID, Kind: m.Name(), Target: api.ObjectRef{ID: m.Target, Class: m.TargetClass},
-		Sent: time.UnixMilli(m.ID.UnixMilli()).UTC(), Due: m.Due, Handler: m.SenderHandler,
+		Due: m.Due, Handler: m.SenderHandler,
 	}
 
+	if !m.IsAlarm() {
+		shown.Sent = time.UnixMilli(m.ID.UnixMilli()).UTC()
+	}
 	if m.Secret() {
 		shown.Hidden = api.Secret
 	} else {

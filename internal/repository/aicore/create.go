@@ -311,14 +311,27 @@ func (cs *creations) rowOf(target any) (*do.Class, fields.Map, error) {
 	})), nil
 }
 
-// rowWrite returns an insertion or removal as a bundle has it. A row that was read may be of an heir of the class that the handler named.
-func rowWrite(p *repository.Op) wire.DBWrite {
-	w := wire.DBWrite{Kind: wire.DBWriteCreate, DO: p.Object.ID, Class: p.Class, Row: p.Row, Fields: p.Fields}
-	if p.Kind == repository.OpRemove {
+// rowWrite returns an insertion or removal as a bundle has it.
+func (a *AI) rowWrite(p *repository.Op) wire.DBWrite {
+	w := wire.DBWrite{DO: p.Object.ID, Class: p.Class, Row: p.Row, Fields: p.Fields}
+	switch removes := p.Kind == repository.OpRemove; {
+	case removes && p.Row != 0: // a row that was read may be of an heir of the class that the handler named
+		w.Kind, w.Class = wire.DBWriteDelete, wire.AnyClass
+	case removes && p.Mode == repository.RowStrict:
 		w.Kind = wire.DBWriteDelete
-	}
-	if p.Row != 0 {
-		w.Class = wire.AnyClass
+	case removes:
+		w.Kind = wire.DBWriteErase
+	case p.Row != 0:
+		w.Kind = wire.DBWriteSet
+	case p.Mode == repository.RowStrict:
+		w.Kind = wire.DBWriteCreate
+	case p.Mode == repository.RowIfAbsent:
+		w.Kind, w.Row = wire.DBWriteEnsure, a.firstVersion()
+	default:
+		w.Kind, w.Row = wire.DBWritePut, a.firstVersion()
 	}
 	return w
 }
+
+// firstVersion returns a version that earlier rows with the same id have not had. It fits into a number of JSON.
+func (a *AI) firstVersion() uint64 { return 1 + a.Config.Random()>>12 }

@@ -222,7 +222,7 @@ func (m *restorer) begin(a *AI) {
 	}
 	lost := m.need
 	m.need, m.doubts, m.runs = false, false, true
-	a.Spawn(&repository.Handler{What: RestoreName, Task: a.ac.Restore, After: func(err error) {
+	a.Spawn(&repository.Handler{What: RestoreName, Task: a.ac.Restore, AtStart: true, After: func(err error) {
 		m.runs = false
 		if err == nil || !lost && errors.Is(err, wire.CodeExists) { // it creates what is still there
 			m.retries = 0

@@ -1,6 +1,7 @@
 package aicore
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -33,12 +34,19 @@ func (r remote) SendMessage(to [16]byte, kind *messagekind.Kind, arg any, at tim
 	return r.a.courier.SendMessage(to, kind, arg, at)
 }
 
+// ChangeAlarm does the same for alarms.
+func (r remote) ChangeAlarm(of [16]byte, kind *messagekind.Kind, change messagekind.AlarmChange, at time.Time) error {
+	return r.a.courier.ChangeAlarm(of, kind, change, at)
+}
+
 // courierHost is an AI with the methods of courier.Host that nobody else needs.
 type courierHost struct{ *AI }
 
 func (h courierHost) Partitions() uint16                 { return h.partitions }
 func (h courierHost) SendNow(to do.Channel, b wire.Body) { h.send(to, b) }
 func (h courierHost) CopyLink() do.Link                  { return remote{h.AI} }
+
+func (h courierHost) NewestSchema() *do.Schema { return cmp.Or(h.schemas.newest, h.ClusterSchema) }
 
 func (h courierHost) Works() bool {
 	away := h.failure != nil || h.reloads.away || h.Scheduler.Closed.Load()

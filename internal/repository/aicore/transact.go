@@ -183,7 +183,7 @@ func (ts *transactions) decide(ctx context.Context, t *transaction) error {
 			b.Parts = append(b.Parts, t.parts[i].where)
 		}
 		for i := range t.rows.Ops {
-			b.Rows = append(b.Rows, rowWrite(&t.rows.Ops[i]))
+			b.Rows = append(b.Rows, ts.a.rowWrite(&t.rows.Ops[i]))
 		}
 		return b
 	})
@@ -209,7 +209,7 @@ func (ts *transactions) checkDaemon(ctx context.Context, t *transaction) error {
 		return fmt.Errorf("repository: transact: %w: this daemon is too old for Insert and Remove inside Transact: "+
 			"upgrade it", repository.ErrTransaction)
 	}
-	return nil
+	return ts.a.CheckAlarms(t.rows.Ops)
 }
 
 // begin sends what the handler and the objects have not sent yet, so that fn's changes stand alone.

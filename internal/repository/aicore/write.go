@@ -52,7 +52,7 @@ func (a *AI) SendWrite(w *repository.Write) {
 		}
 		switch p.Kind {
 		case repository.OpInsert, repository.OpRemove:
-			b.Rows = append(b.Rows, rowWrite(p))
+			b.Rows = append(b.Rows, a.rowWrite(p))
 			continue
 		case repository.OpSet, repository.OpEvent:
 			step.Kind, step.Fields, step.Had = wire.OpSet, p.Fields, had(p, p.Fields)

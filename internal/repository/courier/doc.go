@@ -4,18 +4,29 @@
 // A durable message is a row (package messagerow). Its sender inserts it, and the transaction of its effect removes it.
 // That alone makes it take effect once, however many processes try. Everything else here is about time and work.
 //
-// A process delivers to the objects that it runs. For each class, one process is the dispatcher. It delivers to rows,
+// A process delivers to the objects that it runs. For each method, one process is the dispatcher. It delivers to rows,
 // and tells the AIs of other objects.
 //
 // # Files
 //
-//	host.go     says what a courier needs of its AI
-//	send.go     inserts the row, and tells all couriers when that is committed
-//	courier.go  decides which process is the dispatcher of a class, and limits how much goes on at once
-//	sweep.go    lets the dispatcher find the rows that nobody has been told of, or whose time has come
-//	visit.go    finds a target, wakes its zone, and works through its messages in order
-//	batch.go    runs the methods of some messages in one transaction, in memory or on the row
-//	failed.go   records and counts the messages that could not be delivered
+//	host.go      says what a courier needs of its AI
+//	courier.go   starts it, and exchanges notices with the others
+//	send.go      inserts the row, and tells all couriers when that is committed
+//	cancel.go    removes it again
+//	alarm.go     sets and clears the one message that an alarm is
+//	claims.go    decides which processes are dispatchers
+//	sweep.go     lets a dispatcher find the rows that nobody has been told of, or whose time has come
+//	parked.go    keeps those out of the way that wait for a closed map
+//	queue.go     lets targets take turns, and limits how much goes on at once
+//	visit.go     works through the messages of one target, in order
+//	locate.go    finds the target, and wakes its zone
+//	route.go     finds the method of a message, or the process that has it
+//	batch.go     runs the methods of some messages in one transaction
+//	row.go       does that on a target that is not in memory
+//	gone.go      does that without a target
+//	failed.go    records and counts the messages that could not be delivered
+//	advice.go    warns in dev mode of messages that may get stuck or be doubled
+//	requests.go  asks the database and the States
 //
 // Its tests play whole games, in internal/test/economy and internal/test/games.
 package courier

@@ -57,6 +57,7 @@ func (e *UndeliveredError) Error() string {
 type failures struct {
 	reported  throttle.Limiter // by kind and state
 	revived   bool             // this process has given the failed messages another attempt
+	hasNames  bool             // it has looked for former names of classes. It looks again only if a message is overdue
 	reviewing bool
 	nextCount int64
 }
@@ -73,7 +74,7 @@ func (c *Courier) postpone(ctx context.Context, m *messagerow.Row, state message
 		pauses.Max = longestRetryIfGone
 	}
 	pause := pauses.After(int(m.Tries) + 1)
-	next := time.Unix(0, c.repo.Now()).Add(pause)
+	next := c.now().Add(pause)
 
 	why := cause.Error()
 	if m.Secret() && state == messagerow.Failed { // the game's error may quote the argument
@@ -96,14 +97,6 @@ func (c *Courier) postpone(ctx context.Context, m *messagerow.Row, state message
 		})
 	}
 	return nil
-}
-
-// write changes the row of a message.
-func (c *Courier) write(ctx context.Context, set *wire.DBSet) error {
-	return c.ask(ctx, do.Control(do.RoleDatabase), func(context uint32) wire.Body {
-		set.Context = context
-		return set
-	})
 }
 
 // reviewFailures revives and counts the messages that could not be delivered, when it is time for that.
@@ -130,7 +123,16 @@ func (c *Courier) reviewFailures() {
 			return nil
 		}
 		f.nextCount = c.repo.Now() + int64(countEvery)
-		return c.count(ctx)
+		if err := c.count(ctx); err != nil {
+			return err
+		}
+
+		if f.hasNames && c.Counts.Overdue.Load() == 0 {
+			return nil
+		}
+		err := c.findFormerNames(ctx)
+		f.hasNames = err == nil
+		return err
 	}
 	c.repo.Spawn(&repository.Handler{What: "count messages", Task: task, After: func(err error) {
 		f.reviewing = false
@@ -143,7 +145,12 @@ func (c *Courier) reviewFailures() {
 // revive lets the messages that have failed before this process started be tried at once, since it may be a release
 // that can deliver them.
 func (c *Courier) revive(ctx context.Context) error {
-	for _, state := range []messagerow.State{messagerow.Unknown, messagerow.Failed} {
+	states := []messagerow.State{messagerow.Unknown, messagerow.Failed}
+	if len(c.gone) > 0 {
+		states = append(states, messagerow.Gone)
+	}
+
+	for _, state := range states {
 		q := &wire.DBSelect{Where: []wire.DBCondition{messagerow.In(state)}, Limit: sweepPage}
 		for more := true; more; {
 			page := *q // a request belongs to its receiver
@@ -167,7 +174,11 @@ func (c *Courier) revive(ctx context.Context) error {
 
 // retry makes a message due again, if this process has a method for it, and may not have tried it itself.
 func (c *Courier) retry(ctx context.Context, m *messagerow.Row) error {
-	if !c.known[m.Name()] || m.Due.UnixNano() >= c.since {
+	hasMethod := c.gone[m.Name()].method != nil
+	if m.State != messagerow.Gone {
+		hasMethod = hasMethod || c.known[m.Name()] || (c.known[m.Kind] && c.isFormerName(m.TargetClass))
+	}
+	if !hasMethod || m.Due.UnixNano() >= c.since {
 		return nil
 	}
 

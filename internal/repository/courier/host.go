@@ -22,6 +22,8 @@ type Host interface {
 	Channel() do.Channel
 	// Partitions returns the highest partition of the cluster.
 	Partitions() uint16
+	// NewestSchema returns the cluster's schema, also with the classes that this process has not needed yet.
+	NewestSchema() *do.Schema
 	// Works reports whether the process is part of the cluster, and is not about to leave it.
 	Works() bool
 	// Restores reports whether the game has yet to put back objects that were lost.

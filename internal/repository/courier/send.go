@@ -1,15 +1,12 @@
 package courier
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"math"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/messagekind"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/storedargs"
@@ -26,39 +23,46 @@ func (c *Courier) SendMessage(to [16]byte, kind *messagekind.Kind, arg any, at t
 	return id, nil
 }
 
-// lastDue is a little before unix nanoseconds overflow, in 2262.
-var lastDue = time.Unix(0, math.MaxInt64).AddDate(-1, 0, 0)
-
 // insert adds the row of a message to the running handler.
 func (c *Courier) insert(to do.ID, kind *messagekind.Kind, arg any, at time.Time) (do.ID, error) {
 	h, class, err := c.handlerFor("send messages")
 	if err != nil {
 		return do.ID{}, err
 	}
-	if err := c.checkTarget(to); err != nil {
+	row, err := c.newRow(h, to, kind, arg, at)
+	if err != nil {
 		return do.ID{}, err
 	}
-	if at.After(lastDue) {
-		return do.ID{}, fmt.Errorf("%w: its time is after the year %d", wire.CodeValue, lastDue.Year())
+	c.adviseOfAlarm(h, kind, at)
+
+	id := c.sent.next(to, c.repo.Now(), c.repo.Config.Random())
+	return id, c.repo.InsertRow(id, class, row, nil)
+}
+
+// newRow returns the values of a message that a handler sends.
+func (c *Courier) newRow(
+	h *repository.Handler, to do.ID, kind *messagekind.Kind, arg any, at time.Time,
+) (fields.Map, error) {
+	if err := c.checkTarget(to); err != nil {
+		return nil, err
+	}
+	due, err := c.dueTime(at)
+	if err != nil {
+		return nil, err
 	}
 
 	text, err := storedargs.EncodeMessage(arg)
 	if err != nil {
-		return do.ID{}, err
+		return nil, err
 	}
 	if len(text) > messagekind.MaxArgs {
-		return do.ID{}, fmt.Errorf("%w: its argument has %d bytes as JSON, and the limit is %d",
+		return nil, fmt.Errorf("%w: its argument has %d bytes as JSON, and the limit is %d",
 			wire.CodeValue, len(text), messagekind.MaxArgs)
 	}
 
-	if now := time.Unix(0, c.repo.Now()); at.Before(now) {
-		at = now
-	} else { // databases keep microseconds, and the message must not come early
-		at = at.Add(time.Microsecond - 1).Truncate(time.Microsecond)
-	}
 	row := messagerow.Row{
 		Target: to, TargetClass: kind.Class, Kind: kind.Name, Args: string(text),
-		Due: at, Next: at, State: messagerow.Waiting,
+		Due: due, Next: due, State: messagerow.Waiting,
 	}
 	if kind.Secret {
 		row.Args, row.SecretArgs = "", row.Args
@@ -66,8 +70,25 @@ func (c *Courier) insert(to do.ID, kind *messagekind.Kind, arg any, at time.Time
 	c.nameSender(h, &row)
 	c.adviseOfMethod(kind)
 
-	id := c.sent.next(to, c.repo.Now(), c.repo.Config.Random())
-	return id, c.repo.InsertRow(id, class, row.Fields(), nil)
+	if v := c.visits[to]; v != nil && due.Before(v.earliest) {
+		v.earliest = due
+	}
+	return row.Fields(), nil
+}
+
+// dueTime returns the time of a message as its row has it. One in the past stays, because it decides the order.
+func (c *Courier) dueTime(at time.Time) (time.Time, error) {
+	switch {
+	case at.IsZero():
+		return c.now(), nil
+	case at.Before(messagerow.Earliest):
+		return messagerow.Earliest, nil
+	case at.After(messagerow.Latest):
+		return time.Time{}, fmt.Errorf("%w: its time is after the year %d", wire.CodeValue, messagerow.Latest.Year())
+	}
+
+	// Databases keep microseconds, and the message must not come early.
+	return at.Add(time.Microsecond - 1).Truncate(time.Microsecond), nil
 }
 
 // handlerFor returns the running handler and the class of messages, if the handler may change such rows.
@@ -118,17 +139,6 @@ func (c *Courier) nameSender(h *repository.Handler, row *messagerow.Row) {
 	}
 }
 
-// adviseOfMethod says in dev mode that no process would even try to deliver a message.
-func (c *Courier) adviseOfMethod(kind *messagekind.Kind) {
-	if !c.repo.Config.Dev || c.since == 0 {
-		return
-	}
-	if q := c.queue(kind.Class); q.methods == 0 && q.leader.IsZero() && c.repo.Now() > c.since+int64(claimLasts) {
-		c.repo.Advise(fmt.Sprintf("the message %s waits, because no running process has a method On%s",
-			kind, kind.Name))
-	}
-}
-
 // sequence makes ids that are in the order of sending, which decides between messages with the same time.
 type sequence struct {
 	milli int64
@@ -149,6 +159,7 @@ func (s *sequence) next(target do.ID, now int64, random uint64) do.ID {
 
 // Watch announces the messages that a write inserts, once it is applied.
 func (c *Courier) Watch(w *repository.Write) {
+	c.adviseOfTargets(w.Ops)
 	if c.since == 0 || !w.HasRows() {
 		return
 	}
@@ -164,7 +175,10 @@ func (c *Courier) Watch(w *repository.Write) {
 }
 
 // Committed announces the messages that the ops of a committed transaction have inserted.
-func (c *Courier) Committed(ops []repository.Op) { c.announceAll(c.insertedBy(ops)) }
+func (c *Courier) Committed(ops []repository.Op) {
+	c.adviseOfTargets(ops)
+	c.announceAll(c.insertedBy(ops))
+}
 
 // insertedBy returns the targets of the messages that some ops insert.
 func (c *Courier) insertedBy(ops []repository.Op) (sent []wire.DueTarget) {
@@ -181,67 +195,4 @@ func (c *Courier) announceAll(sent []wire.DueTarget) {
 	for _, t := range sent {
 		c.announce(t.DO, t.Class, t.At)
 	}
-}
-
-// Cancel adds the removal of a message to the running handler.
-func (c *Courier) Cancel(id do.ID) error {
-	h, class, err := c.handlerFor("cancel messages")
-	if err == nil && c.missing[id] && !c.repo.InTransaction {
-		err = h.Refuse(errNoMessage)
-	}
-	if err == nil {
-		err = c.repo.RemoveRow(id, class, 0)
-	}
-	if err != nil {
-		return fmt.Errorf("repository: cancel the message %s: %w", id, err)
-	}
-	return nil
-}
-
-// The database refuses the whole transaction that cancels a message which is gone, and each further run would meet the
-// same refusal. So the next run gets the error from Cancel itself. It then says what is wrong, and fails only the
-// Atomic or the OnBeforeLeave that has called it.
-
-var errNoMessage = repository.ClusterError(&wire.Error{
-	Code: wire.CodeConflict, Text: "it was delivered, canceled or dropped",
-})
-
-// missingFor is how long a process remembers that a message is gone.
-const missingFor = time.Minute
-
-// NoteRefusal remembers the message that a refused write has canceled, if that is why it was refused.
-func (c *Courier) NoteRefusal(w *repository.Write, b *wire.Failed) {
-	cancels := func(p repository.Op) bool {
-		return p.Kind == repository.OpRemove && p.Row == 0 && p.Object.ID == b.DO && messagerow.Is(p.Object.Class)
-	}
-	if b.Code != wire.CodeConflict || b.Text == wire.EarlierRefused || !slices.ContainsFunc(w.Ops, cancels) {
-		return
-	}
-
-	if c.missing == nil {
-		c.missing = make(map[do.ID]bool)
-	}
-	id := b.DO
-	c.missing[id] = true
-	c.repo.Timers.After(missingFor, func() { delete(c.missing, id) })
-}
-
-// Has reports whether the database has a message.
-func (c *Courier) Has(ctx context.Context, id do.ID) (bool, error) {
-	if id.IsZero() {
-		return false, nil
-	}
-	defer c.repo.BeginReading()()
-	if err := c.host.AwaitRows(ctx, "find the message "+id.String(), repository.Reading{ID: id}); err != nil {
-		return false, err
-	}
-
-	row, err := c.load(ctx, id)
-	if errors.Is(err, wire.CodeNoObject) {
-		return false, nil
-	}
-	if err != nil {
-		return false, err
-	}
-	return messagerow.Is(c.repo.ClusterSchema.ByNumber(row.Class)), nil
 }

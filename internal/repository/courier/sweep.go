@@ -1,12 +1,10 @@
 package courier
 
 import (
+	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"time"
 
-	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/stored/messagerow"
 	"github.com/otpd/otpd/wire"
@@ -20,16 +18,22 @@ const (
 	sweepGap = 20 * time.Millisecond
 	// sweepPage is how many rows a sweep reads at once.
 	sweepPage = 128
+	// longestRest limits the pause after a backlog, which is otherwise as long as that took.
+	longestRest = 10 * time.Second
 )
 
-// sweep is the dispatcher's search for the messages of one class.
+// sweep is the dispatcher's search for the messages of one class. It never waits for visits, so it sees each message
+// when its time comes. If more than a page is due at once, it leaves those to readBacklog, and skips them.
 type sweep struct {
 	running bool
-	whole   int64           // when the next sweep begins with the oldest message
-	last    *messagerow.Row // behind which any other sweep goes on; nil: it begins there, too
+	next    int64           // when the next regular sweep is due
+	last    *messagerow.Row // behind which it goes on; nil: it begins with the oldest message
 	at      int64           // when a message is due that needs a sweep; 0: none is known
 	timer   *repository.Timer
-	drained repository.Waitlist // woken when the backlog of visits is empty
+
+	hasBacklog bool  // readBacklog is running
+	skipped    bool  // messages were skipped since that has asked for its last page
+	restsUntil int64 // before this, no sweep goes back to the oldest message
 }
 
 // sweepAt has a class swept at a time, or earlier.
@@ -44,28 +48,36 @@ func (c *Courier) sweepAt(q *classQueue, at int64) {
 	s.timer = c.repo.Timers.Add(at, 0, func() { c.sweepIfDue(q) })
 }
 
-// sweepIfDue starts a sweep if one is needed. It waits for Restore, whose objects the methods may rely on.
+// maySweep reports whether this process looks for the messages of a class now. It waits for Restore, whose objects the
+// methods may rely on.
+func (c *Courier) maySweep(q *classQueue) bool {
+	return c.works() && c.dispatches(q) && !c.host.Restores()
+}
+
+// sweepIfDue starts a sweep if one is needed.
 func (c *Courier) sweepIfDue(q *classQueue) {
 	s := &q.sweep
 	began := c.repo.Now()
-	whole, timed := s.whole <= began, s.at != 0 && s.at <= began
-	if s.running || (!whole && !timed) || !c.works() || !c.dispatches(q) || c.host.Restores() {
+	regular, timed := s.next <= began, s.at != 0 && s.at <= began
+	if s.running || (!regular && !timed) || !c.maySweep(q) {
 		return
 	}
 
 	c.repo.Timers.Stop(s.timer)
 	s.running, s.at = true, 0
-	if whole {
-		s.last = nil
+	if regular {
+		s.next = began + int64(sweepEvery-sweepGap)
 	}
-	task := func(ctx context.Context) error { return c.readDue(ctx, q) }
+	from := s.last
+	if regular && !s.hasBacklog && s.restsUntil <= began {
+		from = q.parking.end()
+	}
+
+	task := func(ctx context.Context) error { return c.readDue(ctx, q, from) }
 	c.repo.Spawn(&repository.Handler{What: "find messages", Task: task, After: func(err error) {
 		s.running = false
-		if whole && err == nil { // a backlog that nobody takes must not keep the process busy
-			s.whole = max(began+int64(sweepEvery-sweepGap), 2*c.repo.Now()-began)
-		}
 		if err != nil {
-			s.whole = 0
+			s.next = 0
 			c.reportTrouble("find the messages of "+q.class, err)
 			return
 		}
@@ -77,101 +89,105 @@ func (c *Courier) sweepIfDue(q *classQueue) {
 	}})
 }
 
-// readDue has the targets of the messages visited that are due. It reads no faster than they are.
-func (c *Courier) readDue(ctx context.Context, q *classQueue) error {
+// readDue has the targets of the due messages visited, from some place on, and plans a sweep for the next message.
+func (c *Courier) readDue(ctx context.Context, q *classQueue, from *messagerow.Row) error {
 	s := &q.sweep
 	for c.works() && c.dispatches(q) {
-		soon := messagerow.Until(time.Unix(0, c.repo.Now()).Add(sweepEvery + claimEvery))
-		page, err := c.selectMessages(ctx, s.last, sweepPage, messagerow.Of(q.class), soon)
+		asked := c.now()
+		soon := messagerow.Until(asked.Add(sweepEvery + claimEvery))
+		page, err := c.selectMessages(ctx, from, sweepPage, messagerow.Of(q.class), soon)
 		if err != nil {
 			return err
 		}
 
-		for i := range page {
-			if at := page[i].Next.UnixNano(); at > c.repo.Now() {
-				c.sweepAt(q, at)
-				return nil
+		switch {
+		case len(page) > 0 && page[0].Parked:
+			q.parking.inUse = true
+			from = q.parking.end()
+			c.checkParkedIfDue(q)
+		case len(page) == sweepPage && !page[sweepPage-1].Next.After(c.now()):
+			c.startBacklog(q, from)
+			if from == s.last || s.last == nil { // otherwise it had gone back, and returns to its place
+				s.last = before(asked.Truncate(time.Microsecond).Add(time.Microsecond))
 			}
-			s.last = &page[i]
-			c.enqueue(q, page[i].Target, true)
-		}
-		if len(page) < sweepPage {
+			from = s.last
+		default:
+			s.last = from
+			c.visitDue(q, page)
 			return nil
-		}
-
-		if err := c.await(ctx, &s.drained, func() bool { return len(q.backlog) == 0 }); err != nil {
-			return err
 		}
 	}
 	return nil
 }
 
-// await waits without a deadline until done returns true.
-func (c *Courier) await(ctx context.Context, list *repository.Waitlist, done func() bool) error {
-	for {
-		err := list.Until(c.repo, ctx, "deliver messages", done)
-		if !errors.Is(err, repository.ErrUnanswered) {
+// visitDue takes in the last page of a sweep.
+func (c *Courier) visitDue(q *classQueue, page []messagerow.Row) {
+	for i := range page {
+		if at := page[i].Next.UnixNano(); at > c.repo.Now() {
+			c.sweepAt(q, at)
+			return
+		}
+		q.sweep.last = &page[i]
+		c.enqueue(q, page[i].Target, errand{lane: fresh, forward: true})
+	}
+}
+
+// startBacklog has the messages read that a sweep skips. If that is under way, it gets there by itself.
+func (c *Courier) startBacklog(q *classQueue, from *messagerow.Row) {
+	s := &q.sweep
+	s.skipped = true
+	if s.hasBacklog {
+		return
+	}
+
+	s.hasBacklog = true
+	began := c.repo.Now()
+	task := func(ctx context.Context) error {
+		return c.readBacklog(ctx, q, cmp.Or(from, before(messagerow.Earliest)))
+	}
+	c.repo.Spawn(&repository.Handler{What: "find messages", Task: task, After: func(err error) {
+		s.hasBacklog = false
+		if err != nil {
+			s.next, s.restsUntil = 0, 0
+			c.reportTrouble("find the messages of "+q.class, err)
+		} else if !s.skipped { // a backlog that nobody takes must not keep the process busy
+			s.restsUntil = c.repo.Now() + min(c.repo.Now()-began, int64(longestRest))
+		}
+	}})
+}
+
+// readBacklog has the targets of all due messages behind some place visited. It reads no faster than they are.
+func (c *Courier) readBacklog(ctx context.Context, q *classQueue, from *messagerow.Row) error {
+	for more := true; more && c.works() && c.dispatches(q); {
+		q.sweep.skipped = false
+		page, err := c.selectMessages(ctx, from, sweepPage, messagerow.Of(q.class), messagerow.Until(c.now()))
+		if err != nil {
 			return err
 		}
+		if err := c.visitAll(ctx, q, page); err != nil {
+			return err
+		}
+
+		if len(page) > 0 {
+			from = &page[len(page)-1]
+		}
+		more = len(page) == sweepPage || q.sweep.skipped
 	}
+	return nil
 }
 
-// selectMessages reads a page of messages in the order of their next attempts. last is nil for the first page.
-func (c *Courier) selectMessages(
-	ctx context.Context, last *messagerow.Row, limit int, where ...wire.DBCondition,
-) ([]messagerow.Row, error) {
-	q := &wire.DBSelect{Where: where, Order: []wire.DBOrder{{Field: messagerow.FieldNext}}, Limit: uint32(limit)}
-	if last != nil {
-		q.Order[0].Value, q.After = messagerow.Time(last.Next), last.ID
-	}
-	found, err := askOfMessages[*wire.DBFound](ctx, c, q)
-	if err != nil {
-		return nil, err
-	}
+// findFormerNames starts the sweeps for the messages whose class has another name by now. It takes one query for each
+// name that stored messages have.
+func (c *Courier) findFormerNames(ctx context.Context) error {
+	for class := ""; ; {
+		// A space comes before any character of a name, so this page begins with the next name.
+		next := wire.DBOrder{Field: messagerow.FieldTargetClass, Value: messagerow.Text(class + " ")}
+		found, err := askOfMessages[*wire.DBFound](ctx, c, &wire.DBSelect{Order: []wire.DBOrder{next}, Limit: 1})
+		if err != nil || len(found.Objects) == 0 {
+			return err
+		}
 
-	page := make([]messagerow.Row, len(found.Objects))
-	for i := range found.Objects {
-		page[i] = messagerow.Read(&found.Objects[i])
+		class = messagerow.Read(&found.Objects[0]).TargetClass
+		c.sweepIfDue(c.queue(class))
 	}
-	return page, nil
-}
-
-// askOfMessages sends a query about the class of messages.
-func askOfMessages[T wire.Body](ctx context.Context, c *Courier, q *wire.DBSelect) (answer T, err error) {
-	class := c.rowClass()
-	if class == nil {
-		return answer, repository.ErrSchema
-	}
-	return askFor[T](ctx, c, do.Control(do.RoleDatabase), func(context uint32) wire.Body {
-		q.Context, q.Class = context, class.Number()
-		return q
-	})
-}
-
-// load reads a row.
-func (c *Courier) load(ctx context.Context, id do.ID) (*wire.DBObject, error) {
-	return askFor[*wire.DBObject](ctx, c, do.Control(do.RoleDatabase), func(context uint32) wire.Body {
-		return &wire.DBGet{Context: context, DO: id}
-	})
-}
-
-// ask sends a request of the courier, and waits until it is carried out.
-func (c *Courier) ask(ctx context.Context, to do.Channel, body func(uint32) wire.Body) error {
-	_, err := c.host.Request(ctx, "deliver messages", to, body)
-	return err
-}
-
-// askFor sends a request of the courier, and waits for an answer of the type T.
-func askFor[T wire.Body](
-	ctx context.Context, c *Courier, to do.Channel, body func(uint32) wire.Body,
-) (answer T, err error) {
-	b, err := c.host.Request(ctx, "deliver messages", to, body)
-	if err != nil {
-		return answer, err
-	}
-	answer, ok := b.(T)
-	if !ok {
-		return answer, fmt.Errorf("repository: deliver messages: unexpected %s", b.Type())
-	}
-	return answer, nil
 }

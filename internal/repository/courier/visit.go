@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/stored/messagerow"
 	"github.com/otpd/otpd/internal/sys/backoff"
@@ -26,10 +25,6 @@ const (
 	// conflictPause is the pause after the first of these conflicts. It doubles.
 	conflictPause = 2 * time.Millisecond
 
-	// wakeEvery spreads the zones that messages wake, because each then stays in memory for the time of paged=.
-	wakeEvery = 5 * time.Millisecond
-	// wakePatience is how long a visit waits for a zone.
-	wakePatience = 5 * time.Second
 	// asleepFor is how late a message has to be before a zone that does not wake counts as its failure. Until then the
 	// map's process may just be restarting.
 	asleepFor = time.Minute
@@ -42,33 +37,20 @@ type visit struct {
 	target do.ID
 	queue  *classQueue
 
-	fresh   bool // it is among the fresh ones of its queue
+	errand
 	started bool
+	counts  bool // towards maxVisits
 	again   bool // there may be messages that it has not read
-	forward bool // if another process runs the target, that has not been told
+	late    bool // those that it has read were due some time ago
 
+	progress  bool // it has delivered or postponed a message
 	conflicts int  // since its last progress
 	singly    bool // a transaction has failed for one of its messages, and each needs its own to find out which
+	atMost    int  // the size of the next batch, which ends before a method that has failed; 0: any
 	inMemory  bool // the method cannot run on the row of an active object, as a test would prefer
-}
 
-// whereabouts says how the messages of a target can be delivered now.
-type whereabouts uint8
-
-const (
-	outOfReach whereabouts = iota // not by this process
-	inProcess                     // it runs the target
-	inRow                         // the target is not in memory, or has no AI
-	nowhere                       // there is no such object
-	asleep                        // its zone has not woken
-)
-
-// place is the result of the search for a target.
-type place struct {
-	whereabouts
-	object *repository.Object // with inProcess
-	row    *wire.DBObject     // with inRow
-	active bool               // with inRow: the object is in memory all the same
+	// earliest is the time of the first message that was sent to the target during the present batch.
+	earliest time.Time
 }
 
 // errStartAnew ends the work on a page of messages: the target, or one of them, has changed.
@@ -76,20 +58,39 @@ var errStartAnew = errors.New("the target or its messages have changed")
 
 func (v *visit) start() {
 	c, q := v.c, v.queue
-	v.started = true
+	v.started, v.counts = true, true
 	c.running++
 	q.running++
 	c.repo.Spawn(&repository.Handler{What: "deliver messages", Task: v.run, After: func(err error) {
 		c.running--
-		q.running--
 		delete(c.visits, v.target)
 		if err != nil { // the next sweep finds what is left
 			c.reportTrouble("deliver the messages of "+v.target.String(), err)
 		} else if v.again {
-			c.enqueue(q, v.target, v.forward)
+			c.enqueue(q, v.target, v.nextErrand())
 		}
-		c.startVisits(q)
+		v.makeRoom()
 	}})
+}
+
+// nextErrand returns why the target is visited again.
+func (v *visit) nextErrand() errand {
+	next := v.errand
+	next.resumes = v.progress
+	next.lane = fresh
+	if v.late {
+		next.lane = behind
+	}
+	return next
+}
+
+// makeRoom lets the next visit start.
+func (v *visit) makeRoom() {
+	if v.counts {
+		v.counts = false
+		v.queue.running--
+		v.c.startVisits(v.queue)
+	}
 }
 
 // run delivers one page of messages. If there are more, the target queues again, so that others get their turn.
@@ -114,249 +115,120 @@ func (v *visit) run(ctx context.Context) error {
 	return nil
 }
 
-func (v *visit) deliverPage(ctx context.Context) error {
+// readPage reads the first due messages of the target behind some place. If the page is full, there may be more.
+func (v *visit) readPage(ctx context.Context, from *messagerow.Row) (page []messagerow.Row, full bool, err error) {
 	c := v.c
+	limit := max(leastPage, pageBudget/c.running)
+	page, err = c.selectMessages(ctx, from, limit, messagerow.To(v.target), messagerow.Until(c.now()))
+	v.late = len(page) > 0 && c.now().Sub(page[0].Next) > sweepEvery
+	return page, len(page) == limit, err
+}
+
+func (v *visit) deliverPage(ctx context.Context) error {
 	at, err := v.locate(ctx)
 	if err != nil || at.whereabouts == outOfReach {
 		return err
 	}
+	if at.whereabouts == noRoot {
+		return v.park(ctx, at.root)
+	}
 
-	limit := max(leastPage, pageBudget/c.running)
-	due := messagerow.Until(time.Unix(0, c.repo.Now()))
-	page, err := c.selectMessages(ctx, nil, limit, messagerow.To(v.target), due)
+	page, full, err := v.readPage(ctx, nil)
 	if err != nil {
 		return err
 	}
-	v.again = v.again || len(page) == limit
+	if len(page) > 0 && page[0].Parked {
+		return v.unpark(ctx, page)
+	}
 
-	for len(page) > 0 && c.works() {
-		var done int
-		if page, done, err = v.deliverSome(ctx, at, page); err != nil {
-			return err
-		}
-		if done > 0 && len(page) > 0 && at.whereabouts == inRow { // the row has changed
-			if at, err = v.locate(ctx); err != nil || at.whereabouts == outOfReach {
+	// A missing target may have been inserted just now, together with one of these messages.
+	for outdated := at.whereabouts == nowhere; len(page) > 0 && v.c.works(); {
+		if outdated {
+			at, err = v.locate(ctx)
+			if err != nil || at.whereabouts == outOfReach || at.whereabouts == noRoot {
 				return err
 			}
 		}
+
+		var delivered int
+		if page, delivered, err = v.deliverSome(ctx, at, page); err != nil {
+			return err
+		}
+		outdated = delivered > 0 && at.whereabouts == inRow
 	}
+	v.again = v.again || (full && v.progress)
 	return nil
 }
 
-// locate finds the target, and wakes its zone. If it is another process's, it tells that one.
-func (v *visit) locate(ctx context.Context) (place, error) {
-	at, found, err := v.locateActive(ctx)
-	if found || err != nil {
-		return at, err
-	}
-
-	row, err := v.c.load(ctx, v.target)
-	switch {
-	case errors.Is(err, wire.CodeNoObject) && v.target.IsWellKnown(): // its process has not created it yet
-		return place{}, nil
-	case errors.Is(err, wire.CodeNoObject):
-		return place{whereabouts: nowhere}, nil
-	case err != nil:
-		return place{}, err
-	}
-
-	class, stored := v.c.repo.ClusterSchema.ByNumber(row.Class), wire.StoredAt(row.Fields)
-	if class == nil || !class.ComesWithZone() || stored.IsZero() {
-		return place{whereabouts: inRow, row: row}, nil
-	}
-	return v.wake(ctx, row, stored)
-}
-
-// locateActive is locate for a target that is in memory. found is false if it has to be looked for in the database.
-func (v *visit) locateActive(ctx context.Context) (at place, found bool, err error) {
-	c := v.c
-	if o := c.repo.Objects[v.target]; o.TakesMessages() {
-		if c.cfg.PreferRows && !v.inMemory && fitsRow(o) {
-			if at, err := v.activeRow(ctx); !errors.Is(err, wire.CodeNoObject) && !errors.Is(err, wire.CodeNotDB) {
-				return at, true, err
-			}
-		}
-		return place{whereabouts: inProcess, object: o}, true, nil
-	}
-	if !c.dispatches(v.queue) { // the target has left this process
-		c.notify(wire.DueTarget{DO: v.target, Class: v.queue.class})
-		return place{}, true, nil
-	}
-
-	answer, err := askFor[*wire.GetAIResp](ctx, c, do.ObjectChannel(v.target), func(context uint32) wire.Body {
-		return &wire.GetAI{Context: context, DO: v.target}
-	})
-	switch {
-	case errors.Is(err, wire.CodeNoObject):
-		return place{}, false, nil
-	case err != nil:
-		return place{}, true, err
-	case answer.AI == c.host.Channel(): // it has just arrived, or is being deleted
-		return place{}, true, errStartAnew
-	case answer.AI.IsZero():
-		at, err = v.activeRow(ctx)
-		if errors.Is(err, wire.CodeNoObject) || errors.Is(err, wire.CodeNotDB) {
-			return place{}, true, nil
-		}
-		return at, true, err
-	}
-
-	if v.forward {
-		v.forward = false
-		c.notify(wire.DueTarget{DO: v.target, Class: v.queue.class, Found: true})
-	}
-	return place{}, true, nil
-}
-
-// fitsRow reports whether a test can deliver to the row of an object that is in memory, as production may have to.
-// A set of a latest field would overwrite what the transaction does.
-func fitsRow(o *repository.Object) bool {
-	if o.Class.ComesWithZone() || o.ID.IsWellKnown() {
-		return false
-	}
-
-	stored := false
-	for _, f := range o.Class.Fields() {
-		if f.Keywords.Has(fields.DB|fields.Latest) && !f.Keywords.Has(fields.Position) {
-			return false
-		}
-		stored = stored || f.Keywords.Has(fields.DB)
-	}
-	return stored
-}
-
-// activeRow reads the row of a target that is in memory, once the database has all its changes.
-func (v *visit) activeRow(ctx context.Context) (place, error) {
-	err := v.c.ask(ctx, do.ObjectChannel(v.target), func(context uint32) wire.Body {
-		return &wire.Bundle{Context: context, DO: v.target, Durable: true}
-	})
-	if err != nil {
-		return place{}, err
-	}
-
-	row, err := v.c.load(ctx, v.target)
-	if err != nil {
-		return place{}, err
-	}
-	return place{whereabouts: inRow, row: row, active: true}, nil
-}
-
-// wake brings a target into memory by waking the zone in which its row is stored.
-func (v *visit) wake(ctx context.Context, row *wire.DBObject, stored do.Location) (place, error) {
-	c := v.c
-	chain, top, err := v.placesAbove(ctx, stored)
-	if err != nil || top != asleep {
-		return place{whereabouts: top, row: row}, err
-	}
-
-	c.nextWake = max(c.nextWake+int64(wakeEvery), c.repo.Now())
-	if wait := time.Duration(c.nextWake - c.repo.Now()); wait > 0 {
-		if err := c.repo.Sleep(ctx, wait); err != nil {
-			return place{}, err
-		}
-	}
-
-	v.forward = true
-	for began := c.repo.Now(); c.repo.Now()-began < int64(wakePatience); {
-		for _, at := range chain {
-			c.host.HoldZones(at.Parent, []do.Zone{at.Zone})
-		}
-		if err := c.repo.Sleep(ctx, 5*time.Millisecond+time.Duration(c.repo.Now()-began)/4); err != nil {
-			return place{}, err
-		}
-		if at, found, err := v.locateActive(ctx); found || err != nil {
-			return at, err
-		}
-	}
-	return place{whereabouts: asleep}, nil
-}
-
-// placesAbove returns the locations of a stored object and of its ancestors, up to one whose parent is in memory. top
-// is asleep then. It is inRow if no zone brings the object, as with a thing in the bag of an offline player, and
-// outOfReach if the root of its map is missing.
-func (v *visit) placesAbove(ctx context.Context, at do.Location) (chain []do.Location, top whereabouts, err error) {
-	const deepest = 64
-
-	c := v.c
-	for len(chain) < deepest {
-		chain = append(chain, at)
-		parent, err := askFor[*wire.GetAllResp](ctx, c, do.ObjectChannel(at.Parent), func(context uint32) wire.Body {
-			return &wire.GetAll{Context: context, DO: at.Parent}
-		})
-		switch {
-		case err == nil && parent.Entry.Version.Inc != 0:
-			return chain, asleep, nil
-		case err != nil && !errors.Is(err, wire.CodeNoObject):
-			return nil, outOfReach, err
-		case at.Parent.IsWellKnown():
-			return nil, outOfReach, nil
-		case err != nil:
-			return nil, inRow, nil
-		}
-
-		class := c.repo.ClusterSchema.ByNumber(parent.Entry.Class)
-		at = parent.Entry.Location
-		if class == nil || !class.ComesWithZone() || at.IsZero() {
-			break
-		}
-	}
-	return nil, inRow, nil
-}
-
 // deliverSome delivers the first messages of a page in one transaction, or records why one cannot be delivered. It
-// returns the others, and how many are delivered.
+// returns those with which the visit goes on, and how many are delivered.
 func (v *visit) deliverSome(
 	ctx context.Context, at place, page []messagerow.Row,
 ) (rest []messagerow.Row, delivered int, err error) {
-	c := v.c
-	switch at.whereabouts {
-	case nowhere:
-		return page[1:], 0, c.postpone(ctx, &page[0], messagerow.Gone, errors.New("there is no such object"))
-	case asleep:
-		if c.repo.Now()-page[0].Next.UnixNano() < int64(asleepFor) {
-			v.again = false
+	c, first := v.c, &page[0]
+	if at.whereabouts == asleep {
+		if c.now().Sub(first.Next) < asleepFor {
 			return nil, 0, nil
 		}
-		return page[1:], 0, c.postpone(ctx, &page[0], messagerow.Failed, errors.New("its zone has not loaded it"))
+		return page[1:], 0, v.postpone(ctx, first, messagerow.Failed, errors.New("its zone has not loaded it"))
 	}
 
-	b, state, err := v.newBatch(at, page)
-	if err != nil {
-		return page[1:], 0, c.postpone(ctx, &page[0], state, err)
+	r := c.routeOf(at, first)
+	if passed, err := v.passOn(ctx, at, first, r); passed || err != nil {
+		return nil, 0, err
+	}
+	if r.method == nil {
+		return page[1:], 0, v.postpone(ctx, first, r.state, r.cause)
 	}
 
-	err = b.deliver(ctx)
-	blamed := b.blamed
+	b := v.newBatch(at, page, r)
+	if err := b.deliver(ctx); err != nil {
+		rest, err = v.afterFailure(ctx, b, err)
+		return rest, 0, err
+	}
+
+	v.progress, v.conflicts = true, 0
+	v.again = v.again || b.current < len(page)
+	c.Counts.Delivered.Add(uint64(b.done))
+	return page[b.done:b.current], b.done, nil
+}
+
+// afterFailure decides what follows from the error of a batch, and returns the messages with which the visit goes on. A
+// message is blamed only if it has failed as the first of its transaction.
+func (v *visit) afterFailure(ctx context.Context, b *batch, err error) (rest []messagerow.Row, _ error) {
+	ofMethod := b.blamed >= 0 && errors.Is(err, b.failure)
 	switch {
-	case err == nil:
-		v.conflicts = 0
-		c.Counts.Delivered.Add(uint64(b.ran))
-		return page[b.done:], b.done, nil
 	case b.needsMemory:
 		v.inMemory = true
-		return nil, 0, errStartAnew
-	case blamed >= 0 && errors.Is(err, b.failure):
-		if b.methods[blamed].Reads && isCutOff(err) {
-			return nil, 0, err
+		return nil, errStartAnew
+	case ofMethod && b.blamed > 0:
+		v.atMost = b.blamed
+		return b.page, nil
+	case ofMethod:
+		if b.methods[0].Reads && isCutOff(err) {
+			return nil, err
 		}
 	case isOutage(err):
-		return nil, 0, err
+		return nil, err
 	case isRace(err) && v.conflicts < maxConflicts:
-		return nil, 0, errStartAnew
-	case isRace(err) && at.active && !v.inMemory && c.repo.Objects[v.target].TakesMessages():
+		return nil, errStartAnew
+	case isRace(err) && b.at.active && !v.inMemory && v.c.repo.Objects[v.target].TakesMessages():
 		v.inMemory = true // a test has chosen its row
 		v.conflicts = 0
-		return nil, 0, errStartAnew
-	case len(b.messages) > 1:
+		return nil, errStartAnew
+	case len(b.methods) > 1:
 		v.singly = true
-		return page, 0, nil
-	default:
-		blamed = 0
+		return b.page, nil
 	}
 
 	v.conflicts = 0
-	failed := page[blamed]
-	return append(page[:blamed:blamed], page[blamed+1:]...), 0, c.postpone(ctx, &failed, messagerow.Failed, err)
+	return b.page[1:], v.postpone(ctx, &b.page[0], messagerow.Failed, err)
+}
+
+// postpone is that of the courier, for a message of this visit.
+func (v *visit) postpone(ctx context.Context, m *messagerow.Row, state messagerow.State, cause error) error {
+	v.progress = true
+	return v.c.postpone(ctx, m, state, cause)
 }
 
 // isCutOff reports whether a request has failed because the database could not be reached.

@@ -6,6 +6,8 @@ package messagerow
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
 	"time"
 
 	"github.com/otpd/otpd/do"
@@ -30,7 +32,7 @@ const (
 
 // Row is a message.
 type Row struct {
-	ID      do.ID // has the time at which it was sent
+	ID      do.ID // has the time at which it was sent, unless it is an alarm
 	Version uint64
 
 	Target      do.ID
@@ -45,6 +47,8 @@ type Row struct {
 	Tries uint32 // attempts that have failed
 	Error string // of the last one; without details if the message is secret
 
+	Parked bool // it waits for a root that does not exist: see Park
+
 	Sender        do.ID  // the object whose handler has sent it; zero: that had none
 	SenderHandler string // as in "Hero.Give"
 	SenderAccount do.ID  // of the player who has called that handler; zero: no player has
@@ -52,6 +56,17 @@ type Row struct {
 
 // Name returns the name of the message's kind, as in "Hero.Receive".
 func (r *Row) Name() string { return r.TargetClass + "." + r.Kind }
+
+// AlarmID returns the id of the one row that an alarm of an object can have. The class is no part of it, so that it can
+// be renamed.
+func AlarmID(target do.ID, name string) do.ID {
+	sum := sha256.Sum256(append(target[:], name...))
+	high, low := binary.BigEndian.Uint64(sum[:]), binary.BigEndian.Uint64(sum[8:])
+	return do.NewID(max(target.Partition(), 1), int64(high), low)
+}
+
+// IsAlarm reports whether the message is an alarm.
+func (r *Row) IsAlarm() bool { return r.ID == AlarmID(r.Target, r.Kind) }
 
 // Secret reports whether the message has the word secret.
 func (r *Row) Secret() bool { return r.SecretArgs != "" }
@@ -112,7 +127,7 @@ func Read(o *wire.DBObject) Row {
 		case FieldDue:
 			r.Due = readTime(value)
 		case FieldNext:
-			r.Next = readTime(value)
+			r.Next, r.Parked = unpark(readTime(value))
 		case FieldState:
 			r.State = State(readText(value))
 		case FieldTries:
@@ -140,7 +155,7 @@ func (r *Row) Fields() fields.Map {
 		fields.Pair{Number: FieldArgs, Value: Text(r.Args)},
 		fields.Pair{Number: FieldSecretArgs, Value: Text(r.SecretArgs)},
 		fields.Pair{Number: FieldDue, Value: Time(r.Due)},
-		fields.Pair{Number: FieldNext, Value: Time(r.Next)},
+		fields.Pair{Number: FieldNext, Value: r.NextValue()},
 		fields.Pair{Number: FieldState, Value: Text(string(r.State))},
 		fields.Pair{Number: FieldTries, Value: fields.AppendUint(nil, uint64(r.Tries))},
 		fields.Pair{Number: FieldError, Value: Text(clip(r.Error))},

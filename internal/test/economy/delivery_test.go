@@ -1,6 +1,7 @@
 package economy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -122,19 +123,22 @@ func (w *world) send(vault do.ID, fn func(v *Vault) error) {
 // plant stores a message as another release would have.
 func (w *world) plant(to do.ID, kind, args string) {
 	w.t.Helper()
-	row := messagerow.Row{
-		Target: to, TargetClass: "Vault", Kind: kind, Args: args,
-		Due: w.Now(), Next: w.Now(), State: messagerow.Waiting,
-	}
+	w.store(messagerow.Row{Target: to, TargetClass: "Vault", Kind: kind, Args: args, Due: w.Now()})
+	w.Advance(3 * time.Second)
+}
+
+// store writes the row of a waiting message, and tells nobody.
+func (w *world) store(row messagerow.Row) {
+	w.t.Helper()
+	row.Next, row.State = row.Due, messagerow.Waiting
 	w.Do(w.tool, func(ctx context.Context) error {
 		_, err := w.tool.Request(ctx, do.Control(do.RoleDatabase), func(c uint32) wire.Body {
 			class := messagerow.ClassIn(w.tool.Schema()).Number()
-			id := do.NewID(1, w.Now().UnixMilli(), 0)
+			id := cmp.Or(row.ID, do.NewID(1, w.Now().UnixMilli(), 0))
 			return &wire.DBCreate{Context: c, DO: id, Class: class, Fields: row.Fields()}
 		})
 		return err
 	})
-	w.Advance(3 * time.Second)
 }
 
 // everyTarget runs a test with a vault that is only a row, and with one in the memory of another process.
@@ -258,6 +262,7 @@ func TestNewProcessTriesFailedMessagesAtOnce(t *testing.T) {
 func TestMessageWithoutATargetStays(t *testing.T) {
 	everyTarget(t, func(t *testing.T, w *world, vault do.ID) {
 		w.Expect("state=gone")
+		w.Expect("Add the methods that get it then: OnPutGone, OnActGone")
 		w.send(vault, func(v *Vault) error { return errors.Join(v.Act.Send("vanish"), v.Put.Send(1)) })
 		w.send(w.newHero(), func(v *Vault) error { return v.Put.Send(2) })
 
@@ -294,6 +299,7 @@ func TestFirstTestShowsAMethodThatNeedsMoreThanARow(t *testing.T) {
 func TestTargetCanDeleteItselfInATest(t *testing.T) {
 	w := newWorld(t, withVaults)
 	vault := w.newVault(true)
+	w.Expect("a Vault was removed")
 	w.send(vault, func(v *Vault) error { return v.Act.Send("vanish") })
 	require.Nil(t, ai.Find[Vault](w.east, vault))
 	require.Empty(t, w.messages())

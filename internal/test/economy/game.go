@@ -15,9 +15,10 @@ type none = struct{}
 
 // The roots of the world.
 var (
-	East   = do.WellKnown(1)
-	West   = do.WellKnown(2)
-	TownID = do.WellKnown(3)
+	East      = do.WellKnown(1)
+	West      = do.WellKnown(2)
+	TownID    = do.WellKnown(3)
+	LotteryID = do.WellKnown(4)
 )
 
 // Land is a map. Only the zones with players are in memory.
@@ -86,6 +87,9 @@ func (g *Game) Classes(r *do.Registry) error {
 		r.Behave(func() *HeroAI { return &HeroAI{Game: g} }),
 		r.Behave(func() *HouseAI { return &HouseAI{Game: g} }),
 		r.Behave(func() *TownAI { return &TownAI{Game: g} }),
+		r.Behave(func() *GuildAI { return &GuildAI{Game: g} }),
+		r.Behave(func() *LotteryAI { return &LotteryAI{Game: g} }),
+		r.Class(Ticket{}),
 	)
 }
 

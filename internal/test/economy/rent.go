@@ -58,3 +58,6 @@ func (h *HeroAI) OnRent(l Lease) error {
 func (h *HouseAI) OnEvict(none) error {
 	return errors.Join(ai.To[Hero](h.repo, h.Tenant).Gain.Send(Amount{"ore", h.Ore}), h.Delete())
 }
+
+// OnEvictGone has nothing left to tear down.
+func (h *HouseAI) OnEvictGone(none, do.ID) {}

@@ -1,0 +1,111 @@
+package do
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/otpd/otpd/internal/messagekind"
+)
+
+// Messages returns the messages of the class and their methods, in a form that only the core of an AI reads.
+func (b *Behaviour) Messages() any { return &b.messages }
+
+// matchMessage takes a method if it is the On method of a message.
+func (b *Behaviour) matchMessage(method reflect.Method, name string) (ok bool, err error) {
+	kind := b.messageNamed(name)
+	if kind == nil {
+		return false, nil
+	}
+
+	m, err := b.messageMethod(method, kind, false)
+	b.messages.Methods = append(b.messages.Methods, m)
+	return true, err
+}
+
+// matchGone takes a method if it is the one for a message whose target is gone.
+func (b *Behaviour) matchGone(method reflect.Method, name string) (ok bool, err error) {
+	name, ok = strings.CutSuffix(name, messagekind.GoneSuffix)
+	kind := b.messageNamed(name)
+	if !ok || kind == nil {
+		return false, nil
+	}
+
+	m, err := b.messageMethod(method, kind, true)
+	b.messages.Gone = append(b.messages.Gone, m)
+	return true, err
+}
+
+// messageNamed returns a message of the class, or nil.
+func (b *Behaviour) messageNamed(name string) *messagekind.Kind {
+	for _, kind := range b.messages.Kinds {
+		if kind.Name == name {
+			return kind
+		}
+	}
+	return nil
+}
+
+// messageMethod checks the signature func([ctx,] argument, sender) [error]. An alarm has no argument, and only the
+// method for a target that is gone takes the sender.
+func (b *Behaviour) messageMethod(
+	method reflect.Method, kind *messagekind.Kind, takesSender bool,
+) (messagekind.Method, error) {
+	m := messagekind.Method{Kind: kind}
+	if b.side != SideAI && b.side != SideAny {
+		return m, fmt.Errorf("%w: only AIs get the message %s, and this is a %s behaviour", ErrSchema, kind, b.side)
+	}
+
+	var want []reflect.Type
+	if !kind.Alarm {
+		want = append(want, kind.Arg)
+	}
+	if takesSender {
+		want = append(want, reflect.TypeFor[ID]())
+	}
+
+	params := slices.Collect(method.Type.Ins())[1:]
+	m.Reads = len(params) > 0 && params[0] == contextType
+	if m.Reads {
+		params = params[1:]
+	}
+	fails := method.Type.NumOut() == 1 && method.Type.Out(0) == errorType
+	if method.Type.IsVariadic() || !slices.Equal(params, want) || (method.Type.NumOut() > 0 && !fails) {
+		return m, fmt.Errorf("%w: it is %s, want %s", ErrSchema, signature(method.Type), wantedOfMessage(want))
+	}
+
+	m.Call = func(ctx context.Context, target any, arg reflect.Value, sender [16]byte) (err error) {
+		args := []reflect.Value{reflect.ValueOf(target)}
+		if m.Reads {
+			args = append(args, reflect.ValueOf(ctx))
+		}
+		if !kind.Alarm {
+			args = append(args, arg.Elem())
+		}
+		if takesSender {
+			args = append(args, reflect.ValueOf(ID(sender)))
+		}
+
+		results := method.Func.Call(args)
+		if fails {
+			err, _ = results[0].Interface().(error)
+		}
+		return err
+	}
+	return m, nil
+}
+
+// wantedOfMessage returns the signature of a message's method with some parameters.
+func wantedOfMessage(params []reflect.Type) string {
+	if len(params) == 0 {
+		return wanted(nil, nil, false)
+	}
+
+	var names []string
+	for _, t := range params {
+		names = append(names, t.String())
+	}
+	return "func([context.Context,] " + strings.Join(names, ", ") + ") [error]"
+}

@@ -1,0 +1,213 @@
+package courier
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/messagekind"
+	"github.com/otpd/otpd/wire"
+)
+
+// A claim names what a process can run: a message on one class of targets, as in "Wizard.Pay", or on a target that is
+// gone. Of the processes with the same claim, the oldest leads. A process is a dispatcher of each class that declares
+// a message whose claim it leads. So processes of one program have one dispatcher, and different programs one each.
+
+const (
+	// claimEvery is how often a dispatcher repeats its claims.
+	claimEvery = time.Second
+	// claimLasts is how long other processes leave them to it after that.
+	claimLasts = 3 * time.Second
+	// succession is how long it may take until another process has taken over a claim that has ended.
+	succession = 2 * time.Second
+)
+
+func claimOf(class, kind string) string     { return class + "." + kind }
+func goneClaimOf(class, kind string) string { return claimOf(class, kind) + "/gone" }
+
+// isClaim tells a claim from the name of a class.
+func isClaim(name string) bool { return strings.Contains(name, ".") }
+
+// peer is another dispatcher.
+type peer struct {
+	channel do.Channel
+	since   int64 // when it started
+	until   int64 // when its claims end
+	awaited int64 // until when their messages wait for it, or for its successor
+
+	claims map[string]bool // none: it is a program of 0.6.0, which claims whole classes
+	kinds  map[string]int  // by class: for how many of its messages it has a method
+}
+
+// learn notes the methods of a behaviour, under the present and earlier names of their messages.
+func (c *Courier) learn(b *do.Behaviour) {
+	messages := messagekind.Of(b)
+	for _, m := range messages.Methods {
+		for class, kind := range namesOf(m.Kind) {
+			q := c.queue(class)
+			q.claims = append(q.claims, claimOf(b.Class().Name(), kind))
+			if !c.known[class+"."+kind] {
+				q.kinds++
+			}
+			c.known[class+"."+kind], c.known[kind] = true, true
+		}
+	}
+
+	for i := range messages.Gone {
+		c.learnGone(b, &messages.Gone[i])
+	}
+}
+
+// namesOf returns the classes and names under which a message may be stored.
+func namesOf(kind *messagekind.Kind) iter.Seq2[string, string] {
+	return func(yield func(class, name string) bool) {
+		for _, class := range kind.Classes() {
+			for _, name := range kind.Names() {
+				if !yield(class, name) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// dispatches reports whether this process looks for the messages of a class in the database. If the class has another
+// name by now, only their targets tell whose they are, so all dispatchers look.
+func (c *Courier) dispatches(q *classQueue) bool {
+	return q.leads || (len(c.leads) > 0 && c.isFormerName(q.class))
+}
+
+// isFormerName reports whether the class that stored messages name has been renamed or removed.
+func (c *Courier) isFormerName(class string) bool { return c.host.NewestSchema().Class(class) == nil }
+
+// isClaimed reports whether another process delivers the messages of a claim.
+func (c *Courier) isClaimed(claim string) bool {
+	return slices.ContainsFunc(c.peers, func(p *peer) bool { return p.claims[claim] })
+}
+
+// elect finds the claims that this process leads. For a moment another one may lead them, too.
+func (c *Courier) elect() {
+	c.peers = slices.DeleteFunc(c.peers, func(p *peer) bool { return p.awaited <= c.repo.Now() })
+
+	clear(c.leads)
+	for _, q := range c.ordered {
+		q.leads = false
+		for _, claim := range q.claims {
+			if !c.cfg.Guest && !slices.ContainsFunc(c.peers, func(p *peer) bool { return c.yields(p, q, claim) }) {
+				c.leads[claim] = true
+				q.leads = true
+			}
+		}
+	}
+}
+
+// yields reports whether this process leaves a claim to a peer. One of 0.6.0 decides that by the number of methods, and
+// both have to come to the same result.
+func (c *Courier) yields(p *peer, q *classQueue, claim string) bool {
+	age := cmp.Or(cmp.Compare(p.since, c.since), p.channel.Compare(c.host.Channel()))
+	switch {
+	case p.until <= c.repo.Now():
+		return false
+	case len(p.claims) == 0:
+		return p.kinds[q.class] > 0 && cmp.Or(cmp.Compare(q.kinds, p.kinds[q.class]), age) < 0
+	}
+	return p.claims[claim] && age < 0
+}
+
+// claim tells the other couriers what this one leads.
+func (c *Courier) claim() {
+	c.elect()
+	if len(c.leads) == 0 {
+		return
+	}
+
+	b := &wire.Dispatching{Since: c.since}
+	for _, q := range c.ordered {
+		if q.leads {
+			b.Classes = append(b.Classes, wire.DispatchedClass{Name: q.class, Methods: uint32(q.kinds)})
+		}
+		for _, claim := range q.claims {
+			if c.leads[claim] {
+				b.Classes = append(b.Classes, wire.DispatchedClass{Name: claim})
+			}
+		}
+	}
+	c.tell(b)
+}
+
+// Resign lets others take over at once.
+func (c *Courier) Resign() {
+	if c.since != 0 {
+		c.tell(&wire.Dispatching{Since: c.since})
+	}
+}
+
+// awaitPeers gives the other dispatchers time to come back after an outage.
+func (c *Courier) awaitPeers() {
+	for _, p := range c.peers {
+		p.awaited = c.repo.Now() + int64(claimLasts+succession)
+	}
+}
+
+// ReceiveClaim notes what another process leads. It answers one that is new, or that resigns.
+func (c *Courier) ReceiveClaim(from do.Channel, b *wire.Dispatching) {
+	if from == c.host.Channel() || !c.works() {
+		return
+	}
+
+	p, now := c.peerAt(from), c.repo.Now()
+	isNew, resigns := p.since != b.Since || p.until <= now, len(b.Classes) == 0
+	p.since, p.until = b.Since, now
+	if !resigns {
+		p.until += int64(claimLasts)
+		c.readClaims(p, b.Classes)
+	}
+	p.awaited = p.until + int64(succession)
+
+	if isNew || resigns {
+		c.claim()
+	} else {
+		c.elect()
+	}
+}
+
+// peerAt returns the peer with a channel, which it adds if necessary.
+func (c *Courier) peerAt(channel do.Channel) *peer {
+	if i := slices.IndexFunc(c.peers, func(p *peer) bool { return p.channel == channel }); i >= 0 {
+		return c.peers[i]
+	}
+
+	p := &peer{channel: channel, claims: make(map[string]bool), kinds: make(map[string]int)}
+	c.peers = append(c.peers, p)
+	return p
+}
+
+// readClaims replaces the claims of a peer.
+func (c *Courier) readClaims(p *peer, list []wire.DispatchedClass) {
+	clear(p.claims)
+	clear(p.kinds)
+	for _, entry := range list {
+		if isClaim(entry.Name) {
+			p.claims[entry.Name] = true
+			continue
+		}
+		p.kinds[entry.Name] = int(entry.Methods)
+		c.queue(entry.Name).hadPeer = true
+	}
+}
+
+// invite asks the leader of a claim to deliver to the row of an object that this process runs without the method.
+func (c *Courier) invite(target do.ID, claim string) {
+	c.notify(wire.DueTarget{DO: target, Class: claim, Found: true})
+}
+
+// acceptInvitation is the other end of invite.
+func (c *Courier) acceptInvitation(target do.ID, claim string) {
+	i := slices.IndexFunc(c.ordered, func(q *classQueue) bool { return q.leads && slices.Contains(q.claims, claim) })
+	if i >= 0 && c.leads[claim] {
+		c.enqueue(c.ordered[i], target, errand{lane: fresh, invited: claim})
+	}
+}
