@@ -20,7 +20,8 @@
 //
 //   - Objects: [Object] has the methods that all objects share, and [Traits] lists the words of its tag. [New] returns
 //     an object with its defaults, and with empty maps instead of nil ones. [As] finds one of an object's classes.
-//   - Fields other than plain values: [Event], [Call], [Message], [Input] with [Origin], [Molecular] and [Gone].
+//   - Fields other than plain values: [Event], [Call], [Message], [Alarm], [Input] with [Origin],
+//     [Molecular] and [Gone].
 //     [EntryChange] tells a handler which entry of a map has changed.
 //   - Registering: [NewRegistry], [Registry.Class], [Registry.Behave] and [Registry.UberDOG].
 //   - Ids and places: [ID], [ParseID], [WellKnown], [Location] and [Zone]. [Grid], [Edge] and [Detail] lay out a map.
@@ -70,6 +71,7 @@
 //   - Event ([Event]): a message that is delivered but not stored.
 //   - Call ([Call]): a request with exactly one answer: a result, an error, "gone" or "outcome unknown".
 //   - Durable message ([Message]): a stored request to a stored object, which takes effect exactly once.
+//   - Alarm ([Alarm]): a durable message without an argument, of which an object has at most one of each kind.
 //   - Input ([Input]): the owner's controls during one step of the game. The AI applies each input once, in order.
 //   - Molecular field ([Molecular]): a name for several fields that are set together.
 //   - Gone ([Gone]): the placeholder for a removed field, which keeps the numbers of later fields unchanged.
