@@ -7,6 +7,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/operator/api"
+	"github.com/otpd/otpd/internal/stored/argtext"
 	"github.com/otpd/otpd/internal/stored/messagerow"
 	"github.com/otpd/otpd/internal/stored/tending"
 	"github.com/otpd/otpd/wire"
@@ -27,7 +28,7 @@ func ShowMessage(m *messagerow.Row) api.Message {
 	if m.Secret() {
 		shown.Hidden = api.Secret
 	} else {
-		shown.Args = api.JSONOf(m.Args, false)
+		shown.Args = api.JSONOf(argtext.Show(m.Args), false)
 	}
 	if !m.Sender.IsZero() {
 		shown.Sender = m.Sender.String()

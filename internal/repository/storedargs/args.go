@@ -45,18 +45,25 @@ type Reader struct {
 
 	// Strict refuses to drop any value other than a zero.
 	Strict bool
+
+	exactCase bool // names that differ in case are different names
 }
 
 // Decode reads the result of Encode into what args points to. warning is not empty if a value was dropped that may
 // belong to a renamed member.
 func (r Reader) Decode(stored string, args any) (warning string, err error) {
+	return r.decodeAt(new(position), []byte(stored), args)
+}
+
+// decodeAt is Decode for the value at a position.
+func (r Reader) decodeAt(at *position, stored []byte, args any) (warning string, err error) {
 	apply := func(p *position, o object, members []member) (bool, error) {
 		dropped, err := p.applyNames(r, o, members)
 		warning = cmp.Or(warning, dropped)
 		return true, err
 	}
 
-	text, err := new(position).rewrite([]byte(stored), reflect.TypeOf(args), apply)
+	text, err := at.rewrite(stored, reflect.TypeOf(args), apply)
 	if err == nil {
 		err = json.Unmarshal(text, args)
 	}
@@ -183,17 +190,23 @@ func (p *position) recordNames(o object, members []member) (changed bool, err er
 	}
 	p.recorded = true
 
+	was := earlierNames(members)
+	if len(was) == 0 {
+		return false, nil
+	}
+	o[wasKey], err = json.Marshal(was)
+	return true, err
+}
+
+// earlierNames returns the record of some members.
+func earlierNames(members []member) map[string]string {
 	was := make(map[string]string)
 	for _, m := range members {
 		if m.was != "" {
 			was[m.key] = m.was
 		}
 	}
-	if len(was) == 0 {
-		return false, nil
-	}
-	o[wasKey], err = json.Marshal(was)
-	return true, err
+	return was
 }
 
 // applyNames gives stored values the names that their members have in this program.
@@ -218,13 +231,19 @@ func (p *position) applyNames(r Reader, o object, members []member) (warning str
 	return warning, nil
 }
 
-// member is a field of a struct, as encoding/json sees it.
+// member is a field of a struct.
 type member struct {
 	name     string // in Go
 	key      string // in JSON
 	was      string // its earlier name in Go, or ""
 	typ      reflect.Type
 	optional bool // a zero value is left out
+
+	// Only in the members of a message.
+	index     []int // for reflect.Value.FieldByIndex
+	quoted    bool  // its JSON is inside of a string
+	tagged    bool  // its key is from its json tag
+	ambiguous bool  // another member has the same claim to the key, so encoding/json ignores both
 }
 
 // membersOf returns the members of a struct, followed by those of its embedded structs that they do not hide.

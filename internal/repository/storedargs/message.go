@@ -1,11 +1,84 @@
 package storedargs
 
-// EncodeMessage returns the JSON of the argument of a message.
-func EncodeMessage(arg any) ([]byte, error) { return Encode(arg) }
+import (
+	"encoding/json"
+	"reflect"
 
-// DecodeMessage reads the result of EncodeMessage into what arg points to. A value that has no place in the argument is
-// an error, because it may be somebody's goods.
+	"github.com/otpd/otpd/internal/messagekind"
+	"github.com/otpd/otpd/internal/stored/argtext"
+)
+
+// EncodeMessage returns the stored form of the argument of a message, which must be valid as the value of a field. The
+// caller checks the length. Package argtext describes the forms.
+func EncodeMessage(arg any) ([]byte, error) {
+	sent := reflect.ValueOf(arg)
+	plain, arrived := tryPlain(arg)
+	if arrived.IsValid() && sameAsField(sent, arrived) && releasedDelivers(plain, sent) {
+		return plain, nil
+	}
+
+	var secondLine []byte
+	if arrived.IsValid() && hasExtras(arrived) {
+		secondLine = plain
+	}
+	typed, err := json.Marshal(new(position).typed(sent))
+	if err != nil {
+		return nil, err
+	}
+	text := argtext.Join(typed, secondLine)
+	if fits(text) || plain == nil || !fits(plain) {
+		return text, nil
+	}
+
+	// Released games may send whatever fits in the plain form, in which members with json:"-" take no room.
+	if short := argtext.Deflate(text); fits(short) {
+		return short, nil
+	}
+	if arrived.IsValid() && sameVisibly(sent, arrived) {
+		return plain, nil
+	}
+	return text, nil
+}
+
+func fits(text []byte) bool { return len(text) <= messagekind.MaxArgs }
+
+// tryPlain returns the plain form of an argument, and what arrives from it. Each is zero if its step fails.
+func tryPlain(arg any) (plain []byte, arrived reflect.Value) {
+	v := reflect.New(reflect.TypeOf(arg))
+	ok := succeeds(func() (err error) {
+		if plain, err = Encode(arg); err != nil {
+			return err
+		}
+		return DecodeMessage(string(plain), v.Interface())
+	})
+	if !ok {
+		return plain, reflect.Value{}
+	}
+	return plain, v.Elem()
+}
+
+// releasedDelivers reports whether otpd 0.6.0 gets a value from its plain form. It reads messages as it reads jobs.
+func releasedDelivers(plain []byte, sent reflect.Value) bool {
+	arrived, ok := messageRules.tryDecode(string(plain), sent.Type())
+	return ok && sameAsField(sent, arrived)
+}
+
+// DecodeMessage reads the result of EncodeMessage into the zero value that arg points to. A value that has no place in
+// the argument is an error, because it may be somebody's goods.
 func DecodeMessage(stored string, arg any) error {
-	_, err := Reader{Of: "message", Strict: true}.Decode(stored, arg)
-	return err
+	typed, plain, err := argtext.Split(stored)
+	if err != nil {
+		return err
+	}
+
+	v := reflect.ValueOf(arg).Elem()
+	if plain != nil {
+		if err := plainForm.decode(plain, v); err != nil {
+			return err
+		}
+	}
+	if typed != nil {
+		return typedForm.decode(typed, v)
+	}
+	return nil
 }

@@ -49,13 +49,17 @@ func (r Reader) pair(stored object, was map[string]string, members []member) (ma
 // take gives a member the stored value with a name, if both are free. It reports whether it did.
 func (p *pairing) take(m member, name string) bool {
 	key, ok := findKey(p.stored, name)
-	if !ok || p.taken[key] || p.hasValue(m) {
+	if !ok || !p.sameName(key, name) || p.taken[key] || p.hasValue(m) {
 		return false
 	}
 
 	p.sources[m.key] = key
 	p.taken[key] = true
 	return true
+}
+
+func (p *pairing) sameName(a, b string) bool {
+	return a == b || (!p.exactCase && strings.EqualFold(a, b))
 }
 
 func (p *pairing) hasValue(m member) bool {
@@ -77,12 +81,12 @@ func (p *pairing) find(wanted func(member) bool) (member, bool) {
 
 // memberFor returns the member that a stored key belongs to by its name alone.
 func (p *pairing) memberFor(key string) (member, bool) {
-	return p.find(func(m member) bool { return strings.EqualFold(m.key, key) })
+	return p.find(func(m member) bool { return p.sameName(m.key, key) })
 }
 
 // isEarlierName reports whether a member claims a stored key by a rename that the writer did not know.
 func (p *pairing) isEarlierName(key string) bool {
-	_, claimed := p.find(func(m member) bool { return strings.EqualFold(m.was, key) && !p.writerKnew(m) })
+	_, claimed := p.find(func(m member) bool { return p.sameName(m.was, key) && !p.writerKnew(m) })
 	return claimed
 }
 

@@ -1,0 +1,47 @@
+// Package argtext knows the text in which the argument of a message is stored, without the Go types of a game.
+//
+// That text has one of these forms:
+//
+//	{"Item":"ore","Count":20}      plain: as encoding/json writes it, if the value comes back from that
+//	fields:{"Gold":500,"ID":"#7"}  typed: JSON by the rules of package fields
+//	deflated:<base64>              the typed form, compressed, if only the plain one is within the limit
+//
+// otpd 0.6.0 has only the plain form. The prefixes make the others invalid as JSON, so it keeps such a message as
+// failed, whatever methods the argument has.
+//
+// Members with do:"-" are not in the typed form. If the plain form delivers any, it follows on a second line.
+package argtext
+
+import "strings"
+
+const typedPrefix = "fields:"
+
+// HiddenPrefix begins the key of a member with json:"-" in the typed form.
+const HiddenPrefix = "otpd_hidden:"
+
+// Join returns the text of a typed form. plain is nil, or its second line. Both must be compact JSON.
+func Join(typed, plain []byte) []byte {
+	text := append([]byte(typedPrefix), typed...)
+	if plain == nil {
+		return text
+	}
+	return append(append(text, '\n'), plain...)
+}
+
+// Split returns the JSON of the forms that a stored argument has. One of them may be nil.
+func Split(stored string) (typed, plain []byte, err error) {
+	stored, err = inflate(stored)
+	if err != nil {
+		return nil, nil, err
+	}
+	lines, ok := strings.CutPrefix(stored, typedPrefix)
+	if !ok {
+		return nil, []byte(stored), nil
+	}
+
+	first, second, ok := strings.Cut(lines, "\n")
+	if !ok {
+		return []byte(first), nil, nil
+	}
+	return []byte(first), []byte(second), nil
+}
