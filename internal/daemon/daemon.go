@@ -279,13 +279,8 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 	return d, nil
 }
 
-// startRoles starts the bus, the database role and the state servers.
+// startRoles starts the database role, the state servers and the bus.
 func (d *Daemon) startRoles(ctx context.Context, schema *do.Schema, from origin) error {
-	if !d.cfg.Cluster {
-		if err := d.startBus(ctx, messagedirector.BusConfig{}); err != nil {
-			return err
-		}
-	}
 	opening, err := d.awaitDatabase(ctx, schema)
 	if err != nil {
 		return err
@@ -317,7 +312,9 @@ func (d *Daemon) startRoles(ctx context.Context, schema *do.Schema, from origin)
 		return err
 	}
 	d.world.begin()
-	return nil
+
+	// The bus opens last, because what a game sends to a State that has not subscribed yet is lost.
+	return d.startBus(ctx, messagedirector.BusConfig{})
 }
 
 // Stop ends the daemon in order and waits for it.
