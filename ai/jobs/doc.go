@@ -20,7 +20,8 @@
 // To take a job, a worker writes its id and the end of its lease into the job's row, and extends the lease while the handler runs. If
 // the worker dies, the lease ends and another worker takes the job. If the handler fails, the job is repeated after a random pause whose
 // mean doubles each time. After the policy's number of attempts the job has failed, and waits for a person ([List], [Retry]). The death
-// of a worker counts as an attempt. A conflict does not, if the run has saved, sent and offloaded nothing.
+// of a worker counts as an attempt. A conflict does not, if the run has saved, sent and offloaded nothing, up to 70
+// times in a row.
 //
 // So a handler may run twice, possibly at the same time, and has to be idempotent. Give a service the job's key, by
 // which it can recognize a repeat. If the handler changes stored fields, store the result and the fact that it is there

@@ -149,7 +149,7 @@ func (w *Worker) perform(t *run) {
 		effects.Attach(ctx)
 		return t.h.run(ctx, task, args)
 	}, func(err error) {
-		t.spared = isConflict(err) && !effects.HasActed()
+		t.spared = isConflict(err) && !effects.HasActed() && t.conflicts() < maxSpared
 		if cause := context.Cause(parent); err != nil && cause != nil {
 			err = fmt.Errorf("%w: %w", cause, err)
 		}
@@ -183,14 +183,20 @@ func (w *Worker) end(ctx context.Context, t *run, failure error) {
 		t.job.Error = ""
 	case t.spared:
 		state, due = Retried.in(t.h.name), now.Add(w.noteConflict(t, failure))
-	default:
-		t.job.Error = cut(failure.Error(), maxError)
+	case int(t.job.Tries) >= t.h.policy.Attempts || errors.Is(failure, ErrPermanent):
+		t.job.Error = cut(failure.Error(), maxError) // with no count, so Retry and the next run of a series start anew
 		state = Failed.in(t.h.name)
-		if int(t.job.Tries) < t.h.policy.Attempts && !errors.Is(failure, ErrPermanent) {
-			pause := t.h.policy.pause(int(t.job.Tries), random().Float64())
-			state, due = Retried.in(t.h.name), now.Add(pause)
-			w.cfg.Log.Warn("jobs: attempt failed", "job", t.job.Key, "do", t.id, "attempt", t.job.Tries, "again_in", pause, "err", failure)
+	default:
+		if isConflict(failure) && t.conflicts() >= maxSpared {
+			t.countConflict(failure) // or the next attempt would be spared again
+		} else {
+			t.job.Error = cut(failure.Error(), maxError)
 		}
+
+		pause := t.h.policy.pause(int(t.job.Tries), random().Float64())
+		state, due = Retried.in(t.h.name), now.Add(pause)
+		w.cfg.Log.Warn("jobs: attempt failed",
+			"job", t.job.Key, "do", t.id, "attempt", t.job.Tries, "again_in", pause, "err", failure)
 	}
 	for {
 		err := w.settle(ctx, t, state, due)

@@ -99,6 +99,7 @@ func NewWorker(r *ai.Repository, cfg Config) (*Worker, error) {
 // amount, it must record that in the same transaction, and look for the record first. Dev mode warns if it finds none.
 //
 // If f returns ai.CodeConflict before it has saved, sent or offloaded anything, the run does not count as an attempt.
+// After 70 such runs in a row, further ones do.
 //
 // A member of A with was= in its do tag gets the value that a waiting job has under that name, and so does the earlier
 // member after a rollback. The log warns of what looks like a rename without that tag. See

@@ -60,6 +60,9 @@ var found = map[string]Game{
 		Tick{Do: Instant{Give{From: Me, To: Me}}},
 		Logout{},
 	}},
+	"a job always returns a conflict": {Steps: []Step{
+		Call{Do: Script{Job{Do: Script{Give{From: First, To: First}, Fail{Code: wire.CodeConflict}}}}},
+	}},
 	"the method of a message cancels that message": {Steps: []Step{
 		Call{Do: Script{Send{From: Me, To: Me, Visit: true, Do: Instant{Recall{To: Me}}}}},
 	}},

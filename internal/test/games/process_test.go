@@ -2,7 +2,6 @@ package games
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -61,9 +60,6 @@ func (p *process) restore(ctx context.Context, r *ai.Repository) error {
 	return nil
 }
 
-// maxJobConflicts is after how many runs a job gives up at a conflict.
-const maxJobConflicts = 10
-
 // work starts the worker for the verb Job. A job may run twice, so each attempt is an order of its own.
 func (p *process) work() {
 	var err error
@@ -75,11 +71,6 @@ func (p *process) work() {
 		job := p.t.orders[n]
 		job.runs++
 		_, err := p.perform(ctx, p.t.order("an attempt of "+job.String(), job.script), scope{cell: job.cell})
-
-		// A conflict is no attempt, so a script that always returns one would keep its zone awake for ever.
-		if job.runs >= maxJobConflicts && errors.Is(err, ai.CodeConflict) {
-			return errors.New("the job gives up")
-		}
 
 		return err
 	}))
