@@ -204,7 +204,7 @@ func newJob(r *ai.Repository, name, key string, args any, at time.Time) (ai.Row[
 		return ai.Row[Job]{}, err
 	}
 
-	text, err := encode(args)
+	text, err := encodeFor(r, name, args)
 	if err != nil {
 		return ai.Row[Job]{}, fmt.Errorf("jobs: add %s: %w", name, err)
 	}

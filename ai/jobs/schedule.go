@@ -23,7 +23,7 @@ import (
 // Like Add, it is a save point, returns when the database has the change, and can be repeated after an unknown outcome. The exception is
 // a job that schedules itself with the context of its handler: that does not wait, and takes effect only if the attempt succeeds.
 func Schedule[A any](ctx context.Context, r *ai.Repository, name, key string, args A, at time.Time) (was State, err error) {
-	text, err := encode(args)
+	text, err := encodeFor(r, name, args)
 	return change(ctx, r, "schedule", name, key, func(*plan) (*plan, error) { return &plan{args: text, at: at}, err })
 }
 
@@ -57,7 +57,7 @@ func Cancel(ctx context.Context, r *ai.Repository, name, key string) (was State,
 // After a run the job is due at the next of its times that has not passed, so an outage is followed by one run. A run that fails for good
 // does not end the series.
 func Repeat[A any](ctx context.Context, r *ai.Repository, name, key string, args A, first time.Time, every time.Duration) (was State, err error) {
-	text, err := encode(args)
+	text, err := encodeFor(r, name, args)
 	if every <= 0 || every%time.Millisecond != 0 {
 		err = fmt.Errorf("%w: the period %s is not a positive number of milliseconds", ErrConfig, every)
 	}
