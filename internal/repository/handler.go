@@ -581,7 +581,9 @@ var errHandedOver = &wire.Error{Code: wire.CodeConflict, Text: "an object of the
 // lostToAnotherAI reports whether the handler has failed because another AI runs one of its objects now. If it has done something, it
 // must not answer with a code for which the State would have the new AI do that again.
 func (a *Handler) lostToAnotherAI(err error) bool {
-	if !errors.Is(err, ErrNoObject) && !(a.sent && (went(err) || errors.Is(err, wire.CodeNoAI))) || errors.Is(err, wire.CodeUnknown) {
+	missing := errors.Is(err, ErrNoObject) || errors.Is(err, do.ErrDetached)
+	refused := a.sent && (went(err) || errors.Is(err, wire.CodeNoAI))
+	if (!missing && !refused) || errors.Is(err, wire.CodeUnknown) {
 		return false
 	}
 	for o := range a.involved() {
