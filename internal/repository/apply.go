@@ -316,6 +316,7 @@ func (o *Object) Generate() {
 // runGenerate runs OnGenerate, and wakes handlers that wait for the object.
 func (o *Object) runGenerate() {
 	o.Generated = true
+	o.AdviseOfClientMoves()
 	o.runLifeHandler(Generate)
 	if list := o.s.Arrivals[o.ID]; list != nil {
 		o.s.Scheduler.Enqueue(Runnable{Step: func() { list.Wake(o.s) }}) // after the fields that follow OnGenerate
