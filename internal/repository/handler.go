@@ -450,7 +450,7 @@ func (a *Handler) gatherAll() error {
 // gather appends what changed on o since its last save.
 func (a *Handler) gather(o *Object) error {
 	if o.Gone {
-		if a.s.followsStarters() && o.ChangedAfterEnd(o.InDatabase) {
+		if a.notesPayment() && o.ChangedAfterEnd(o.InDatabase) {
 			a.notePaid()
 		}
 		return a.gatherLast(o)

@@ -250,7 +250,7 @@ type causeKey struct{}
 // called on any goroutine, and returns ctx on all but that of the running handler.
 func (s *State) Caused(ctx context.Context) context.Context {
 	handler := s.Scheduler.running.Load()
-	if handler == 0 || !s.followsStarters() || goroutineID() != handler {
+	if handler == 0 || !s.followsDo() || goroutineID() != handler {
 		return ctx
 	}
 

@@ -41,7 +41,7 @@ type run struct {
 	saved     map[savedField]bool // the fields of those changes that were applied; only in dev mode
 
 	// What its timers and its functions for Do are told.
-	paid    bool     // it has sent a change of something that is stored; only if State.followsStarters
+	paid    bool     // it has sent a change of something that is stored; only if notesPayment
 	started *starter // nil: it has started none
 
 	// Why it is to be repeated. Both errors contain a retryError.

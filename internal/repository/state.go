@@ -88,6 +88,7 @@ type State struct {
 
 	// Zones that sleep.
 	hasPaged    atomic.Bool // it has run a paged parent; any goroutine may read it
+	doSample    doSample
 	parked      parkedHandlers
 	spills      spills
 	halfSeen    halfSeen
@@ -224,6 +225,7 @@ func (s *State) Do(parent context.Context, fn func(ctx context.Context) error, d
 	}
 
 	s.Writes.loans.reportAll() // a step may have started it, and must not be made again after a crash
+	s.doSample.renew(s.now)
 	a := &Handler{What: taskName, Task: fn, After: done, cause: s.inheritedCause(parent)}
 	a.parent = parent
 	a.AtStart = s.Config.Dev && parent.Value(atStartKey{}) != nil

@@ -108,7 +108,7 @@ type timerOfGame struct {
 
 	origin *timerOrigin // nil: the handler that has started it will not run again
 
-	starter *starter // of the run that has started it; only in an AI's dev mode
+	starter *starter // of the run that has started it; only in an AI
 }
 
 // After runs fn as a handler once, d from now.
@@ -141,7 +141,7 @@ func (s *State) gameTimer(after, every int64, run func() *Handler) *Timer {
 		s.Spawn(a)
 	}
 	s.noteTimer(t)
-	if a := s.running(); a != nil && s.Config.Dev && s.port.Bundles() {
+	if a := s.running(); a != nil && s.port.Bundles() {
 		g.starter = a.asStarter()
 	}
 	return t

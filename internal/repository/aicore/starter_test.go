@@ -69,3 +69,79 @@ func TestAdviceOnWhatAnUndoneHandlerHasStarted(t *testing.T) {
 		})
 	}
 }
+
+func TestAdviceOnUndoneStartersIsGivenOnceInAnyMode(t *testing.T) {
+	for name, c := range map[string]struct {
+		timer, fails bool // otherwise a Do, and a conflict
+		want         repository.Advice
+	}{
+		"Do of a failed handler":    {fails: true, want: repository.Advice{Text: "but the repo.Do"}},
+		"timer of a failed handler": {timer: true, fails: true, want: repository.Advice{Text: "but a timer"}},
+		"Do before the conflict":    {want: repository.Advice{Text: "after the repo.Do", Since: "0.7.0"}},
+		"timer not started again":   {timer: true, want: repository.Advice{Text: "not start again", Since: "0.7.0"}},
+	} {
+		for mode, dev := range map[string]bool{"dev mode": true, "production": false} {
+			t.Run(name+"/"+mode, func(t *testing.T) {
+				var advice []repository.Advice
+				x := newAITest(t, func(c *repository.Config) {
+					c.Dev = dev
+					c.Advise = func(a repository.Advice) { advice = append(advice, a) }
+				})
+				buyer, sword := x.made("Buyer", Place{}), x.made("Sword", Place{})
+
+				deliver := func(context.Context) error {
+					x.find(sword).Gold++
+					return nil
+				}
+				buy := func(ctx context.Context) error {
+					switch {
+					case repository.Again(ctx):
+					case c.timer:
+						x.a.After(time.Second, deliver)
+					default:
+						x.a.Do(x.a.Caused(context.Background()), deliver, nil)
+					}
+					x.find(buyer).Gold++
+					if c.fails {
+						return errTooPoor
+					}
+					return nil
+				}
+
+				for range 2 {
+					x.do(buy)
+					for round := range 3 {
+						for i, m := range x.sent() {
+							if round == 0 && i == 0 && !c.fails {
+								x.refuseWith(wire.CodeConflict, m.Body)
+							} else {
+								x.accept(m.Body)
+							}
+						}
+						x.tick(int64(time.Second))
+					}
+				}
+
+				require.Len(t, advice, 1)
+				require.Contains(t, advice[0].Text, c.want.Text)
+				require.Equal(t, c.want.Since, advice[0].Since)
+			})
+		}
+	}
+}
+
+// BenchmarkDoFromHandler runs a handler that starts another, 10,000 times in each second of the game.
+func BenchmarkDoFromHandler(b *testing.B) {
+	x, _ := crowded(b, 1)
+	start := func(context.Context) error {
+		x.a.Do(x.a.Caused(context.Background()), func(context.Context) error { return nil }, nil)
+		return nil
+	}
+
+	for i := 0; b.Loop(); i++ {
+		x.a.Do(context.Background(), start, nil)
+		if i%1000 == 0 {
+			x.tick(int64(100 * time.Millisecond))
+		}
+	}
+}
