@@ -1,6 +1,7 @@
 package storedargs
 
 import (
+	"bytes"
 	"encoding/json"
 	"reflect"
 
@@ -24,6 +25,9 @@ func EncodeMessage(arg any) ([]byte, error) {
 	typed, err := json.Marshal(new(position).typed(sent))
 	if err != nil {
 		return nil, err
+	}
+	if isRedacted(sent) {
+		typed = append([]byte(argtext.HiddenPrefix), typed...)
 	}
 	text := argtext.Join(typed, secondLine)
 	if fits(text) || plain == nil || !fits(plain) {
@@ -78,7 +82,7 @@ func DecodeMessage(stored string, arg any) error {
 		}
 	}
 	if typed != nil {
-		return typedForm.decode(typed, v)
+		return typedForm.decode(bytes.TrimPrefix(typed, []byte(argtext.HiddenPrefix)), v)
 	}
 	return nil
 }

@@ -280,3 +280,43 @@ func TestDamagedArgumentIsAnError(t *testing.T) {
 		}
 	}
 }
+
+type (
+	password string
+	card     struct {
+		do.ID
+		Number string
+	}
+)
+
+func (password) MarshalText() ([]byte, error) { return []byte("***"), nil }
+func (card) MarshalJSON() ([]byte, error)     { return []byte(`"a card"`), nil }
+
+func TestOperatorsDoNotSeeWhatMethodsKeepOutOfJSON(t *testing.T) {
+	type payment struct {
+		do.ID
+		Gold  int64
+		Word  password
+		Words map[string][]password
+		Cards []card
+	}
+	paid := payment{buyer, 77, "hunter2", map[string][]password{"old": {"hunter2"}}, []card{{buyer, "hunter2"}}}
+
+	for _, arg := range []any{paid, paid.Word, paid.Words, paid.Cards[0]} {
+		requireArrives(t, send(t, arg), arg)
+		require.NotContains(t, argtext.Show(send(t, arg)), "hunter2")
+	}
+	require.Contains(t, argtext.Show(send(t, paid)), `"Gold":77`)
+}
+
+func BenchmarkEncodeMessage(b *testing.B) {
+	for name, encode := range map[string]func(any) ([]byte, error){"job": Encode, "message": EncodeMessage} {
+		b.Run(name, func(b *testing.B) {
+			for b.Loop() {
+				if _, err := encode(Stack{"ore", 20}); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
+}

@@ -65,7 +65,7 @@ func (p *position) typedStruct(v reflect.Value) map[string]any {
 
 	for _, m := range members {
 		key := m.key
-		if isHidden(v.Type().FieldByIndex(m.index)) {
+		if isHidden(v.Type().FieldByIndex(m.index)) || isRedacted(v.FieldByIndex(m.index)) {
 			key = argtext.HiddenPrefix + key
 		}
 		o[key] = p.member(m.key).typed(v.FieldByIndex(m.index))

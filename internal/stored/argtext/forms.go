@@ -16,7 +16,8 @@ import "strings"
 
 const typedPrefix = "fields:"
 
-// HiddenPrefix begins the key of a member with json:"-" in the typed form.
+// HiddenPrefix marks what a tag or a method keeps out of the plain form. It begins the key of such a member in the
+// typed form, or all of that.
 const HiddenPrefix = "otpd_hidden:"
 
 // Join returns the text of a typed form. plain is nil, or its second line. Both must be compact JSON.

@@ -6,12 +6,15 @@ import (
 	"strings"
 )
 
-// Show returns the JSON of a stored argument for operators and exports. It leaves out members with json:"-",
-// because games keep secrets out of JSON by that tag.
+// Show returns the JSON of a stored argument for operators and exports. It leaves out what has HiddenPrefix,
+// because that may be a secret.
 func Show(stored string) string {
 	typed, _, err := Split(stored)
 	if err == nil && typed == nil {
 		return stored
+	}
+	if bytes.HasPrefix(typed, []byte(HiddenPrefix)) {
+		return `"(hidden)"`
 	}
 
 	var value any
