@@ -4,6 +4,8 @@ import (
 	"flag"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/otpd/otpd/internal/rig/shrink"
 )
 
 var (
@@ -43,7 +45,7 @@ func playGames(t *testing.T, generate func(seed uint64) Game) {
 
 		failed++
 		if failed <= *shrinks {
-			small := shrink(g, func(g Game) bool { return play(t, g).fault == r.fault })
+			small := shrink.Minimal(g, func(g Game) bool { return play(t, g).fault == r.fault })
 			t.Logf("seed %d shrinks to\n\n%s\n\n%s", seed, goText(small), play(t, small).story())
 		}
 	}

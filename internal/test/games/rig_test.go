@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/internal/rig/shrink"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -88,7 +89,7 @@ func TestAFailureShrinksToWhatCausesIt(t *testing.T) {
 		seed++
 	}
 
-	small := shrink(generate(seed), fails)
+	small := shrink.Minimal(generate(seed), fails)
 	require.True(t, fails(small))
 	require.Len(t, small.Steps, 2)
 	require.LessOrEqual(t, count(small), 2+maxDepth)

@@ -1,16 +1,14 @@
-package games
+// Package shrink reduces the generated input of a failed test to the parts that cause the failure.
+package shrink
 
 import (
-	"fmt"
 	"iter"
 	"reflect"
-	"strings"
-
-	"github.com/otpd/otpd/wire"
 )
 
-// shrink returns a game that fails, and that does not if any one part of it is left out or set to zero.
-func shrink(g Game, fails func(Game) bool) Game {
+// Minimal simplifies a value that fails, until it does not if any one part of it is left out or set to zero. All
+// members of its structs must be exported. What a pointer refers to is kept or dropped as a whole.
+func Minimal[T any](value T, fails func(T) bool) T {
 	// After a success the search goes on at the same candidate, since those before it have just been tried.
 	for progress := true; progress; {
 		progress = false
@@ -19,14 +17,14 @@ func shrink(g Game, fails func(Game) bool) Game {
 			found = false
 			n := 0
 
-			for v := range simpler(reflect.ValueOf(g)) {
+			for v := range simpler(reflect.ValueOf(value)) {
 				n++
 				if n <= skip {
 					continue
 				}
 
-				if candidate := v.Interface().(Game); fails(candidate) {
-					g = candidate
+				if candidate := v.Interface().(T); fails(candidate) {
+					value = candidate
 					skip = n - 1
 					found = true
 					progress = true
@@ -37,7 +35,7 @@ func shrink(g Game, fails func(Game) bool) Game {
 		}
 	}
 
-	return g
+	return value
 }
 
 // simpler returns copies of a value that lack something, the boldest first.
@@ -79,7 +77,7 @@ func simplerParts(v reflect.Value, yield func(reflect.Value) bool) bool {
 		part, parts = reflect.Value.Field, reflect.Value.NumField
 	}
 
-	for i := parts(v) - 1; i >= 0; i-- { // the steps are the last member of a game
+	for i := parts(v) - 1; i >= 0; i-- { // later parts tend to depend on earlier ones
 		for simple := range simpler(part(v, i)) {
 			whole := reflect.New(v.Type()).Elem()
 			if v.Kind() == reflect.Slice {
@@ -97,61 +95,4 @@ func simplerParts(v reflect.Value, yield func(reflect.Value) bool) bool {
 	}
 
 	return true
-}
-
-// goText returns a game as a Go expression, with a line for each step.
-func goText(g Game) string {
-	var b strings.Builder
-
-	steps := g.Steps
-	g.Steps = nil
-
-	b.WriteString(strings.TrimSuffix(oneLine(g), "}"))
-	if !reflect.ValueOf(g).IsZero() {
-		b.WriteString(", ")
-	}
-
-	b.WriteString("Steps: []Step{\n")
-	for _, s := range steps {
-		fmt.Fprintf(&b, "\t%s,\n", oneLine(s))
-	}
-
-	return b.String() + "}}"
-}
-
-// oneLine returns a part of a game as a Go expression. Members that are zero are left out, unless they have a name.
-func oneLine(x any) string {
-	v := reflect.ValueOf(x)
-	name := strings.ReplaceAll(v.Type().String(), "games.", "")
-
-	var parts []string
-
-	switch v.Kind() {
-	case reflect.Struct:
-		for i := range v.NumField() {
-			member := v.Field(i).Interface()
-			if _, named := member.(fmt.GoStringer); named || !v.Field(i).IsZero() {
-				parts = append(parts, v.Type().Field(i).Name+": "+oneLine(member))
-			}
-		}
-	case reflect.Slice, reflect.Array:
-		for i := range v.Len() {
-			parts = append(parts, oneLine(v.Index(i).Interface()))
-		}
-	default:
-		return scalarText(x)
-	}
-
-	return name + "{" + strings.Join(parts, ", ") + "}"
-}
-
-func scalarText(x any) string {
-	switch x := x.(type) {
-	case fmt.GoStringer:
-		return x.GoString()
-	case wire.Code:
-		return "wire.Code" + x.Name()
-	}
-
-	return fmt.Sprint(x)
 }
