@@ -35,6 +35,10 @@
 // Warnings about code that may be intended are only logged: a literal that misses a default, or a list that leaves out subclasses.
 // A failed test logs what all AIs and clients heard.
 //
+// # Random players and faults
+//
+// Package [github.com/otpd/otpd/otpdtest/chaos] plays a whole game in such worlds, and checks that its goods add up.
+//
 // # The next release
 //
 // [World.Upgrade] takes a world that the old release has filled to a new one, with the code that converts data in production.

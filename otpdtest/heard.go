@@ -14,6 +14,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/otpdtest/internal/control"
 )
 
 // line is something that an AI or a client heard.
@@ -152,6 +153,7 @@ const maxHistory = 300
 type logs struct {
 	t              testing.TB
 	failOnAdviceOf release
+	judge          func(control.Line) // if not nil, it gets the lines that would fail the test; set before anybody joins
 
 	mu       sync.Mutex
 	expected []*expectation // Guarded by mu.
@@ -234,7 +236,11 @@ func (h handler) Handle(ctx context.Context, r slog.Record) error {
 			fmt.Fprintf(&b, " %s", a)
 			return true
 		})
-		if advice, ok := repository.AdviceIn(ctx); !ok || h.logs.failOnAdviceOf.gives(advice) {
+		advice, isAdvice := repository.AdviceIn(ctx)
+		fails := !isAdvice || h.logs.failOnAdviceOf.gives(advice)
+		if fails && h.logs.judge != nil {
+			h.logs.judge(control.Line{Who: h.name, Text: b.String(), Record: r})
+		} else if fails {
 			h.logs.fail(h.name, b.String())
 		} else if !h.logs.came(b.String()) {
 			h.logs.t.Logf("otpdtest: %s: %s", h.name, b.String())

@@ -290,12 +290,18 @@ func (w *World) Disconnect(name string) {
 func (w *World) RestartDaemon() {
 	w.t.Helper()
 	defer w.take()()
+	w.restartDaemon(0, nil)
+}
+
+// restartDaemon replaces the daemon with one that starts after a downtime. saved is as for start.
+func (w *World) restartDaemon(downtime time.Duration, saved *wire.Replica) {
+	w.t.Helper()
 	w.settle()
 	for _, m := range slices.Clone(w.members) {
 		m.cut()
 		m.part = nil
 	}
-	if err := w.start(time.Unix(0, w.cluster.Now()), nil); err != nil {
+	if err := w.start(time.Unix(0, w.cluster.Now()).Add(downtime), saved); err != nil {
 		w.t.Fatalf("otpdtest: restart the daemon: %v", err)
 	}
 	w.settle()

@@ -356,7 +356,7 @@ func (c *Cluster) Close() {
 	}
 }
 
-// Last returns the objects of each State, as a daemon writes them into its world file. The cluster must not be used afterwards.
+// Last returns the objects of each State, as a daemon writes them into its world file.
 func (c *Cluster) Last() (replicas []*wire.Replica) {
 	for _, s := range c.shard {
 		replicas = append(replicas, s.Images().All())

@@ -1,0 +1,60 @@
+package chaos
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/rig/tier"
+)
+
+func TestMessageForNextWeekStrandsIfItsTargetIsGone(t *testing.T) {
+	test := realm{act: func(h *HeroAI, _ int64) error {
+		guild, err := ai.Insert(h.repo, &Guild{})
+		return errors.Join(err, sendIn(h.realm, 7*24*time.Hour, &ai.To[Guild](h.repo, guild).Deposit, 0))
+	}}.test("act", "disband")
+
+	require.Empty(t, failureOf(t, test, act))
+	require.Regexp(t, "Guild.Deposit.*gone", failureOf(t, test, act, step{Event: &event{action: "disband"}}))
+}
+
+func TestOverdueMessageIsStranded(t *testing.T) {
+	test := realm{act: func(h *HeroAI, _ int64) error {
+		return ai.To[Lottery](h.repo, do.WellKnown(99)).Draw.Send(none{}) // nobody creates that root
+	}}.test("act")
+	test.Check = func(testing.TB, *Snapshot) {}
+	require.Regexp(t, "stranded: Lottery.Draw.* is waiting", failureOf(t, test, act))
+
+	test.Allow = []string{"Lottery.Draw"}
+	require.Empty(t, failureOf(t, test, act))
+}
+
+func relayEvery(period time.Duration) Test[Hero] {
+	return realm{act: func(h *HeroAI, _ int64) error {
+		return h.Relay.Send(Baton{Due: h.repo.Now(), Period: int64(period)})
+	}}.test("act")
+}
+
+func TestChainCatchesUpBeforeTheCheck(t *testing.T) {
+	tier.Integration(t)
+
+	test := relayEvery(time.Second)
+	test.Check = func(t testing.TB, s *Snapshot) {
+		audit(t, s)
+		require.True(t, Waiting[Baton](s, "Hero.Relay")[0].Arg.Due.After(s.Now()))
+	}
+
+	r := play(t, configOf(t, test), 1, []step{act, cause(maintenance, 4*time.Hour)})
+	require.Nil(t, r.failure)
+	require.Greater(t, r.journal[2].at, 4*time.Hour+restTime+patience, "the test needs a longer downtime")
+}
+
+func TestChainWithoutPausesIsCheckedConsistently(t *testing.T) {
+	tier.Integration(t)
+
+	require.Empty(t, failureOf(t, relayEvery(0), act))
+}
