@@ -71,8 +71,8 @@ type HeroAI struct {
 	game *game
 }
 
-// OnDelete runs when the player has left.
-func (h *HeroAI) OnDelete() error {
+// OnBeforeLeave runs when the player logs out. Unlike OnDelete, it runs again if another hero leaves at the same time.
+func (h *HeroAI) OnBeforeLeave(do.Location) error {
 	h.leaveParty()
 	return h.loseDuel()
 }

@@ -377,3 +377,16 @@ func TestRecipesPage(t *testing.T) {
 		}
 	}
 }
+
+func TestTwoMembersLeaveAPartyAtOnce(t *testing.T) {
+	play(t, func(t *testing.T, w *world) {
+		anna, bert, cleo := w.join("anna"), w.join("bert"), w.join("cleo")
+		call(anna, &anna.me.Invite, bert.me.ID())
+		call(anna, &anna.me.Invite, cleo.me.ID())
+
+		w.Kill("bert")
+		w.Kill("cleo")
+		w.Advance(time.Second)
+		require.Empty(t, anna.me.Party)
+	})
+}
