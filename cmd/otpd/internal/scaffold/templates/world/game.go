@@ -121,8 +121,9 @@ func (g *game) restore(ctx context.Context, repo *ai.Repository) error {
 
 // scatter replaces the coins that were collected.
 func (g *game) scatter(context.Context) error {
+	dice := rand.New(rand.NewPCG(uint64(g.repo.Now().UnixNano()), 0)) // by the game's clock, so a test can be replayed
 	for n := len(ai.FindAll[Coin](g.repo)); n < coins && g.repo.Runs(worldID); n++ {
-		if err := g.dropCoin((2*rand.Float32()-1)*edge, (2*rand.Float32()-1)*edge); err != nil {
+		if err := g.dropCoin((2*dice.Float32()-1)*edge, (2*dice.Float32()-1)*edge); err != nil {
 			return err
 		}
 	}
