@@ -18,6 +18,7 @@ import (
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/link"
+	"github.com/otpd/otpd/otpdtest/chaos"
 	"github.com/otpd/otpd/server"
 	"github.com/otpd/otpd/tracing"
 	"github.com/otpd/otpd/uberdog"
@@ -52,6 +53,15 @@ type Member struct {
 	do.Object
 	Party  uint32 `do:"required,broadcast,partyid"`
 	Health int16  `do:"ram,party"`
+}
+
+// chaos.md
+
+var _ = func(s *chaos.Snapshot) (gold int64) {
+	for _, m := range chaos.Waiting[int64](s, "Hero.Pay") {
+		gold += m.Arg
+	}
+	return gold
 }
 
 // access.md
