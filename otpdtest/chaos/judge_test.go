@@ -37,13 +37,15 @@ func TestOnlyTransientErrorsAfterAFaultAreExcused(t *testing.T) {
 
 func TestAdviceAboutAStallIsExcused(t *testing.T) {
 	test := realm{act: func(h *HeroAI, _ int64) error {
-		h.Gold--
-		return h.Gain.Send(1)
+		h.Gold++
+		h.Kills++
+		_, err := ai.Insert(h.repo, &Opened{})
+		return err
 	}}.test("act")
 	test.Options = []otpdtest.Option{otpdtest.FailOnAdvice()}
 
-	wait := step{Pause: 6 * time.Second}
-	require.Empty(t, failureOf(t, test, cause(stallDatabase, 30*time.Second), act, act, wait, act, act))
+	twice := step{Event: act.Event, Twice: true}
+	require.Empty(t, failureOf(t, test, cause(stallDatabase, 30*time.Second), twice, twice))
 }
 
 func TestEventsBeyondTheirRateAreExcused(t *testing.T) {

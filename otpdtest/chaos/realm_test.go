@@ -62,6 +62,7 @@ type Hero struct {
 
 	Gain  do.Message[int64]
 	Relay do.Message[Baton]
+	Wake  do.Alarm
 }
 
 // Baton is the argument of a chain of messages, which takes a coin from the hero and returns it in turns.
@@ -76,6 +77,7 @@ type Guild struct {
 	Name    string `do:"required,db,unique,max=8"`
 	Gold    int64  `do:"required,db"`
 	Deposit do.Message[int64]
+	Pledge  do.Message[int64] // is refunded if the guild is gone
 }
 
 type Roll struct {
@@ -116,7 +118,10 @@ type (
 		Lottery
 		*realm
 	}
-	GuildAI struct{ Guild }
+	GuildAI struct {
+		Guild
+		*realm
+	}
 )
 
 func (r realm) game() server.Game {
@@ -140,7 +145,7 @@ func (r *realm) classes(c *do.Registry) error {
 		c.Behave(func() *HeroAI { return &HeroAI{realm: r} }),
 		c.Behave(func() *RollAI { return &RollAI{realm: r} }),
 		c.Behave(func() *LotteryAI { return &LotteryAI{realm: r} }),
-		c.Behave(func() *GuildAI { return &GuildAI{} }),
+		c.Behave(func() *GuildAI { return &GuildAI{realm: r} }),
 	)
 }
 
@@ -195,6 +200,8 @@ func (h *HeroAI) OnAct(n int64) (none, error) {
 
 func (h *HeroAI) OnGain(gold int64) { h.Gold += gold }
 
+func (h *HeroAI) OnWake() {}
+
 func (h *HeroAI) OnRelay(b Baton) error {
 	h.Gold += b.Gold
 	b.Gold = 1 - b.Gold
@@ -231,6 +238,15 @@ func (h *HeroAI) OnDonate(ctx context.Context, id do.ID) (none, error) {
 }
 
 func (g *GuildAI) OnDeposit(gold int64) { g.Gold += gold }
+
+func (g *GuildAI) OnPledge(gold int64) { g.Gold += gold }
+
+func (g *GuildAI) OnPledgeGone(gold int64, sender do.ID) error {
+	if g.faulty == "refund" {
+		return nil
+	}
+	return ai.To[Hero](g.repo, sender).Gain.Send(gold)
+}
 
 func (h *HeroAI) OnDisband(ctx context.Context, id do.ID) (none, error) {
 	row, err := ai.Load[Guild](ctx, h.repo, id)

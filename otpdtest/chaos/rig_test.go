@@ -38,7 +38,7 @@ func audit(t testing.TB, s *Snapshot) {
 	for _, g := range All[Guild](s) {
 		surplus += g.Gold
 	}
-	for _, m := range Waiting[int64](s, "Hero.Gain") {
+	for _, m := range append(Waiting[int64](s, "Hero.Gain"), Waiting[int64](s, "Guild.Pledge")...) {
 		surplus += m.Arg
 	}
 	for _, m := range Waiting[Baton](s, "Hero.Relay") {

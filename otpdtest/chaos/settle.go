@@ -49,7 +49,15 @@ func (w *world) finish() {
 	w.pass(shortRest)
 	last := w.check()
 
-	w.deliverOrphans(last)
+	// After a skip of weeks, a frequent message could take very long to catch up. That is not worth another check.
+	if delivered := w.deliverOrphans(last); delivered && w.await(restTime, w.hasCaughtUp) {
+		w.check()
+	}
+}
+
+func (w *world) hasCaughtUp() bool {
+	messages := w.messages()
+	return len(messages) == 0 || w.Now().Sub(messages[0].Due) <= shortRest
 }
 
 func (w *world) check() *Snapshot {
@@ -119,8 +127,8 @@ func (w *world) consistentSnapshot() *Snapshot {
 }
 
 // deliverOrphans finds out what becomes of the messages that wait for a target which is gone. It skips to the time of
-// each earlier message, too, since that one may cancel them.
-func (w *world) deliverOrphans(s *Snapshot) {
+// each earlier message, too, since that one may cancel them. It reports whether there were any.
+func (w *world) deliverOrphans(s *Snapshot) bool {
 	isOrphan := func(m messagerow.Row) bool {
 		_, exists := s.objects[m.Target]
 		return !exists
@@ -135,9 +143,11 @@ func (w *world) deliverOrphans(s *Snapshot) {
 		}
 		w.pass(next.Due.Sub(w.Now()))
 
-		isNext := func(m messagerow.Row) bool { return m.ID == next.ID }
+		// An alarm that repeats keeps its id.
+		isNext := func(m messagerow.Row) bool { return m.ID == next.ID && m.Due.Equal(next.Due) }
 		for slices.ContainsFunc(backlog.due(w.messages(), w.Now()), isNext) {
 			w.pass(pollEvery)
 		}
 	}
+	return slices.ContainsFunc(s.messages, isOrphan)
 }

@@ -22,6 +22,18 @@ func TestMessageForNextWeekStrandsIfItsTargetIsGone(t *testing.T) {
 	require.Regexp(t, "Guild.Deposit.*gone", failureOf(t, test, act, step{Event: &event{action: "disband"}}))
 }
 
+func TestGoneMethodOfAMessageForNextWeekIsChecked(t *testing.T) {
+	pledge := func(h *HeroAI, _ int64) error {
+		h.Gold--
+		guild, err := ai.Insert(h.repo, &Guild{})
+		return errors.Join(err, sendIn(h.realm, 7*24*time.Hour, &ai.To[Guild](h.repo, guild).Pledge, 1))
+	}
+	steps := []step{act, {Event: &event{action: "disband"}}}
+
+	require.Empty(t, failureOf(t, realm{act: pledge}.test("act", "disband"), steps...))
+	require.Contains(t, failureOf(t, realm{act: pledge, faulty: "refund"}.test("act", "disband"), steps...), "add up")
+}
+
 func TestOverdueMessageIsStranded(t *testing.T) {
 	test := realm{act: func(h *HeroAI, _ int64) error {
 		return ai.To[Lottery](h.repo, do.WellKnown(99)).Draw.Send(none{}) // nobody creates that root

@@ -83,6 +83,12 @@ func TestWaitingHasArgumentsInTheOrderOfTimes(t *testing.T) {
 	require.Equal(t, want, got)
 }
 
+func TestWaitingHasAlarms(t *testing.T) {
+	test := realm{act: func(h *HeroAI, _ int64) error { return h.Wake.Set(h.repo.Now().Add(time.Hour)) }}.test("act")
+	test.Check = func(t testing.TB, s *Snapshot) { require.Len(t, Waiting[none](s, "Hero.Wake"), 1) }
+	require.Empty(t, failureOf(t, test, act, act))
+}
+
 func TestMistakesInACheckAreExplained(t *testing.T) {
 	type Stranger struct{ do.Object }
 
