@@ -87,8 +87,12 @@ func (c *Courier) dueTime(at time.Time) (time.Time, error) {
 		return time.Time{}, fmt.Errorf("%w: its time is after the year %d", wire.CodeValue, messagerow.Latest.Year())
 	}
 
-	// Databases keep microseconds, and the message must not come early.
-	return at.Add(time.Microsecond - 1).Truncate(time.Microsecond), nil
+	// Databases keep microseconds. The message must not come early, nor, if it is due, behind the next one for now.
+	due := at.Add(time.Microsecond - 1).Truncate(time.Microsecond)
+	if now := c.now(); due.After(now) && !at.After(now) {
+		return now, nil
+	}
+	return due, nil
 }
 
 // handlerFor returns the running handler and the class of messages, if the handler may change such rows.

@@ -190,3 +190,13 @@ func TestParkedMessageNoticesThatItsTargetIsGone(t *testing.T) {
 	w.Advance(10 * time.Second)
 	require.Len(t, w.messages(), 40)
 }
+
+func TestMessageForThePresentTimeKeepsItsPlace(t *testing.T) {
+	w := newCastleWorld(t, false)
+	w.Advance(300 * time.Nanosecond) // a real clock is hardly ever at a whole microsecond
+	w.tell(func(_ context.Context, c *Castle) error {
+		return errors.Join(c.Order.Send("a"), c.orderAt(w.west.Now(), "b"), c.Order.Send("c"))
+	})
+	w.Advance(soon)
+	require.Equal(t, "a b c", w.history())
+}
