@@ -18,9 +18,10 @@ type RowMode uint8
 
 // The modes. Only alarms have another than the first.
 const (
-	RowStrict   RowMode = iota // the id of an insertion is free, and the row of a removal exists
-	RowAnyway                  // nothing: an insertion replaces the row
-	RowIfAbsent                // nothing: an insertion leaves an existing row as it is
+	RowStrict    RowMode = iota // the id of an insertion is free, and the row of a removal exists
+	RowAnyway                   // nothing: an insertion replaces the row
+	RowIfAbsent                 // nothing: an insertion leaves an existing row as it is
+	RowDelivered                // the version in Op.Row, if any. The removal counts as if it had come first
 )
 
 // rowIndex has the places of rows in the ops of a run. Ops may have been undone since, so each has to be checked.
@@ -82,8 +83,8 @@ func (p *Op) fold(next *Op) {
 	switch {
 	case p.sendsMessage(): // it is cancelled
 		p.Kind = opNone
-	case next.Row != 0: // the delivery of an alarm follows its method, but counts as if it had come first
-		p.Row = next.Row
+	case next.Mode == RowDelivered: // the method has found its alarm unset
+		p.Mode, p.Row = RowAnyway, next.Row
 	case next.Mode == RowIfAbsent && p.Kind == OpInsert:
 	default:
 		p.Kind, p.Mode, p.Fields = next.Kind, RowAnyway, next.Fields

@@ -90,17 +90,13 @@ func (c *Courier) setAlarmSoon(of do.ID, kind *messagekind.Kind, at time.Time) e
 
 // removeAlarm adds the removal of a delivered alarm to the handler. If its method has set it again, that stays.
 func (b *batch) removeAlarm(m *messagerow.Row, kind *messagekind.Kind) error {
-	delivers := clearsAlarm
-	delivers.Row = m.Version
-	if err := b.c.repo.WriteRow(m.ID, b.rowClass, delivers); err != nil {
-		return err
-	}
-
 	for _, name := range kind.Names() {
-		if id := messagerow.AlarmID(m.Target, name); !b.handler.HasRow(id) {
-			if err := b.c.repo.WriteRow(id, b.rowClass, clearsAlarm); err != nil {
-				return err
-			}
+		op := repository.Op{Kind: repository.OpRemove, Mode: repository.RowDelivered}
+		if name == m.Kind {
+			op.Row = m.Version
+		}
+		if err := b.c.repo.WriteRow(messagerow.AlarmID(m.Target, name), b.rowClass, op); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -56,6 +56,9 @@ func (v *visit) newBatch(at place, page []messagerow.Row, first route) *batch {
 		if r.method == nil || r.method.Reads || !alike {
 			break
 		}
+		if r.method.Alarm && r.method.Was != "" { // an earlier method may set it under its other name
+			break
+		}
 		b.methods = append(b.methods, r.method)
 	}
 	return b

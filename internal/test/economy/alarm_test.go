@@ -115,19 +115,19 @@ func TestAlarmRingsOnceAtItsLastTimeAndReplacesNoMessage(t *testing.T) {
 func TestEarlierMessageChangesAnAlarmThatIsDueToo(t *testing.T) {
 	everyCastle(t, func(t *testing.T, w *castleWorld) {
 		rings := 0
-		w.orders["bell"] = func(*CastleAI) error { rings++; return nil }
-		w.orders["keep"] = func(c *CastleAI) error { return c.Bell.SetIfUnset(w.in(time.Hour)) }
-		w.orders["clear"] = func(c *CastleAI) error { return c.Bell.Clear() }
-		w.orders["move"] = func(c *CastleAI) error { return c.Bell.Set(w.in(time.Hour)) }
+		w.orders["horn"] = func(*CastleAI) error { rings++; return nil }
+		w.orders["keep"] = func(c *CastleAI) error { return c.Horn.SetIfUnset(w.in(time.Hour)) }
+		w.orders["clear"] = func(c *CastleAI) error { return c.Horn.Clear() }
+		w.orders["move"] = func(c *CastleAI) error { return c.Horn.Set(w.in(time.Hour)) }
 
 		for i, order := range []string{"keep", "clear", "move"} {
 			w.tell(func(_ context.Context, c *Castle) error {
-				return errors.Join(c.orderAt(w.in(-time.Second), order), c.Bell.Set(time.Time{}))
+				return errors.Join(c.orderAt(w.in(-time.Second), order), c.Horn.Set(time.Time{}))
 			})
 			w.Advance(soon)
 			require.Len(t, w.messages(), i/2)
 		}
-		require.Equal(t, "keep bell clear move", w.history())
+		require.Equal(t, "keep horn clear move", w.history())
 		require.Equal(t, 1, rings)
 	})
 }
@@ -192,6 +192,48 @@ func TestRenamedAlarmRingsOnce(t *testing.T) {
 			require.Len(t, w.row().Log, i)
 			require.Empty(t, w.messages())
 		}
+	})
+}
+
+func TestRenamedAlarmIsUnsetWhenItsMethodBegins(t *testing.T) {
+	everyCastle(t, func(t *testing.T, w *castleWorld) {
+		next := w.in(time.Hour)
+		w.orders["keep"] = func(c *CastleAI) error { return c.Bell.SetIfUnset(w.in(time.Minute)) }
+		w.orders["bell"] = func(c *CastleAI) error { return c.Bell.SetIfUnset(next) }
+
+		for _, keeps := range []time.Time{{}, w.in(-time.Hour)} { // before the alarm is due, and together with it
+			w.tell(func(_ context.Context, c *Castle) error { return c.Bell.Clear() })
+			w.store(messagerow.Row{
+				ID: messagerow.AlarmID(w.castle, "Gong"), Target: w.castle, TargetClass: "Castle", Kind: "Gong",
+				Args: "{}", Due: cmp.Or(keeps, w.Now()).Add(time.Second),
+			})
+			w.tell(func(_ context.Context, c *Castle) error { return c.orderAt(keeps, "keep") })
+			w.Advance(5 * time.Second)
+			require.Equal(t, []time.Duration{0}, w.dueTimes(next))
+		}
+		require.Equal(t, "keep bell keep bell", w.history())
+	})
+}
+
+func TestAlarmThatIsClearedWhileItRingsRingsFirstOrNever(t *testing.T) {
+	everyCastle(t, func(t *testing.T, w *castleWorld) {
+		w.SetDatabaseLink(otpdtest.Link{RoundTrip: 8 * time.Millisecond})
+		w.orders["bell"] = func(c *CastleAI) error { return c.Bell.Set(w.in(time.Minute)) }
+
+		const rounds = 30
+		for i := range time.Duration(rounds) {
+			due := w.in(3 * time.Second)
+			w.tell(func(_ context.Context, c *Castle) error { return c.Bell.Set(due) })
+			w.Advance(due.Sub(w.Now()) + (i-5)*2*time.Millisecond)
+			w.tell(func(_ context.Context, c *Castle) error { return c.Bell.Clear() })
+
+			rung := w.history()
+			w.Advance(time.Second)
+			require.Equal(t, rung, w.history())
+			require.Empty(t, w.messages())
+		}
+		require.NotEmpty(t, w.row().Log)
+		require.Less(t, len(w.row().Log), rounds)
 	})
 }
 

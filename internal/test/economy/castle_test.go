@@ -28,6 +28,7 @@ type Castle struct {
 
 	Order do.Message[string]
 	Bell  do.Alarm `do:"was=Gong"`
+	Horn  do.Alarm // unlike a renamed one, it shares the transaction of earlier messages
 }
 
 type CastleAI struct {
@@ -36,7 +37,7 @@ type CastleAI struct {
 	orders orders
 }
 
-// orders says what the messages do besides being logged. The alarm is "bell", and a missing target is "gone".
+// orders says what the messages do besides being logged. An alarm goes by its name, a missing target by "gone".
 type orders map[string]func(c *CastleAI) error
 
 func (o orders) register(g *Game, r *do.Registry) error {
@@ -56,6 +57,8 @@ func (c *CastleAI) OnOrder(order string) error {
 }
 
 func (c *CastleAI) OnBell() error                   { return c.OnOrder("bell") }
+func (c *CastleAI) OnHorn() error                   { return c.OnOrder("horn") }
+func (c *CastleAI) OnHornGone(do.ID)                {}
 func (c *CastleAI) OnOrderGone(string, do.ID) error { return c.obey("gone") }
 
 func (c *Castle) orderAt(at time.Time, order string) error {
