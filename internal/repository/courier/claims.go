@@ -119,6 +119,11 @@ func (c *Courier) yields(p *peer, q *classQueue, claim string) bool {
 
 // claim tells the other couriers what this one leads.
 func (c *Courier) claim() {
+	if !c.greeted { // all dispatchers answer an empty list, so a new process need not wait for their next claims
+		c.greeted = c.repo.Shards.Since(courierProtocol)
+		c.tell(&wire.Dispatching{Since: c.since})
+	}
+
 	c.elect()
 	if len(c.leads) == 0 {
 		return

@@ -23,6 +23,7 @@ type Courier struct {
 	gone    map[string]goneMethod // by kind, as in "Hero.Pay"
 	leads   map[string]bool       // the claims that no other process takes from it
 	peers   []*peer
+	greeted bool // it has asked the peers for their claims
 	queues  map[string]*classQueue
 	ordered []*classQueue // by name
 	visits  map[do.ID]*visit

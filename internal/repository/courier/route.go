@@ -25,6 +25,9 @@ type route struct {
 	cause error
 }
 
+// isUnknown reports whether the target exists, and this program has no method for the message.
+func (r route) isUnknown() bool { return r.method == nil && r.state == messagerow.Unknown }
+
 // routeOf finds the method of a message whose target has been located.
 func (c *Courier) routeOf(at place, m *messagerow.Row) route {
 	r := route{state: messagerow.Unknown}
@@ -104,10 +107,12 @@ func (v *visit) passOn(ctx context.Context, at place, m *messagerow.Row, r route
 // invite is that of the courier, if the target has a row.
 func (v *visit) invite(ctx context.Context, claim string) (invited bool, err error) {
 	_, err = v.activeRow(ctx)
-	if hasNoRow(err) {
+	switch {
+	case !v.c.repo.Objects[v.target].TakesMessages(): // it has left meanwhile, which says nothing about its row
+		return false, errStartAnew
+	case hasNoRow(err):
 		return false, nil
-	}
-	if err != nil {
+	case err != nil:
 		return false, err
 	}
 

@@ -41,14 +41,20 @@ func (c *PostAI) OnLetter(s string)         { c.Log = append(c.Log, s) }
 func (c *CourtAI) OnPay(s string)           { c.Log = append(c.Log, s) }
 func (c *NotaryAI) OnPayGone(string, do.ID) {}
 
-// program starts a process with one behaviour.
+// program starts a process with one behaviour, and lets a second pass.
 func program[T any](w *world, name string) *ai.Repository {
+	w.t.Helper()
+	repo := connect[T](w, name)
+	w.Advance(time.Second)
+	return repo
+}
+
+func connect[T any](w *world, name string) *ai.Repository {
 	w.t.Helper()
 	classes := do.NewRegistry()
 	require.NoError(w.t, classes.Behave(func() *T { return new(T) }))
 	repo, err := ai.Connect(w.Context(name), ai.Config{Registry: classes, Name: name, Role: name})
 	require.NoError(w.t, err)
-	w.Advance(time.Second)
 	return repo
 }
 
@@ -190,4 +196,23 @@ func TestMessageIsDeliveredWhateverItsClassWasCalled(t *testing.T) {
 		w.Advance(20 * time.Second)
 		require.EqualValues(t, 1, w.metric("unknown"))
 	})
+}
+
+// StreetAI runs customers, and has no method at all.
+type StreetAI struct{ Customer }
+
+func TestNewProcessWithoutMethodsKnowsWhoHasThem(t *testing.T) {
+	w := newWorld(t, nil)
+	bank := program[BankAI](w, "bank")
+	id := w.insert(bank, &Customer{})
+	w.Advance(300 * time.Millisecond) // between two of the bank's claims
+
+	street := connect[StreetAI](w, "street")
+	w.Do(street, func(ctx context.Context) error {
+		_, err := street.Activate(ctx, id, ai.Place{At: do.Location{Parent: TownID}})
+		return err
+	})
+	want := w.write(street, id, time.Time{}, "p")
+	w.Advance(soon)
+	require.Equal(t, want, stored[Customer](w, bank, id).Log)
 }
