@@ -38,6 +38,8 @@ type Hero struct {
 	Act       do.Call[int32, []string] `do:"ownsend"`     // runs the order with this number, and returns its stamps
 	Gain      do.Message[Parcel]
 	Visit     do.Message[Parcel] // its method takes a context, and runs a script
+	Ring      do.Alarm
+	Dial      string `do:"required,db"` // what Ring should be
 
 	Badge string `do:"required,db,unique,max=4000"` // always one token
 	Name  string `do:"required,db,unique,max=20"`
@@ -57,7 +59,9 @@ type Chest struct {
 	Act       do.Call[int32, []string] `do:"ai"`
 	Gain      do.Message[Parcel]
 	Visit     do.Message[Parcel]
-	Holds     bool `do:"required,db,awake"`
+	Ring      do.Alarm
+	Dial      string `do:"required,db"`
+	Holds     bool   `do:"required,db,awake"`
 }
 
 // Treasury has no place. It is in either process, or only a row. Since it has no latest field, otpdtest can deliver
@@ -70,6 +74,8 @@ type Treasury struct {
 	Act   do.Call[int32, []string] `do:"ai"`
 	Gain  do.Message[Parcel]
 	Visit do.Message[Parcel]
+	Ring  do.Alarm
+	Dial  string `do:"required,db"`
 }
 
 // Letter is a row without a place.
@@ -92,6 +98,8 @@ type holder struct {
 	blind             *string
 	act               *do.Call[int32, []string]
 	gain, visit       *do.Message[Parcel]
+	ring              *do.Alarm
+	dial              *string
 }
 
 func (h *holder) is(class string) bool { return h.Class().Name() == class }
@@ -101,7 +109,7 @@ func (h *Hero) holder() *holder {
 		return nil
 	}
 
-	return &holder{&h.Object, &h.Stock, &h.Tank, &h.Silo, &h.Blind, &h.Act, &h.Gain, &h.Visit}
+	return &holder{&h.Object, &h.Stock, &h.Tank, &h.Silo, &h.Blind, &h.Act, &h.Gain, &h.Visit, &h.Ring, &h.Dial}
 }
 
 func (c *Chest) holder() *holder {
@@ -109,7 +117,7 @@ func (c *Chest) holder() *holder {
 		return nil
 	}
 
-	return &holder{&c.Object, &c.Stock, &c.Tank, &c.Silo, &c.Blind, &c.Act, &c.Gain, &c.Visit}
+	return &holder{&c.Object, &c.Stock, &c.Tank, &c.Silo, &c.Blind, &c.Act, &c.Gain, &c.Visit, &c.Ring, &c.Dial}
 }
 
 // holder gives the silo in place of the tank, too.
@@ -118,7 +126,7 @@ func (t *Treasury) holder() *holder {
 		return nil
 	}
 
-	return &holder{&t.Object, &t.Stock, &t.Silo, &t.Silo, &t.Blind, &t.Act, &t.Gain, &t.Visit}
+	return &holder{&t.Object, &t.Stock, &t.Silo, &t.Silo, &t.Blind, &t.Act, &t.Gain, &t.Visit, &t.Ring, &t.Dial}
 }
 
 // behaviour is what holders do in an AI: they run the scripts of the game.
@@ -176,15 +184,6 @@ func (c *chestAI) OnGenerate(ctx context.Context) error {
 
 func (c *chestAI) OnAct(ctx context.Context, n int32) ([]string, error) {
 	return c.b.p.perform(ctx, c.b.p.t.orders[n], scope{me: c.holder()})
-}
-
-type treasuryAI struct {
-	Treasury
-	b behaviour
-}
-
-func (t *treasuryAI) OnAct(ctx context.Context, n int32) ([]string, error) {
-	return t.b.p.perform(ctx, t.b.p.t.orders[n], scope{me: t.holder()})
 }
 
 type realmAI struct {
@@ -278,7 +277,7 @@ func classes(p *process) (*do.Registry, error) {
 
 	return r, errors.Join(
 		r.Behave(func() *realmAI { return &realmAI{p: p} }),
-		r.Behave(func() *treasuryAI { return &treasuryAI{b: b} }),
+		r.Behave(p.treasuryBehaviour()),
 		r.Behave(hero),
 		r.Behave(chest),
 	)

@@ -69,6 +69,13 @@ var found = map[string]Game{
 	"a message is sent for a time between two microseconds": {Lag: [2]Millis{8, 0}, Steps: []Step{
 		Call{Do: Script{Send{From: Me, To: Bob, Later: true, In: 100}}},
 	}},
+	"a process starts at the same time as its predecessor, and has to hear of the other program": {
+		Split: true, Steps: []Step{Call{}, Kill{}, Call{}, Kill{}, Call{Do: Script{Arm{Who: Bank}}}},
+	},
+	"a new process gets a message for the other program before it has heard of that": {
+		Lag: [2]Millis{8, 0}, Homes: [3]Cell{2, 0, 0}, Split: true,
+		Steps: []Step{Update{Map: 1}, Call{Do: Script{Endow{From: Me}}}},
+	},
 	"one side of a transfer between tanks is written": {Lag: [2]Millis{8, 0}, Steps: []Step{
 		Call{Do: Script{Give{From: Me, To: First, FromTank: true, ToTank: true}}},
 		Call{Do: Script{Post{From: Me}}},

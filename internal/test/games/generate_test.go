@@ -24,6 +24,8 @@ type vocabulary struct {
 	steps   []kind[Step]
 	whos    Who      // the first that is not used
 	without []string // the names of members that stay zero
+
+	favourites []Who // that each act has, besides Me and First
 }
 
 // generator draws a game, which consists of acts. Each act has only a few of the verbs, steps, objects and codes, so
@@ -53,7 +55,13 @@ const (
 
 // generate returns the game of a seed.
 func generate(seed uint64) Game {
-	game := generateFrom(seed, vocabulary{verbs: verbs, steps: steps, whos: whos})
+	all := vocabulary{verbs: verbs, steps: steps, whos: whos}
+	if seed%3 == 0 {
+		all = postal()
+	}
+
+	game := generateFrom(seed, all)
+	game.Split = seed%5 >= 2
 	game.InMemory = seed/2%2 == 0
 
 	return game
@@ -94,7 +102,7 @@ func (g *generator) beginAct() {
 	}
 
 	g.steps = someKinds(g, g.all.steps, 1+g.IntN(5))
-	g.whos = append(some(g, g.all.whos, g.IntN(3)), Me, First)
+	g.whos = slices.Concat(some(g, g.all.whos, g.IntN(3)), []Who{Me, First}, g.all.favourites)
 	g.wheres = some(g, wheres, 1+g.IntN(2))
 	g.players = pick(g, []int{1, 2, 2, players})
 	g.pace = pick(g, [][]int{{3, 10}, {3, 10, 40}, {3, 10, 40, 200, 1500}})

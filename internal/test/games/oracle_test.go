@@ -46,6 +46,7 @@ type row struct {
 	stock, tank []string
 	silo, badge []string
 	blind       string
+	dial        dial
 }
 
 // isOnlyRow reports whether handlers never change an object of the row.
@@ -67,7 +68,9 @@ type ledger struct {
 	rows     []row
 	stamps   map[string]bool
 	messages []message
-	audits   int // counts the transactions
+	alarms   alarms
+	branch   do.ID // the newest one, which may have been removed
+	audits   int   // counts the transactions
 }
 
 func newLedger(t *table) *ledger {
@@ -127,7 +130,12 @@ func (l *ledger) audit() {
 
 	l.audits++
 	l.auditEntries(rows)
+
+	earlier := l.rows
 	l.rows = append(reachable(rows), l.auditMessages()...)
+	l.auditTargets(earlier)
+	l.auditAlarms()
+
 	before, coming := l.stamps, l.auditTerrain()
 	l.stamps = l.count("the database", slices.Concat(l.rows, coming))
 
@@ -301,7 +309,7 @@ func (t *table) census() []row {
 	}
 
 	all := slices.DeleteFunc(slices.Clone(t.ledger.rows), func(r row) bool {
-		inactiveTreasury := r.id == t.treasury && !t.isActive(r.id)
+		inactiveTreasury := r.class == "Treasury" && !t.isActive(r.id)
 		return !r.isOnlyRow() && !inactiveTreasury
 	})
 
@@ -410,6 +418,10 @@ func decodeRow(class *do.Class, stored database.Row) row {
 	r := row{
 		id: stored.ID, class: class.Name(), place: string(place), blind: string(blind),
 		stock: decode(value("Stock")), tank: decode(value("Tank")), silo: decode(value("Silo")),
+	}
+
+	if text, _, _ := fields.ReadString(value("Dial")); len(text) > 0 {
+		r.dial = readDial(string(text))
 	}
 
 	if badge, _, _ := fields.ReadString(value("Badge")); len(badge) > 0 {

@@ -15,6 +15,7 @@ type process struct {
 	t      *table
 	name   string
 	realm  int
+	began  time.Time
 	repo   *ai.Repository
 	worker *jobs.Worker // nil in a game without jobs
 	mover  *handler     // that is inside of Move, where OnBeforeLeave runs; nil: none
@@ -42,6 +43,7 @@ func (t *table) start(realm int) *process {
 		p.work()
 	}
 
+	p.began = t.w.Now()
 	t.processes[realm] = p
 	t.note("%s has started", p.name)
 

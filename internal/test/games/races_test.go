@@ -56,6 +56,19 @@ func TestThePayoutOfAnEmptyChestKeepsADeposit(t *testing.T) {
 	})
 }
 
+// The treasury's AI lacks the method, and asks whether it has a row just as it is unloaded.
+func TestAMessageForTheOtherProgramOutlastsAnUnload(t *testing.T) {
+	withEachGap(t, func(gap Millis) Game {
+		return Game{Lag: [2]Millis{8, 0}, InMemory: true, Split: true, Steps: []Step{
+			Call{},
+			Wait{For: 100},
+			Call{Do: Script{Send{From: Me, To: Bank, Visit: true}}},
+			Wait{For: gap},
+			Open{},
+		}}
+	})
+}
+
 // The logout overtakes a payment, which is then refused. OnDisable must not store the hero's half of it.
 func TestOnDisableDoesNotBuildOnARefusedPayment(t *testing.T) {
 	for _, payment := range []Script{

@@ -57,6 +57,10 @@ func TestTheOracleNoticesEachFault(t *testing.T) {
 			Commit{},
 			cheat(func(h *handler, _ *holder) { h.p.t.must(ai.Cancel(h.repo, h.p.t.ledger.messages[1].ID)) }),
 		},
+		alarmDiffers: {Arm{Who: Me, In: 100}, cheat(func(h *handler, me *holder) { h.p.t.must(me.ring.Clear()) })},
+		targetExists: {Send{From: Me, To: Bob}, cheat(func(h *handler, me *holder) {
+			h.p.t.lastParcel().missed = me.ID()
+		})},
 		errandDropped: {Carry{From: Me, To: First}, cheat(func(h *handler, _ *holder) {
 			h.p.t.errands[0].order.script = nil
 		})},

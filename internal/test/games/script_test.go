@@ -58,6 +58,8 @@ type scope struct {
 	handedOver bool
 	// nested says that the script is only a part of its transaction, as in Atomic.
 	nested bool
+	// receives says that the script is the method of a message.
+	receives bool
 	// mover is the handler whose Move has run this script; nil: none.
 	mover *handler
 }

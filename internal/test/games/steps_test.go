@@ -327,6 +327,7 @@ type Update struct {
 func (s Update) take(t *table) {
 	p := t.start(int(s.Map))
 	t.processes[s.Map] = nil
+	t.noteVacancy(s.Map, s.Late)
 
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
@@ -353,6 +354,7 @@ func (s Kill) take(t *table) {
 	}
 
 	t.w.Kill(t.start(int(s.Map)).name)
+	t.noteVacancy(s.Map, false)
 	t.processes[s.Map] = nil
 	t.start(int(s.Map))
 }

@@ -27,6 +27,7 @@ type Game struct {
 	Beats       bool          // the agent works in beats after any input
 	DirectSteps bool          // steps and inputs bypass the States
 	InMemory    bool          // see otpdtest.DeliverInMemory
+	Split       bool          // the maps are two programs with different methods
 	Steps       []Step
 }
 
@@ -48,6 +49,7 @@ type table struct {
 
 	hasLeaveHooks bool // see Leave
 	hasSummons    bool
+	hadVacancy    bool // see noteVacancy
 
 	orders  []*order
 	answers []answer
@@ -67,7 +69,8 @@ type result struct {
 	fault  fault  // the first one; "": none
 	detail string // of the fault
 	trace  []string
-	stamps int // how many verbs have moved a token
+	stamps int      // how many verbs have moved a token
+	seen   []string // of sights
 }
 
 var objectID = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`)

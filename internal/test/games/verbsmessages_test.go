@@ -20,6 +20,8 @@ const (
 	messageStays fault = "a message is not delivered"
 	messageEarly fault = "a message is delivered before its time"
 	messageOrder fault = "a message has overtaken an earlier one"
+
+	messageUnknown fault = "a message is unknown although a running program has its method"
 )
 
 // Parcel is the argument of a message. Its tokens are nowhere else.
@@ -30,14 +32,20 @@ type Parcel struct {
 
 // parcel is what the table knows about a message that a run has sent. The run may have been undone.
 type parcel struct {
-	how    Send
-	sender *process
-	from   address
-	due    time.Time
-	order  *order // of its delivery
+	how      Send
+	sender   *process
+	id       do.ID
+	from, to address
+	due      time.Time
+	order    *order // of its delivery
 
-	failed   bool // its method has returned an error
-	recalled bool // a run has cancelled it
+	shows   string // one of sights, once it is stored; "": none
+	missed  do.ID  // the target whose Gone method has sent it; zero: none
+	chained bool   // the method of another message to the same target has sent it
+
+	failed    bool // its method has returned an error
+	postponed bool // its row has shown a failed attempt, which a new process resets
+	recalled  bool // a run has cancelled it
 }
 
 // address names the target of a message.
@@ -79,11 +87,11 @@ func (a address) standIn(repo *ai.Repository) *holder {
 
 // Send takes a token and sends it by message, with Later for a time. The method puts it into the target's stock or
 // silo, or with Back sends it home. With Refused, it fails the first time after that. With Visit it also runs a script,
-// if its target is in memory.
+// if its target is in memory. With Past, the time is over. With Twice, it cancels the message and sends another.
 type Send struct {
 	From, To                     Who
 	ToSilo, Back, Refused, Visit bool
-	Later                        bool
+	Later, Past, Twice           bool
 	In                           Millis
 	Do                           Instant
 }
@@ -100,9 +108,36 @@ func (v Send) run(h *handler) error {
 }
 
 func (h *handler) send(how Send, from, to address, tokens []string) error {
+	if err := h.sendOnce(how, from, to, tokens); err != nil || !how.Twice {
+		return err
+	}
+
+	if err := ai.Cancel(h.repo, h.p.t.lastParcel().id); err != nil {
+		return err
+	}
+
+	err := h.sendOnce(how, from, to, tokens)
+	h.p.t.lastParcel().shows = retracted
+
+	return err
+}
+
+func (t *table) lastParcel() *parcel { return t.parcels[len(t.parcels)-1] }
+
+// timeIn returns a time in the future or in the past.
+func (h *handler) timeIn(in Millis, past bool) time.Time {
+	if past {
+		in = -in
+	}
+
+	return h.repo.Now().Add(in.duration())
+}
+
+func (h *handler) sendOnce(how Send, from, to address, tokens []string) (err error) {
 	t := h.p.t
 	arg := Parcel{Number: int32(len(t.parcels)), Tokens: tokens}
-	p := &parcel{how: how, sender: h.p, from: from, order: t.order("a message of "+h.stamp(), nil)}
+	p := &parcel{how: how, sender: h.p, from: from, to: to, order: t.order("a message of "+h.stamp(), nil)}
+	p.chained = h.receives && h.me.ID() == to.id
 	t.parcels = append(t.parcels, p)
 	h.note("sends %q from %s to %s, as %s", tokens, from.id, to.id, p.order)
 
@@ -112,12 +147,15 @@ func (h *handler) send(how Send, from, to address, tokens []string) error {
 		member = target.visit
 	}
 
-	if !how.Later {
-		return member.Send(arg)
+	if (how.Later || how.Past) && how.In > 0 {
+		p.due = h.timeIn(how.In, how.Past)
 	}
 
-	p.due = h.repo.Now().Add(how.In.duration())
-	_, err := member.SendAt(p.due, arg)
+	if how.Past {
+		p.shows = backdated
+	}
+
+	p.id, err = member.SendAt(p.due, arg)
 
 	return err
 }
@@ -156,37 +194,70 @@ type Recall struct {
 func (v Recall) run(h *handler) error {
 	t := h.p.t
 	to := h.find(v.To)
-	if to == nil || len(t.ledger.messages) == 0 {
+	if to == nil {
 		return nil
 	}
 
-	m := t.ledger.messages[v.Message%len(t.ledger.messages)]
-	if slices.Contains(h.deleted, m.ID) {
+	m, ok := h.chooseToCancel(v.Message)
+	if !ok {
 		return nil
 	}
 
-	h.deleted = append(h.deleted, m.ID)
-	t.parcels[m.Number].recalled = true
 	h.put(h.stamped(m.Tokens...), to, to.stock)
 	h.note("cancels %s with %q for %s", t.parcels[m.Number].order, m.Tokens, to.ID())
 
 	return ai.Cancel(h.repo, m.ID)
 }
 
+// chooseToCancel returns one of the stored messages, unless the handler has cancelled that already.
+func (h *handler) chooseToCancel(n int) (m message, ok bool) {
+	stored := h.p.t.ledger.messages
+	if len(stored) == 0 || slices.Contains(h.deleted, stored[n%len(stored)].ID) {
+		return message{}, false
+	}
+
+	m = stored[n%len(stored)]
+	h.deleted = append(h.deleted, m.ID)
+	h.p.t.parcels[m.Number].recalled = true
+
+	return m, true
+}
+
+// Reschedule cancels one of the stored messages, and sends its tokens again for another time.
+type Reschedule struct {
+	Message     int
+	Past, Twice bool
+	In          Millis
+}
+
+func (v Reschedule) run(h *handler) error {
+	m, ok := h.chooseToCancel(v.Message)
+	if !ok {
+		return nil
+	}
+
+	old := h.p.t.parcels[m.Number]
+	h.note("cancels %s", old.order)
+
+	if err := ai.Cancel(h.repo, m.ID); err != nil {
+		return err
+	}
+
+	how := Send{Visit: old.how.Visit, Later: true, Past: v.Past, Twice: v.Twice, In: v.In}
+	err := h.send(how, old.from, old.to, h.stamped(m.Tokens...))
+	h.p.t.lastParcel().shows = rescheduled
+
+	return err
+}
+
 func (h *heroAI) OnGain(p Parcel) error { return h.b.receive(context.Background(), h.holder(), p) }
 
 func (c *chestAI) OnGain(p Parcel) error { return c.b.receive(context.Background(), c.holder(), p) }
-
-func (t *treasuryAI) OnGain(p Parcel) error { return t.b.receive(context.Background(), t.holder(), p) }
 
 func (h *heroAI) OnVisit(ctx context.Context, p Parcel) error { return h.b.receive(ctx, h.holder(), p) }
 
 func (c *chestAI) OnVisit(ctx context.Context, p Parcel) error {
 	return c.b.receive(ctx, c.holder(), p)
-}
-
-func (t *treasuryAI) OnVisit(ctx context.Context, p Parcel) error {
-	return t.b.receive(ctx, t.holder(), p)
 }
 
 // scriptedRuns is how often the method of a message runs its script. Later runs do not, so they have to succeed.
@@ -209,7 +280,7 @@ func (b *behaviour) receive(ctx context.Context, me *holder, arg Parcel) error {
 	}
 
 	clear(p.order.timers) // each attempt may be another handler, whose timers replace none
-	_, err := b.p.perform(ctx, p.order, scope{me: me, nested: true})
+	_, err := b.p.perform(ctx, p.order, scope{me: me, nested: true, receives: true})
 	p.failed = p.failed || err != nil
 
 	return err
@@ -244,13 +315,30 @@ type message struct {
 func (l *ledger) auditMessages() (rows []row) {
 	before := l.messages
 	l.messages = nil
+	l.alarms = alarms{}
 
 	for _, r := range l.list(messagerow.Class) {
 		m := message{Row: messagerow.Read(&wire.DBObject{DO: r.ID, Fields: r.Fields}), stored: l.audits}
-		l.t.must(json.Unmarshal([]byte(m.JSON()), &m.Parcel))
+		if m.State == messagerow.Unknown && !l.t.hadVacancy {
+			l.t.accuse(messageUnknown, "%s to %s: %s", m.Name(), m.Target, m.Error)
+		}
 
-		if p := l.t.parcels[m.Number]; m.Next.Before(p.due) {
+		if m.IsAlarm() {
+			l.alarms[m.Target] = m.Row
+			continue
+		}
+
+		l.t.must(json.Unmarshal([]byte(m.JSON()), &m.Parcel))
+		p := l.t.parcels[m.Number]
+		p.postponed = p.postponed || m.State != messagerow.Waiting
+		l.t.saw(p.shows)
+
+		if m.Next.Before(p.due) {
 			l.t.accuse(messageEarly, "%s is stored for %v too soon", p.order, p.due.Sub(m.Next))
+		}
+
+		if late := m.Due.Sub(p.due); !p.due.IsZero() && late >= time.Microsecond {
+			l.t.accuse(messageOrder, "%s is stored for %v too late", p.order, late)
 		}
 
 		if i := slices.IndexFunc(before, func(old message) bool { return old.ID == m.ID }); i >= 0 {
@@ -273,10 +361,13 @@ func (l *ledger) auditMessages() (rows []row) {
 	return rows
 }
 
-// precedes reports whether a has to be delivered before b. One that was stored later, or has failed, need not be.
+// precedes reports whether a has to be delivered before b. One that has failed need not be, nor one that was stored
+// later, unless an earlier delivery to the target has sent it.
 func (t *table) precedes(a, b message) bool {
 	first, second := t.parcels[a.Number], t.parcels[b.Number]
-	if a.Target != b.Target || a.stored > b.stored || a.State != messagerow.Waiting || first.failed {
+	inTime := a.stored <= b.stored || (first.chained && a.stored < t.ledger.audits)
+
+	if a.Target != b.Target || !inTime || first.postponed || first.failed {
 		return false
 	}
 
@@ -287,11 +378,14 @@ func (t *table) precedes(a, b message) bool {
 	return cmp.Or(a.Due.Compare(b.Due), cmp.Compare(a.Number, b.Number)) < 0
 }
 
-// undelivered returns an error if a message remains, other than for a chest that was smashed.
+// undelivered returns an error if an alarm or a message remains, other than a Visit to a chest that was smashed.
 func (t *table) undelivered() error {
+	if len(t.ledger.alarms) > 0 {
+		return fmt.Errorf("alarms have not rung: %+v", t.ledger.alarms)
+	}
+
 	for _, m := range t.ledger.messages {
-		exists := slices.ContainsFunc(t.ledger.rows, func(r row) bool { return r.id == m.Target })
-		if exists || !t.smashed[m.Target] {
+		if t.ledger.has(m.Target) || !t.smashed[m.Target] || m.Kind != "Visit" {
 			return fmt.Errorf("%s is %s: %s", t.parcels[m.Number].order, m.State, m.Error)
 		}
 	}
