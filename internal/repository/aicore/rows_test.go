@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
@@ -64,6 +65,47 @@ func TestRowsInATransactionNeedANewDaemon(t *testing.T) {
 		require.ErrorIs(t, *result, repository.ErrTransaction)
 		require.ErrorContains(t, *result, "upgrade it")
 		require.EqualValues(t, 10, purse.Gold)
+		require.Empty(t, x.sent())
+	}
+}
+
+// Before bus protocol 6, a daemon could not decode an ensure, and would begin each row of an alarm with one version.
+func TestAlarmsNeedANewDaemon(t *testing.T) {
+	for name, op := range map[string]repository.Op{
+		"Set":        {Kind: repository.OpInsert, Mode: repository.RowAnyway, Fields: fields.EmptyMap()},
+		"SetIfUnset": {Kind: repository.OpInsert, Mode: repository.RowIfAbsent, Fields: fields.EmptyMap()},
+		"Clear":      {Kind: repository.OpRemove, Mode: repository.RowAnyway},
+	} {
+		t.Run(name, func(t *testing.T) { needsProtocol6(t, op, false) })
+		t.Run(name+" in Transact", func(t *testing.T) { needsProtocol6(t, op, true) })
+	}
+}
+
+func needsProtocol6(t *testing.T, op repository.Op, transacts bool) {
+	for protocol, sends := range map[uint64]bool{5: false, 6: true} {
+		x := newAITest(t)
+		purse := x.row(do.NewID(2, 1, 5), "Flippy", 10)
+		x.sent()
+		write := func() error { return x.a.WriteRow(do.NewID(2, 1, 6), x.class, op) }
+
+		early := x.do(func(ctx context.Context) error {
+			if transacts {
+				return x.a.Transact(ctx, write, []*do.Object{&purse.Object})
+			}
+			return write()
+		})
+		require.Empty(t, x.sent(), "no State has said what it understands")
+
+		x.step(&wire.Shard{Protocol: protocol, Partitions: []do.Partition{0, 1, 2, 3}})
+		if sends {
+			require.Len(t, x.sent(), 1)
+			continue
+		}
+
+		late := x.do(func(context.Context) error { return write() })
+		for _, result := range []*error{early, late} {
+			require.ErrorContains(t, *result, "the daemon is too old for alarms: upgrade it to 0.7.0")
+		}
 		require.Empty(t, x.sent())
 	}
 }

@@ -10,7 +10,7 @@
 //   - A database with a ledger, linked logins, waiting jobs and pruned zones opens whole, and without a migration
 //     (manor_test.go). The program is package manor.
 //   - Waiting and failed messages take effect once, and the instances of a pool pass between builds (post_test.go).
-//     The program is package post.
+//     Couriers of two releases work side by side. The program is package post.
 //   - Players' records and bans hold (records_test.go).
 //   - After a start or a migration that is refused, the release goes on with its world (refused_test.go).
 //   - A game with a new keyword is served by no daemon that does not know it (keywords_test.go).

@@ -50,6 +50,57 @@ func TestMessagesOfAReleaseAreDelivered(t *testing.T) {
 	})
 }
 
+// The two builds agree on a dispatcher, whichever is older and whichever runs the depot. Either goes on alone.
+func TestReleasedCourierWorksBesideANewOne(t *testing.T) {
+	eachWithMessages(t, func(t *testing.T, r *release) {
+		for _, first := range []string{"released office", "released caves", "new office", "new caves"} {
+			t.Run(first+" first", func(t *testing.T) {
+				t.Parallel()
+				p := &post{upgrade: newUpgrade(t, r, nil)}
+				sides, roles := []side{p.old, p.now}, []string{"office", "caves"}
+				if strings.HasPrefix(first, "new") {
+					slices.Reverse(sides)
+				}
+				if strings.HasSuffix(first, "caves") {
+					slices.Reverse(roles)
+				}
+
+				p.serve(p.now, p.data, nil)
+				running := make(map[string]*process)
+				for i, role := range roles {
+					running[role] = p.startRole(sides[i], role, "--fixed")
+				}
+				p.call("4000 Send")
+				p.deliversAll()
+
+				running["caves"].end()
+				p.call("4000 Send")
+				p.untilMessages("Pay waiting", "Pay waiting")
+				require.Equal(t, []string{"1111", "1111"}, p.query(`SELECT "Gold" FROM "Hero"`))
+			})
+		}
+	})
+}
+
+// After a rollback, the programs of a release deliver the messages that today's have set aside for a missing root.
+func TestReleaseDeliversParkedMessages(t *testing.T) {
+	eachWithMessages(t, func(t *testing.T, r *release) {
+		onEachDatabase(t, func(t *testing.T, args ...string) {
+			p := &post{upgrade: newUpgrade(t, r, args)}
+			p.serve(p.old, p.data, append([]string{"--migrate=auto"}, args...))
+			p.game = p.startRole(p.now, "office", "--fixed")
+			p.call("4000 Send")
+			p.daemon.until("both parcels to be parked", func() bool {
+				return len(p.query(`SELECT 1 FROM "DurableMessage" WHERE "Error" LIKE 'it waits for the root%'`)) == 2
+			})
+			p.game.end()
+
+			p.game = p.startRole(p.old, "office", "--fixed")
+			p.deliversAll()
+		})
+	})
+}
+
 // The binaries of a release keep running while today's daemon takes over their saved world. Their instances then pass
 // to a new build of the game, and back.
 func TestReleasedPoolOutlivesItsDaemon(t *testing.T) {
