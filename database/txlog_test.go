@@ -81,6 +81,29 @@ func TestTransactionInDoubtIsRepairedOnlyIfItWasCommitted(t *testing.T) {
 	}
 }
 
+// An alarm that was set must come back with its time, and with the version that a courier may have read.
+func TestRepairKeepsAnEnsuredRowAndItsFirstVersion(t *testing.T) {
+	mem := withAvatar(t)
+	w, replica := newWriter(t, mem, 100), mem.Snapshot()
+	class := w.schema.Class("Avatar")
+	ensure := func(team string, version uint64) Op {
+		value := fields.Pair{Number: class.FieldByName("Team").Number, Value: fields.AppendString(nil, team)}
+		return Op{
+			Kind: OpCreate, ID: avatarID, Class: class, Fields: fields.MapOf(value),
+			Repeatable: true, Keep: true, FirstVersion: version,
+		}
+	}
+
+	for _, op := range []Op{{Kind: OpDelete, ID: avatarID}, ensure("red", 70), ensure("blue", 90)} {
+		_, err := w.Do(t.Context(), w.schema, []Op{op})
+		require.NoError(t, err)
+	}
+	w.has("red", 70)
+
+	mem.Restore(replica)
+	w.has("red", 70)
+}
+
 // A role that was replaced does not write its old transactions over those of its successor, whichever clock is ahead.
 func TestReplacedRoleRepairsNothing(t *testing.T) {
 	for _, now := range []int64{50, 200} {

@@ -10,8 +10,10 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/stored/messagerow"
 	"github.com/otpd/otpd/otpdtest"
+	"github.com/otpd/otpd/wire"
 )
 
 func (w *world) newGuild() (id do.ID) {
@@ -66,6 +68,31 @@ func TestDepositToAnObjectOfAnotherClassComesBack(t *testing.T) {
 		require.EqualValues(t, 4, w.metric("delivered_total"))
 		require.EqualValues(t, 1000, member.Gold)
 	})
+}
+
+// A visit for an earlier message finds no target. Before it reads the messages, the target is made, and is sent one.
+func TestTargetThatAppearsWithItsMessageIsNotGone(t *testing.T) {
+	w := newCastleWorld(t, false)
+	sender := program[Castle](w.world, "sender")
+	for _, dispatcher := range []string{"east", "west"} {
+		w.SetLink(dispatcher, otpdtest.Link{RoundTrip: 8 * time.Millisecond})
+	}
+
+	for i := range 30 {
+		w.castle = do.NewID(1, 1, uint64(i))
+		w.Do(sender, func(context.Context) error { return ai.To[Castle](sender, w.castle).Order.Send("early") })
+		w.Advance(time.Duration(i) * time.Millisecond)
+
+		w.Do(sender, func(ctx context.Context) error {
+			_, err := sender.Request(ctx, do.Control(do.RoleDatabase), func(context uint32) wire.Body {
+				class := sender.Schema().Class("Castle").Number()
+				return &wire.DBCreate{Context: context, DO: w.castle, Class: class, Fields: fields.EmptyMap()}
+			})
+			return errors.Join(err, ai.To[Castle](sender, w.castle).Order.Send("welcome"))
+		})
+		w.Advance(time.Second)
+		require.Contains(t, w.history(), "welcome")
+	}
 }
 
 func TestMethodWithoutATargetChangesNoObject(t *testing.T) {

@@ -201,7 +201,7 @@ func (w *World) complete(b wire.Body, cmd *Command) (err error) {
 				b.After = append(b.After, wire.Earlier{DO: w.ID(sub.Word(0)), Context: uint32(context)})
 				continue
 			}
-			if sub := &cmd.Sub[i]; sub.Name == "insert" || sub.Name == "remove" {
+			if sub := &cmd.Sub[i]; sub.Name == "insert" || sub.Name == "remove" || sub.Name == "erase" {
 				row, err := w.Row(sub)
 				if err != nil {
 					return err
@@ -371,12 +371,16 @@ func (w *World) call(b *wire.Call, cmd *Command) error {
 	return err
 }
 
-// Row is a row that a bundle or a transaction inserts or removes.
+// Row is a row that a bundle or a transaction inserts or removes, or erases if it is there.
 func (w *World) Row(cmd *Command) (wire.DBWrite, error) {
 	b := &wire.Create{DO: w.ID(cmd.Word(0))}
 	if cmd.Name == "insert" {
 		err := w.birth(b, cmd)
 		return wire.DBWrite{Kind: wire.DBWriteCreate, DO: b.DO, Class: b.Class, Fields: b.Fields}, err
+	}
+	if cmd.Name == "erase" {
+		err := w.birth(b, cmd)
+		return wire.DBWrite{Kind: wire.DBWriteErase, DO: b.DO, Class: b.Class}, err
 	}
 	text, _ := cmd.Get("row")
 	version, err := strconv.ParseUint(text, 10, 64)
