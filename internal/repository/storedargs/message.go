@@ -13,6 +13,10 @@ import (
 // caller checks the length. Package argtext describes the forms.
 func EncodeMessage(arg any) ([]byte, error) {
 	sent := reflect.ValueOf(arg)
+	if isOrdinary(sent.Type()) {
+		return json.Marshal(arg)
+	}
+
 	plain, arrived := tryPlain(arg)
 	if arrived.IsValid() && sameAsField(sent, arrived) && releasedDelivers(plain, sent) {
 		return plain, nil
