@@ -153,7 +153,7 @@ const maxHistory = 300
 type logs struct {
 	t              testing.TB
 	failOnAdviceOf release
-	judge          func(control.Line) // if not nil, it gets the lines that would fail the test; set before anybody joins
+	judge          func(control.Line) // nil, or takes the lines that would fail the test; set at the start
 
 	mu       sync.Mutex
 	expected []*expectation // Guarded by mu.

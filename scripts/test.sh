@@ -246,8 +246,8 @@ slow_in_a_race='cmd/otpd|database/sqldb|otpdtest'
 stage_race() {
 	local pure='Scenarios|StoredScenarios|ExplainAgrees|NothingIsLeftOfSessions|Views.*BecomeExact|SmallValuesSave'
 	pure+='|ASlowLinkFinds|AHealthyClientIsNotThrottled|ABudget|FogKeeps|WaitlistsFollow|LatestValuesAgainst'
-	pure+='|KeptTransactionsAreBounded|.*AllocatesLinearly'
-	race_short "$slow_in_a_race|aicore|(bench|examples|internal/test|internal/rig)(/.*)?" -skip "^Test($pure)"
+	pure+='|KeptTransactionsAreBounded|.*AllocatesLinearly|Chaos$'
+	race_short "$slow_in_a_race|aicore|otpdtest/chaos|(bench|examples|internal/test|internal/rig)(/.*)?" -skip "^Test($pure)"
 }
 
 # The stages that make test-all adds.

@@ -9,10 +9,11 @@ import "github.com/otpd/otpd/do"
 func CouriersChannel() do.Channel { return do.ControlOf(do.RoleStateServer, do.WellKnown(1<<16+5684)) }
 
 // Dispatching names the classes whose durable messages its sender looks for in the database. It is repeated each
-// second, and has no classes when the sender ends. Since BusProtocol 5.
+// second, and has no classes when the sender starts or ends, which the others answer. Since BusProtocol 5.
 //
 // Further entries, whose names have a dot, claim single methods. Of several senders with one claim, the oldest goes on.
-// A sender of BusProtocol 5 has no such entries. It keeps a whole class if it has more methods, or as many and is older.
+// A sender of BusProtocol 5 has no such entries. It keeps a whole class if it has more methods, or as many and is
+// older.
 //
 //	AI → CouriersChannel
 type Dispatching struct {

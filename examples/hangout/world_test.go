@@ -25,8 +25,10 @@ type world struct {
 // for two.
 func play(t *testing.T, test func(t *testing.T, w *world)) {
 	for name, options := range map[string][]otpdtest.Option{
-		"one shard":    {otpdtest.FailOnAdviceOf("0.7.0")},
-		"three shards": {otpdtest.FailOnAdviceOf("0.7.0"), otpdtest.Shards(3), otpdtest.Seed(1), otpdtest.DeliverInMemory()},
+		"one shard": {otpdtest.FailOnAdviceOf("0.7.0")},
+		"three shards": {
+			otpdtest.FailOnAdviceOf("0.7.0"), otpdtest.Shards(3), otpdtest.Seed(1), otpdtest.DeliverInMemory(),
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := &world{World: otpdtest.New(t, nil, options...), t: t, game: &game{capacity: 2}}

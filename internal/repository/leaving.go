@@ -30,6 +30,7 @@ type leaveHooks struct {
 	// visited has the objects that the running hooks have reached, each with its place in their order. It is nil while
 	// no hook runs. Hooks never wait, so these are all of one handler.
 	visited map[*Object]int
+	running *Object // whose hook it is; nil: none runs
 }
 
 // hasLeaveHook reports whether one of the behaviours of a side has OnBeforeLeave. r may be nil.
@@ -168,6 +169,10 @@ func (a *Handler) runLeaveHook(o *Object, to do.Location) error {
 		a.tear(err)
 		return err
 	}
+
+	outer := s.leaveHooks.running
+	s.leaveHooks.running = o
+	defer func() { s.leaveHooks.running = outer }()
 
 	err := s.guarded(func() error {
 		return a.allOrNothing(

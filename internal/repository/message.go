@@ -114,6 +114,27 @@ func (s *State) MessageRow() do.ID {
 	return do.ID{}
 }
 
+// Sender returns the object whose method the running handler is in, or zero.
+func (a *Handler) Sender() do.ID {
+	switch leaving := a.s.leaveHooks.running; {
+	case leaving != nil: // its hook is a part of the handler that moves it
+		return leaving.ID
+	case a.Object != nil:
+		return a.Object.ID
+	}
+	return a.s.MessageRow()
+}
+
+// FollowsWaking reports whether the handler is one that runs whenever a message wakes the zone of an object.
+func (a *Handler) FollowsWaking(id do.ID) bool {
+	return a.isOnGenerate() && a.Object.ID == id && a.Object.Class.ComesWithZone()
+}
+
+// ErasedChildren returns the children that this side runs, and whose rows go if the object's does.
+func (o *Object) ErasedChildren() []*Object {
+	return slices.DeleteFunc(o.childrenRunHere(), func(child *Object) bool { return !child.Class.ComesWithZone() })
+}
+
 // NewInstance makes a Go object that is in no repository, by the game's function.
 func (s *State) NewInstance(b *do.Behaviour) (*do.Instance, error) { return s.newInstance(b) }
 

@@ -63,7 +63,8 @@ func (a *Handler) namesMessageAbout(value []byte, insertion int) bool {
 		if i < insertion || !a.ops[i].sendsMessage() {
 			continue
 		}
-		if message := a.ops[i].Fields; bytes.Contains(message, row[:]) || bytes.Contains(message, []byte(row.String())) {
+		message := a.ops[i].Fields
+		if bytes.Contains(message, row[:]) || bytes.Contains(message, []byte(row.String())) {
 			return true
 		}
 	}

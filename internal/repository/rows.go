@@ -485,7 +485,12 @@ func (a *Handler) checkWhole() error {
 	if gone == nil || changes < 2 {
 		return nil
 	}
-	return fmt.Errorf("repository: save %s with other changes: %w: it is gone", gone.ID, ErrNoObject)
+
+	err := fmt.Errorf("repository: save %s with other changes: %w: it is gone", gone.ID, ErrNoObject)
+	if a.deadline != 0 {
+		return fmt.Errorf("%w: to change it together with a row or a message, use OnBeforeLeave", err)
+	}
+	return err
 }
 
 // HasTarget reports whether the Go object of a record that is gone is still that record's. It may have come back from the cache for the

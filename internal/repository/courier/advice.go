@@ -28,8 +28,17 @@ func (c *Courier) adviseOfMethod(kind *messagekind.Kind) {
 // adviseOfAlarm says in dev mode that each start of the game sends another message.
 func (c *Courier) adviseOfAlarm(h *repository.Handler, kind *messagekind.Kind, at time.Time) {
 	if c.repo.Config.Dev && h.AtStart && at.After(c.now()) {
-		c.repo.AdviseSince("0.7.0", fmt.Sprintf("Start or Restore sends the message %s for later. It outlasts a restart, "+
-			"which then sends a second one. To have only one, make it a do.Alarm, and call SetIfUnset", kind))
+		c.repo.AdviseSince("0.7.0",
+			fmt.Sprintf("Start or Restore sends the message %s for later. It outlasts a restart, "+
+				"which then sends a second one. To have only one, make it a do.Alarm, and call SetIfUnset", kind))
+	}
+}
+
+// adviseOfWaking says in dev mode that an alarm would be moved each time that it is due.
+func (c *Courier) adviseOfWaking(h *repository.Handler, of do.ID, kind *messagekind.Kind, at time.Time) {
+	if c.repo.Config.Dev && h.FollowsWaking(of) && at.After(c.now()) {
+		c.repo.AdviseSince("0.7.0", fmt.Sprintf("OnGenerate sets the alarm %s. It also runs when that alarm wakes the "+
+			"object's zone, and would move it before it is delivered: call SetIfUnset", kind))
 	}
 }
 
@@ -52,10 +61,24 @@ func (c *Courier) adviseOfTargets(ops []repository.Op) {
 		switch p := &ops[i]; {
 		case p.Kind == repository.OpCreate:
 			p.Object.Rowless = !p.CreatesOrErases() && !inserted[p.Object.ID]
-		case p.Kind == repository.OpRemove, p.CreatesOrErases():
+		case p.Kind == repository.OpRemove:
 			c.adviseOfRemoval(p.Object, removed)
+		case p.CreatesOrErases():
+			c.adviseOfErasure(p.Object, removed, make(map[do.ID]bool))
 		case p.Kind == repository.OpInsert && messagerow.Is(p.Object.Class):
 			c.adviseOfRowless(messagerow.Read(&wire.DBObject{Fields: p.Fields}))
+		}
+	}
+}
+
+// adviseOfErasure is adviseOfRemoval for a persistent object and its descendants. Moves that the State is going to
+// refuse may have made a cycle of them.
+func (c *Courier) adviseOfErasure(o *repository.Object, removed, seen map[do.ID]bool) {
+	seen[o.ID] = true
+	c.adviseOfRemoval(o, removed)
+	for _, child := range o.ErasedChildren() {
+		if !seen[child.ID] {
+			c.adviseOfErasure(child, removed, seen)
 		}
 	}
 }
@@ -80,8 +103,10 @@ func (c *Courier) adviseOfRemoval(o *repository.Object, removed map[do.ID]bool) 
 	}
 
 	if len(missing) > 0 {
-		c.repo.AdviseSince("0.7.0", fmt.Sprintf("a %s was removed, so a message that is on its way to it would be stuck "+
-			"with what it carries. Add the methods that get it then: %s%s", o.Class, strings.Join(missing, ", "), orClear))
+		c.repo.AdviseSince("0.7.0",
+			fmt.Sprintf("a %s was removed, so a message that is on its way to it would be stuck "+
+				"with what it carries. Add the methods that get it then: %s%s",
+				o.Class, strings.Join(missing, ", "), orClear))
 	}
 }
 
@@ -101,8 +126,9 @@ func (c *Courier) adviseOfRowless(m messagerow.Row) {
 	}
 
 	if rowless {
-		c.repo.AdviseSince("0.7.0", fmt.Sprintf("the message %s was sent to an object without a row, and would be stuck "+
-			"if that is deleted or lost in a crash. Store the object, or add a method On%sGone", m.Name(), m.Kind))
+		c.repo.AdviseSince("0.7.0",
+			fmt.Sprintf("the message %s was sent to an object without a row, and would be stuck "+
+				"if that is deleted or lost in a crash. Store the object, or add a method On%sGone", m.Name(), m.Kind))
 	}
 }
 

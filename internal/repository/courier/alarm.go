@@ -41,6 +41,10 @@ func (c *Courier) changeAlarm(of do.ID, kind *messagekind.Kind, change messageki
 		return err
 	}
 
+	if change == messagekind.SetAlarm {
+		c.adviseOfWaking(h, of, kind, at)
+	}
+
 	op := clearsAlarm
 	if change == messagekind.ClearAlarm {
 		err = c.checkTarget(of)

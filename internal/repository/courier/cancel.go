@@ -22,6 +22,9 @@ func (c *Courier) Cancel(id do.ID) error {
 	if err == nil {
 		err = c.repo.RemoveRow(id, class, 0)
 	}
+	if errors.Is(err, wire.CodeActive) {
+		err = refuse(err, "that is the id of a %s, and not one that SendAt has returned", c.repo.Objects[id].Class)
+	}
 	if err != nil {
 		return fmt.Errorf("repository: cancel the message %s: %w", id, err)
 	}

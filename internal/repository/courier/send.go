@@ -1,6 +1,7 @@
 package courier
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -56,8 +57,8 @@ func (c *Courier) newRow(
 		return nil, err
 	}
 	if len(text) > messagekind.MaxArgs {
-		return nil, fmt.Errorf("%w: its argument has %d bytes as JSON, and the limit is %d",
-			wire.CodeValue, len(text), messagekind.MaxArgs)
+		return nil, refuse(wire.CodeValue, "its argument has %d bytes as JSON, and the limit is %d",
+			len(text), messagekind.MaxArgs)
 	}
 
 	row := messagerow.Row{
@@ -67,7 +68,7 @@ func (c *Courier) newRow(
 	if kind.Secret {
 		row.Args, row.SecretArgs = "", row.Args
 	}
-	c.nameSender(h, &row)
+	nameSender(h, &row)
 	c.adviseOfMethod(kind)
 
 	if v := c.visits[to]; v != nil && due.Before(v.earliest) {
@@ -84,7 +85,7 @@ func (c *Courier) dueTime(at time.Time) (time.Time, error) {
 	case at.Before(messagerow.Earliest):
 		return messagerow.Earliest, nil
 	case at.After(messagerow.Latest):
-		return time.Time{}, fmt.Errorf("%w: its time is after the year %d", wire.CodeValue, messagerow.Latest.Year())
+		return time.Time{}, refuse(wire.CodeValue, "its time is after the year %d", messagerow.Latest.Year())
 	}
 
 	// Databases keep microseconds. The message must not come early, nor, if it is due, behind the next one for now.
@@ -95,12 +96,28 @@ func (c *Courier) dueTime(at time.Time) (time.Time, error) {
 	return due, nil
 }
 
+// refusalError matches an error whose own text would mislead.
+type refusalError struct {
+	matches error
+	text    string
+}
+
+func (e *refusalError) Error() string { return e.text }
+func (e *refusalError) Unwrap() error { return e.matches }
+
+func refuse(matches error, format string, args ...any) error {
+	return &refusalError{matches, fmt.Sprintf(format, args...)}
+}
+
 // handlerFor returns the running handler and the class of messages, if the handler may change such rows.
 func (c *Courier) handlerFor(what string) (*repository.Handler, *do.Class, error) {
 	if err := c.repo.CheckLoop(what, do.ID{}); err != nil {
 		return nil, nil, err
 	}
 	h, err := c.repo.Scheduler.Handler()
+	if errors.Is(err, repository.ErrNoHandler) {
+		return nil, nil, refuse(err, "only a handler can %s: use Do", what)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -133,14 +150,11 @@ func (c *Courier) checkTarget(id do.ID) error {
 const sentBy = " from "
 
 // nameSender records in a row who sends it.
-func (c *Courier) nameSender(h *repository.Handler, row *messagerow.Row) {
+func nameSender(h *repository.Handler, row *messagerow.Row) {
 	cause := h.AsCause()
 	row.SenderHandler, _, _ = strings.Cut(cause.Handler, sentBy)
 	row.SenderAccount = cause.Account
-	row.Sender = c.repo.MessageRow()
-	if h.Object != nil {
-		row.Sender = h.Object.ID
-	}
+	row.Sender = h.Sender()
 }
 
 // sequence makes ids that are in the order of sending, which decides between messages with the same time.

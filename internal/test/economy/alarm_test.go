@@ -184,8 +184,9 @@ func TestRenamedAlarmRingsOnce(t *testing.T) {
 			func(a *do.Alarm) error { return a.SetIfUnset(w.in(time.Second)) },
 		} {
 			w.store(messagerow.Row{
-				ID: messagerow.AlarmID(w.castle, "Gong"), Target: w.castle, TargetClass: "Castle", Kind: "Gong", Args: "{}",
-				Due: w.in(3 * time.Second),
+				ID: messagerow.AlarmID(w.castle, "Gong"), Target: w.castle, TargetClass: "Castle", Kind: "Gong",
+				Args: "{}",
+				Due:  w.in(3 * time.Second),
 			})
 			w.tell(func(_ context.Context, c *Castle) error { return change(&c.Bell) })
 			w.Advance(10 * time.Second)

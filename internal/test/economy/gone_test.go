@@ -98,8 +98,10 @@ func TestTargetThatAppearsWithItsMessageIsNotGone(t *testing.T) {
 func TestMethodWithoutATargetChangesNoObject(t *testing.T) {
 	for cause, gone := range map[string]func(*CastleAI) error{
 		"set Castle.Stones: the target of the message is gone": func(c *CastleAI) error { c.Stones++; return nil },
-		"may only send and cancel":                             func(c *CastleAI) error { return c.repo.Create(&Land{}, do.Location{}) },
-		"out of order":                                         func(*CastleAI) error { panic("out of order") },
+		"may only send and cancel": func(c *CastleAI) error {
+			return c.repo.Create(&Land{}, do.Location{})
+		},
+		"out of order": func(*CastleAI) error { panic("out of order") },
 	} {
 		w := newCastleWorld(t, false)
 		w.castle = do.NewID(1, 1, 1)

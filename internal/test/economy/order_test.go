@@ -154,7 +154,8 @@ func TestChainsThatCatchUpHoldUpNoOtherTarget(t *testing.T) {
 }
 
 func TestClosedMapHoldsUpNoOtherMap(t *testing.T) {
-	for name, closedFor := range map[string]time.Duration{"its root is gone": time.Minute, "not yet": 10 * time.Second} {
+	times := map[string]time.Duration{"its root is gone": time.Minute, "not yet": 10 * time.Second}
+	for name, closedFor := range times {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, withCrops)
 			ripe := w.in(closedFor)

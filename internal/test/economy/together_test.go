@@ -55,7 +55,8 @@ func TestTransactionCancelsWhatItHasSent(t *testing.T) {
 	w.tell(takeBack)
 	row := w.row()
 	w.tell(func(ctx context.Context, c *Castle) error {
-		return w.west.Transact(ctx, func() error { return errors.Join(takeBack(ctx, c), c.Order.Send("e")) }, &row.Object)
+		return w.west.Transact(ctx, func() error { return errors.Join(takeBack(ctx, c), c.Order.Send("e")) },
+			&row.Object)
 	})
 	w.west.Tick(time.Millisecond, func(ctx context.Context, _ time.Duration) error {
 		return ai.Atomic(ctx, func(ctx context.Context) error { return takeBack(ctx, row) })
