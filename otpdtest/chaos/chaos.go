@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"testing"
 	"time"
@@ -63,7 +64,10 @@ func Run[T any](t testing.TB, test Test[T]) {
 
 	total := newTally()
 	for seed := first; seed <= last; seed++ {
+		stop := warnOfTimeout(t, seed, func(text string) { fmt.Fprintln(os.Stderr, text) })
 		result := play(t, cfg, seed, newPlan(cfg, seed))
+		stop()
+
 		if result.failure != nil {
 			t.Fatal(explain(t, cfg, seed, result))
 		}

@@ -88,6 +88,9 @@ func (test Test[T]) validate() error {
 func (test Test[T]) untyped() Test[any] {
 	login := func(ctx context.Context, p *Player) (*any, error) {
 		me, err := test.Login(ctx, p)
+		if me == nil && err == nil {
+			err = errors.New("it has returned neither a value nor an error")
+		}
 		return new(any(me)), err
 	}
 	actions := Actions[any]{}

@@ -36,6 +36,10 @@ func isTransient(err error) bool {
 	return slices.ContainsFunc(transientErrors, func(target error) bool { return errors.Is(err, target) })
 }
 
+func isTransientAdvice(text string) bool {
+	return slices.ContainsFunc(transientAdvice, func(part string) bool { return strings.Contains(text, part) })
+}
+
 // judge decides which warnings and errors in the log fail a trial. Any goroutine may log.
 type judge struct {
 	t   *trial
@@ -81,8 +85,7 @@ func (j *judge) causedByFault(line control.Line) bool {
 		return false
 	}
 
-	says := func(part string) bool { return strings.Contains(line.Record.Message, part) }
-	return isTransient(err) || slices.ContainsFunc(transientAdvice, says)
+	return isTransient(err) || isTransientAdvice(line.Record.Message)
 }
 
 // causedByHaste reports whether a client has logged the refusal of an event or a change that came too fast, or too

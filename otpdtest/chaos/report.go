@@ -15,7 +15,11 @@ const (
 	// maxReplays bounds the work of shrinking by a count, so that its result does not depend on the machine.
 	maxReplays = 400
 
-	// reportTime is kept free before the timeout of go test, which would hide the failure.
+	// confirmations is how often the last steps are played again, to notice a game whose runs differ.
+	confirmations = 3
+
+	// reportTime is kept free before the timeout of go test, which would hide the failure. Of a short timeout,
+	// half is.
 	reportTime = 30 * time.Second
 )
 
@@ -36,7 +40,52 @@ func (e *entry) String() string {
 			text += fmt.Sprintf(" (%v)", err)
 		}
 	}
-	return text
+	return strings.ReplaceAll(text, "\n", "; ")
+}
+
+// shrinking is the search for fewer steps that cause a failure.
+type shrinking struct {
+	t     testing.TB
+	cfg   *config
+	seed  uint64
+	until time.Time // zero: go test has no timeout
+
+	failed   result // with the fewest steps so far
+	replays  int
+	timedOut bool
+}
+
+// stillFails replays the world with some steps, and keeps the result if it has the same kind of failure.
+func (s *shrinking) stillFails(steps []step) bool {
+	s.timedOut = !s.until.IsZero() && time.Now().After(s.until)
+	if s.timedOut {
+		return false
+	}
+
+	s.replays++
+	again := play(s.t, s.cfg, s.seed, steps)
+	if again.failure == nil || again.failure.kind != s.failed.failure.kind {
+		return false
+	}
+	s.failed = again
+	return true
+}
+
+// run shrinks the steps, and reports whether the same steps have always led to the same failure.
+func (s *shrinking) run() (repeats bool) {
+	if !s.stillFails(s.failed.steps) {
+		return false
+	}
+	if !s.stillFails(nil) {
+		shrink.Minimal(s.failed.steps, func(steps []step) bool { return s.replays < maxReplays && s.stillFails(steps) })
+	}
+
+	for range confirmations {
+		if !s.stillFails(s.failed.steps) {
+			return false
+		}
+	}
+	return true
 }
 
 // explain shrinks the steps of a failed world, and returns the report.
@@ -44,52 +93,58 @@ func explain(t testing.TB, cfg *config, seed uint64, failed result) string {
 	t.Helper()
 	t.Logf("chaos: seed %d fails after %d steps; looking for fewer", seed, len(failed.steps))
 
-	replays := 0
-	stillFails := func(steps []step) bool {
-		if replays == maxReplays || timeIsShort(t) {
-			return false
-		}
-		replays++
-
-		again := play(t, cfg, seed, steps)
-		if again.failure == nil || again.failure.kind != failed.failure.kind {
-			return false
-		}
-		failed = again
-		return true
+	s := &shrinking{t: t, cfg: cfg, seed: seed, failed: failed}
+	if deadline, ok := deadlineOf(t); ok {
+		s.until = deadline.Add(-min(reportTime, time.Until(deadline)/2))
 	}
-
-	repeats := stillFails(failed.steps) || replays == 0
-	if repeats && !stillFails(nil) {
-		shrink.Minimal(failed.steps, stillFails)
-	}
-
+	repeats := s.run()
 	if os.Getenv(seedsVariable) == fmt.Sprint(seed) {
-		t.Log(strings.Join(failed.log, "\n"))
+		t.Log(strings.Join(s.failed.log, "\n"))
 	}
 
 	var b strings.Builder
-	fmt.Fprintf(&b, "chaos: seed %d: %s\n\n", seed, strings.TrimRight(failed.failure.text, "\n"))
+	first, last := strings.TrimRight(failed.failure.text, "\n"), strings.TrimRight(s.failed.failure.text, "\n")
+	fmt.Fprintf(&b, "chaos: seed %d: %s\n\n", seed, last)
+	if digits.ReplaceAllString(first, "") != digits.ReplaceAllString(last, "") {
+		fmt.Fprintf(&b, "With all steps of the seed, it has read: %s\n\n", first)
+	}
+
 	b.WriteString("These steps cause it:\n")
 	fmt.Fprintln(&b, &entry{text: "the game starts, and all players log in"})
-	for _, e := range failed.journal {
+	for _, e := range s.failed.journal {
 		fmt.Fprintln(&b, e)
 	}
-	if !repeats {
-		b.WriteString("\nA second run went differently, so the steps were not shrunk. Look for global random " +
+
+	if s.timedOut {
+		b.WriteString("\nThere was no time to look for fewer steps: raise -timeout.\n")
+	} else if !repeats {
+		b.WriteString("\nA second run went differently, so these steps may not matter. Look for global random " +
 			"numbers, time.Now, the order of a map, or variables that outlive Test.Game.\n")
 	}
 	fmt.Fprintf(&b, "\nTo replay it: %s=%d go test -run '%s'", seedsVariable, seed, runPattern(t.Name()))
 	return b.String()
 }
 
-func timeIsShort(t testing.TB) bool {
-	timed, ok := t.(interface{ Deadline() (time.Time, bool) })
-	if !ok {
-		return false
+// deadlineOf returns when go test times out.
+func deadlineOf(t testing.TB) (deadline time.Time, ok bool) {
+	if timed, ok := t.(interface{ Deadline() (time.Time, bool) }); ok {
+		return timed.Deadline()
 	}
-	deadline, ok := timed.Deadline()
-	return ok && time.Until(deadline) < reportTime
+	return time.Time{}, false
+}
+
+// warnOfTimeout names the seed that is being played when go test is about to time out, which drops the test's log.
+func warnOfTimeout(t testing.TB, seed uint64, say func(string)) (stop func()) {
+	deadline, ok := deadlineOf(t)
+	if !ok {
+		return func() {}
+	}
+
+	timer := time.AfterFunc(time.Until(deadline)-time.Second, func() {
+		say(fmt.Sprintf("chaos: %s is still playing seed %d: raise -timeout, or look for a handler or an action that "+
+			"blocks. To replay it, set %s=%[2]d", t.Name(), seed, seedsVariable))
+	})
+	return func() { timer.Stop() }
 }
 
 // runPattern returns the value of -run that selects a test. It has no single quote, which would end that of a shell.

@@ -21,6 +21,9 @@ const (
 	// drainTime is enough for the daemon to finish and store the transactions that it has begun.
 	drainTime = 200 * time.Millisecond
 
+	// longestSkip reaches what is weekly, and lets no guest expire.
+	longestSkip = 8 * 24 * time.Hour
+
 	// pollEvery shares no factor with the likely periods of messages, so some poll falls between two deliveries.
 	pollEvery = 137 * time.Millisecond
 )
@@ -49,10 +52,53 @@ func (w *world) finish() {
 	w.pass(shortRest)
 	last := w.check()
 
-	// After a skip of weeks, a frequent message could take very long to catch up. That is not worth another check.
-	if delivered := w.deliverOrphans(last); delivered && w.await(restTime, w.hasCaughtUp) {
-		w.check()
+	if delivered := w.deliverOrphans(last); delivered {
+		w.checkAfterSkip()
 	}
+	if skipped := w.skipToEachKind(); skipped {
+		w.checkAfterSkip()
+	}
+}
+
+// checkAfterSkip is check, unless a frequent message takes too long to catch up with the clock.
+func (w *world) checkAfterSkip() {
+	if w.await(restTime, w.hasCaughtUp) {
+		w.check()
+		return
+	}
+	w.t.Logf("chaos: messages for later were not checked, because %s has not caught up", w.messages()[0].Name())
+}
+
+// skipToEachKind moves the clock until a message of each waiting kind is due, so that the method of a day-long auction
+// runs, too. It reports whether there was any.
+func (w *world) skipToEachKind() bool {
+	var last messagerow.Row
+	seen := map[string]bool{}
+	for _, m := range w.messages() {
+		switch {
+		case seen[m.Name()]:
+		case m.Due.Sub(w.Now()) > longestSkip:
+			w.t.Logf("chaos: %s is due too late to be checked: shorten its delay, or raise Downtime", m.Name())
+		default:
+			last = m
+		}
+		seen[m.Name()] = true
+	}
+
+	if !last.Due.After(w.Now()) || !w.hasCaughtUp() {
+		return false
+	}
+	w.skipTo(last)
+	return true
+}
+
+// skipTo moves the clock to the time of a message. For more than a short while, nothing runs meanwhile.
+func (w *world) skipTo(m messagerow.Row) {
+	if gap := m.Due.Sub(w.Now()); gap > restTime {
+		w.note("everything is shut down until %s is due", m.Name())
+		w.shutDownFor(gap - shortRest)
+	}
+	w.pass(m.Due.Sub(w.Now()))
 }
 
 func (w *world) hasCaughtUp() bool {
@@ -64,7 +110,7 @@ func (w *world) check() *Snapshot {
 	s := w.settle()
 	w.note("the check")
 	w.checkJobs(s)
-	w.cfg.Check(w.t, s)
+	w.t.check(func() { w.cfg.Check(w.t, s) })
 	w.pass(0)
 	return s
 }
@@ -137,11 +183,7 @@ func (w *world) deliverOrphans(s *Snapshot) bool {
 	backlog := newBacklog(w)
 	for left := s.messages; slices.ContainsFunc(left, isOrphan); left = left[1:] {
 		next := left[0]
-		if gap := next.Due.Sub(w.Now()); gap > restTime {
-			w.note("everything is shut down until %s is due", next.Name())
-			w.shutDownFor(gap - shortRest)
-		}
-		w.pass(next.Due.Sub(w.Now()))
+		w.skipTo(next)
 
 		// An alarm that repeats keeps its id.
 		isNext := func(m messagerow.Row) bool { return m.ID == next.ID && m.Due.Equal(next.Due) }

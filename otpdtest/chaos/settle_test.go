@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -69,4 +70,21 @@ func TestChainWithoutPausesIsCheckedConsistently(t *testing.T) {
 	tier.Integration(t)
 
 	require.Empty(t, failureOf(t, relayEvery(0), act))
+}
+
+func TestMethodOfAMessageForTomorrowIsChecked(t *testing.T) {
+	gainIn := func(d time.Duration) Test[Hero] {
+		test := realm{act: func(h *HeroAI, _ int64) error { return sendIn(h.realm, d, &h.Gain, 1) }}.test("act")
+		test.Check = func(t testing.TB, s *Snapshot) {
+			for _, h := range All[Hero](s) {
+				require.EqualValues(t, startGold, h.Gold, "it has arrived")
+			}
+		}
+		return test
+	}
+	require.Contains(t, failureOf(t, gainIn(24*time.Hour), act), "it has arrived")
+
+	r := play(t, configOf(t, gainIn(20*24*time.Hour)), 1, []step{act})
+	require.Nil(t, r.failure)
+	require.Contains(t, strings.Join(r.log, ""), "Hero.Gain")
 }

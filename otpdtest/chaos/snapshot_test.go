@@ -36,7 +36,7 @@ func TestAllHasEachObjectOnceInMemoryOrNot(t *testing.T) {
 	}
 
 	require.Empty(t, failureOf(t, test, act))
-	require.Equal(t, []bool{true, false, false}, open, "the zone sleeps when the players have left")
+	require.Equal(t, []bool{true, false, false, false}, open, "the zone sleeps when the players have left")
 }
 
 func TestAllReadsMoreThanAPage(t *testing.T) {
@@ -76,15 +76,16 @@ func TestWaitingHasArgumentsInTheOrderOfTimes(t *testing.T) {
 		return errors.Join(sendIn(h.realm, 2*time.Hour, &h.Gain, 7), sendIn(h.realm, time.Hour, &h.Gain, 5))
 	}}.test("act")
 
-	var got []Message[int64]
-	test.Check = func(_ testing.TB, s *Snapshot) { got = Waiting[int64](s, "Hero.Gain") }
+	var got [][]Message[int64]
+	test.Check = func(_ testing.TB, s *Snapshot) { got = append(got, Waiting[int64](s, "Hero.Gain")) }
 	require.Empty(t, failureOf(t, test, act))
-	require.Len(t, got, 2)
-	require.Equal(t, want, got)
+	require.Equal(t, [][]Message[int64]{want, want, want, want[1:]}, got)
 }
 
 func TestWaitingHasAlarms(t *testing.T) {
-	test := realm{act: func(h *HeroAI, _ int64) error { return h.Wake.Set(h.repo.Now().Add(time.Hour)) }}.test("act")
+	test := realm{act: func(h *HeroAI, _ int64) error {
+		return h.Wake.Set(h.repo.Now().Add(2 * longestSkip))
+	}}.test("act")
 	test.Check = func(t testing.TB, s *Snapshot) { require.Len(t, Waiting[none](s, "Hero.Wake"), 1) }
 	require.Empty(t, failureOf(t, test, act, act))
 }

@@ -29,7 +29,9 @@ func newTally() *tally {
 func (t *tally) add(r result) {
 	t.worlds++
 	for _, line := range r.log {
-		t.log = appendNew(t.log, line, maxLogLines)
+		if !isTransientAdvice(line) {
+			t.log = appendNew(t.log, line, maxLogLines)
+		}
 	}
 
 	for _, e := range r.journal {

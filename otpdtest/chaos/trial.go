@@ -16,6 +16,9 @@ type failure struct {
 	text string
 }
 
+// noReason is the text of Fail and FailNow.
+const noReason = "the check has failed"
+
 // trial is the testing.TB of one world and its checks. It records a failure, so that the real test can shrink it.
 type trial struct {
 	testing.TB
@@ -24,6 +27,7 @@ type trial struct {
 	failure  *failure // Guarded by mu.
 	log      []string // Guarded by mu.
 	cleanups []func() // Guarded by mu.
+	checking bool     // Test.Check runs, all of whose errors are kept. Guarded by mu.
 }
 
 // run calls f and then the cleanups, each on a goroutine that FailNow can end.
@@ -63,7 +67,22 @@ func (t *trial) fail(kind, text string) {
 
 	if t.failure == nil {
 		t.failure = &failure{kind, text}
+	} else if t.checking && text != noReason {
+		t.failure.text += "\n" + text
 	}
+}
+
+// check runs Test.Check.
+func (t *trial) check(f func()) {
+	set := func(checking bool) {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.checking = checking
+	}
+
+	set(true)
+	defer set(false)
+	f()
 }
 
 // stop fails the trial, and ends it.
@@ -74,9 +93,15 @@ func (t *trial) stop(kind, format string, args ...any) {
 
 func (t *trial) Helper() {}
 
-func (t *trial) Fail() { t.Error("the check has failed") }
+func (t *trial) SkipNow() { t.stop("skip", "Check cannot skip the test: return from it instead") }
 
-func (t *trial) FailNow() { t.Fatal("the check has failed") }
+func (t *trial) Skip(...any) { t.SkipNow() }
+
+func (t *trial) Skipf(string, ...any) { t.SkipNow() }
+
+func (t *trial) Fail() { t.Errorf(noReason) }
+
+func (t *trial) FailNow() { t.Fatalf(noReason) }
 
 func (t *trial) Error(args ...any) { t.Errorf("%s", fmt.Sprintln(args...)) }
 
