@@ -150,8 +150,10 @@ func (c *Courier) Resign() {
 	}
 }
 
-// awaitPeers gives the other dispatchers time to come back after an outage.
+// awaitPeers gives the other dispatchers time to come back after an outage. Those that are back are asked again,
+// since this process may have been the one that was cut off.
 func (c *Courier) awaitPeers() {
+	c.greeted = false
 	for _, p := range c.peers {
 		p.awaited = c.repo.Now() + int64(claimLasts+succession)
 	}

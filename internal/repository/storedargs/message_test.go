@@ -320,3 +320,10 @@ func BenchmarkEncodeMessage(b *testing.B) {
 		})
 	}
 }
+
+func TestNamesThatDifferInCaseAreNotOrdinary(t *testing.T) {
+	type hit struct{ HP, Hp int32 }
+	require.False(t, isOrdinary(reflect.TypeFor[hit]()))
+	require.True(t, isOrdinary(reflect.TypeFor[[]Stack]()))
+	requireArrives(t, send(t, hit{1, 2}), hit{1, 2})
+}

@@ -11,8 +11,10 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/stored/messagerow"
 	"github.com/otpd/otpd/otpdtest"
+	"github.com/otpd/otpd/wire"
 )
 
 // Crop grows by a chain of messages, a step each second, until it is harvested.
@@ -200,4 +202,24 @@ func TestMessageForThePresentTimeKeepsItsPlace(t *testing.T) {
 	})
 	w.Advance(soon)
 	require.Equal(t, "a b c", w.history())
+}
+
+func TestZoneThatDoesNotLoadItsObjectsHoldsUpNoOtherTarget(t *testing.T) {
+	w := newWorld(t, withCrops)
+	ripe := w.in(10 * time.Second)
+
+	// These rows name a place whose objects have been loaded without them.
+	place := fields.Pair{Number: do.PlaceField, Value: messagerow.Text(w.online(East).Location().String())}
+	for range 40 {
+		id := w.sow(1, do.ID{}, time.Time{}, ripe)
+		w.Do(w.tool, func(ctx context.Context) error {
+			_, err := w.tool.Request(ctx, do.Control(do.RoleDatabase), func(c uint32) wire.Body {
+				return &wire.DBSet{Context: c, DO: id, Fields: fields.MapOf(place)}
+			})
+			return err
+		})
+	}
+
+	w.requireOnTime(ripe.Add(time.Second))
+	require.Len(t, w.messages(), 40)
 }

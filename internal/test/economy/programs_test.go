@@ -2,6 +2,7 @@ package economy
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -215,4 +216,37 @@ func TestNewProcessWithoutMethodsKnowsWhoHasThem(t *testing.T) {
 	want := w.write(street, id, time.Time{}, "p")
 	w.Advance(soon)
 	require.Equal(t, want, stored[Customer](w, bank, id).Log)
+}
+
+func TestOrderOutlastsAnOutageFromWhichOneProgramReturnsLater(t *testing.T) {
+	w := newWorld(t, nil)
+	bank := program[BankAI](w, "bank")
+	program[PostAI](w, "post")
+	id := w.insert(bank, &Customer{})
+	want := w.write(bank, id, w.in(2*time.Second), "lp")
+
+	w.SetLink("post", otpdtest.Link{RoundTrip: time.Millisecond, Loss: 1})
+	w.Advance(3500 * time.Millisecond)
+	w.RestartDaemon()
+	w.Advance(4 * time.Second)
+	w.SetLink("post", otpdtest.Link{})
+	w.Advance(20 * time.Second)
+	require.Equal(t, want, stored[Customer](w, bank, id).Log)
+}
+
+type HeirAI struct{ Noble }
+
+func (*HeirAI) OnPayGone(string, do.ID) error {
+	return errors.New("the method of the subclass has run")
+}
+
+func TestGoneMethodIsThatOfTheDeclaringClass(t *testing.T) {
+	w := newWorld(t, func(_ *Game, r *do.Registry) error {
+		return errors.Join(
+			r.Behave(func() *NotaryAI { return new(NotaryAI) }), r.Behave(func() *HeirAI { return new(HeirAI) }),
+		)
+	})
+	w.write(w.east, do.NewID(1, 1, 1), time.Time{}, "p")
+	w.Advance(soon)
+	require.Empty(t, w.messages())
 }

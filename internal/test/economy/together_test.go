@@ -161,3 +161,21 @@ func TestInsertedRowTakesOnlyMessagesAboutItself(t *testing.T) {
 		require.Equal(t, message, stored[Castle](w.world, w.west, id).Work)
 	}
 }
+
+func TestOnGenerateRunsBeforeTheNextMessage(t *testing.T) {
+	var log []string
+	w := &castleWorld{orders: orders{}}
+	mules := withMules(func(*MuleAI) error { log = append(log, "generate"); return nil }, idle)
+	w.world = newWorld(t, func(g *Game, r *do.Registry) error {
+		return errors.Join(w.orders.register(g, r), mules(g, r))
+	})
+
+	castle, stable := &CastleAI{}, w.online(East).Location()
+	w.Do(w.east, func(context.Context) error { return w.east.Create(castle, do.Location{Parent: TownID}) })
+	w.castle = castle.ID()
+	w.orders["breed"] = func(c *CastleAI) error { return c.repo.Create(&MuleAI{}, stable) }
+	w.orders["ride"] = func(*CastleAI) error { log = append(log, "ride"); return nil }
+
+	w.order("breed", "ride")
+	require.Equal(t, []string{"generate", "ride"}, log)
+}
