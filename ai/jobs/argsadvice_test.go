@@ -29,7 +29,7 @@ func TestArgumentsThatWouldChangeGetAdvice(t *testing.T) {
 		advised string
 	}{
 		{tip{Word: "swordfish"}, "jobs_test.tip.Word"},
-		{map[string]*private{"swordfish": {"swordfish"}}, "private[].word"},
+		{map[string]*private{"swordfish": {word: "swordfish"}}, "private[].word"},
 		{fine{time.Now(), big.NewInt(5), []string{}}, ""},
 		{nil, ""},
 	} {
