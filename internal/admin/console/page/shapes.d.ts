@@ -547,7 +547,7 @@ export type Message = {
   target: ObjectRef
   args?: unknown
   hidden?: Hidden
-  sent: string
+  sent?: string
   due: string
   sender?: string
   handler?: string
