@@ -16,40 +16,35 @@ import (
 // Without this option it is only logged, and go test hides the log of a test that passes. Call [World.Expect] for
 // advice that you accept.
 func FailOnAdviceOf(release string) Option {
-	return func(c *config) { c.failOnAdviceOf = append(c.failOnAdviceOf, release) }
+	return func(c *config) {
+		r, err := parseRelease(release)
+		if err != nil {
+			c.invalid = fmt.Errorf("FailOnAdviceOf: %w", err)
+		} else if c.failOnAdviceOf.before(r) {
+			c.failOnAdviceOf = r
+		}
+	}
 }
 
 // FailOnAdvice is FailOnAdviceOf("0.6.0").
 func FailOnAdvice() Option { return FailOnAdviceOf("0.6.0") }
 
-// release is the number of a release of otpd: major, minor and patch. nil comes before any.
-type release []uint
+// release is the number of a release of otpd: major, minor and patch. Its zero value gives no advice.
+type release [3]uint
 
 // parseRelease reads a number such as "0.7.0" or "v0.7.0".
 func parseRelease(text string) (release, error) {
 	var major, minor, patch uint
 	if _, err := fmt.Sscanf(strings.TrimPrefix(text, "v"), "%d.%d.%d\n", &major, &minor, &patch); err != nil {
-		return nil, fmt.Errorf("%q is not the number of a release, such as %q", text, version.Number)
+		return release{}, fmt.Errorf("%q is not the number of a release, such as %q", text, version.Number)
 	}
 	return release{major, minor, patch}, nil
 }
 
-// latestOf returns the latest of some releases, or nil if there are none.
-func latestOf(texts []string) (latest release, err error) {
-	for _, text := range texts {
-		r, err := parseRelease(text)
-		if err != nil {
-			return nil, err
-		}
-		if slices.Compare(r, latest) > 0 {
-			latest = r
-		}
-	}
-	return latest, nil
-}
+func (r release) before(other release) bool { return slices.Compare(r[:], other[:]) < 0 }
 
 // gives reports whether the release has a piece of advice.
 func (r release) gives(advice repository.Advice) bool {
-	since, _ := parseRelease(advice.Since) // nil for the oldest advice
-	return r != nil && slices.Compare(since, r) <= 0
+	since, _ := parseRelease(advice.Since) // zero for the oldest advice
+	return r != release{} && !r.before(since)
 }

@@ -60,7 +60,8 @@ type config struct {
 	beats  bool
 
 	inMemory       bool // see DeliverInMemory
-	failOnAdviceOf []string
+	failOnAdviceOf release
+	invalid        error // of an option
 	borrowing      repository.Borrowing
 }
 
@@ -103,10 +104,10 @@ func New(t testing.TB, registry *do.Registry, options ...Option) *World {
 	for _, o := range options {
 		o(&w.cfg)
 	}
-	var err error
-	if w.log.failOnAdviceOf, err = latestOf(w.cfg.failOnAdviceOf); err != nil {
-		t.Fatalf("otpdtest: FailOnAdviceOf: %v", err)
+	if w.cfg.invalid != nil {
+		t.Fatalf("otpdtest: %v", w.cfg.invalid)
 	}
+	w.log.failOnAdviceOf = w.cfg.failOnAdviceOf
 	if w.cfg.data == nil {
 		w.cfg.data = database.NewMemory()
 	}
