@@ -238,6 +238,25 @@ func TestAlarmThatIsClearedWhileItRingsRingsFirstOrNever(t *testing.T) {
 	})
 }
 
+// An earlier release had a message in place of the alarm, and has started its series twice.
+func TestWaitingMessagesReachTheAlarmThatReplacesTheirKind(t *testing.T) {
+	everyCastle(t, func(t *testing.T, w *castleWorld) {
+		next := w.in(time.Hour)
+		w.orders["bell"] = func(c *CastleAI) error { return c.Bell.Set(next) }
+
+		old := messagerow.Row{Target: w.castle, TargetClass: "Castle", Kind: "Bell", Args: "{}", Due: w.in(time.Second)}
+		for range 2 {
+			w.store(old)
+			w.Advance(time.Millisecond)
+		}
+		w.tell(func(_ context.Context, c *Castle) error { return c.Bell.Clear() })
+
+		w.Advance(3 * time.Second)
+		require.Equal(t, "bell bell", w.history())
+		require.Equal(t, []time.Duration{0}, w.dueTimes(next))
+	})
+}
+
 // startWith starts a further process of the game.
 func (w *world) startWith(start func(*ai.Repository) error, restore func(context.Context, *ai.Repository) error) {
 	g := new(Game)
