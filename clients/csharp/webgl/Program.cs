@@ -19,7 +19,7 @@ namespace Otpd.Tests
 
         private static void Main()
         {
-            SessionRunsAndResumes();
+            for (int seed = 0; seed < 200; seed++) SessionRunsAndResumes(seed);
             FailureSaysWhy();
             ImportsAreThoseOfTheJslib();
             NothingNeedsThreadsOrSockets();
@@ -33,12 +33,14 @@ namespace Otpd.Tests
 
         private static Frame First(Writer sent) => (Frame)new Reader(sent.Span.Slice(1)).Int();
 
-        private static void SessionRunsAndResumes()
+        private static void SessionRunsAndResumes(int seed)
         {
+            Sockets.Clear();
             double now = 0;
             ServerException? closed = null;
             using var client = new GameClient { Login = () => Task.CompletedTask };
             client.Session.Loop.Time = () => now;
+            client.Session.Loop.Random = new Random(seed);
             client.Closed += why => closed = why;
             var connected = client.Connect("play.example.com:7198");
             client.Poll();
@@ -51,9 +53,15 @@ namespace Otpd.Tests
             client.Poll();
             Equal(true, connected.IsCompletedSuccessfully);
 
+            // In a browser each attempt counts as accepted, so the next one waits 2 s, and then for its turn. Turns
+            // are up to 375 ms apart at first, and up to 3 s after 5 s. The first attempt is given up after 10 s.
             (Sockets[0].State, Sockets[0].Code) = (Closed, 1006);
-            for (; now < 8000; now += 16) client.Poll();
-            Equal((false, 4), (client.Connected, Sockets.Count(s => !s.Freed)));
+            foreach (var (until, attempts) in new[] { (2000, 1), (2400, 2), (4000, 2), (4800, 3), (10_000, 4) })
+            {
+                for (; now < until; now += 16) client.Poll();
+                Equal((seed, until, false, attempts), (seed, until, client.Connected, Sockets.Count(s => !s.Freed)));
+            }
+
             var next = Sockets[^1];
             next.State = Open;
             client.Poll();

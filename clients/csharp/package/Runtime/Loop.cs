@@ -32,7 +32,8 @@ namespace Otpd
         /// <summary>Runs the action that completes a task.</summary>
         public Action<Task, Action> Completing { get; set; } = (_, complete) => complete();
 
-        public Random Random { get; } = new(Guid.NewGuid().GetHashCode());
+        /// <summary>Spreads the attempts of many clients over time and addresses. Tests replace it.</summary>
+        public Random Random { get; set; } = new(Guid.NewGuid().GetHashCode());
 
         /// <summary>Runs an action in the first poll in which a condition holds.</summary>
         public void When(Func<bool> ready, Action run) => watches.Add((ready, run));
