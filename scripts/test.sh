@@ -41,7 +41,7 @@ roomy() { GOGC=400 GOMEMLIMIT=3GiB "$@"; }
 # compile compiles packages and their tests. go build would also link every program, only to discard it.
 compile() { roomy go list -export -test "$@" >/dev/null; }
 
-# logged keeps the output of go test for the summary at the end.
+# logged keeps the output of tests for the summary at the end.
 logged() { tee -a "${test_log:-/dev/null}"; }
 
 go_test() {
@@ -182,7 +182,7 @@ stage_typescript() {
 
 # The client for C#, on .NET and on Mono, and its .jslib in Chromium.
 stage_csharp() {
-	bash scripts/csharp.sh test
+	bash scripts/csharp.sh test 2>&1 | logged
 	bash scripts/need.sh --long
 	OTPD_TEST_ALL=1 go_test -count=1 -run CSharp ./cmd/otpd
 }
@@ -356,11 +356,12 @@ stage_bench() { go run ./internal/test/benchcheck; }
 failures=
 failed_tests=
 
-# summarize prints the lines of go test's output that say which tests have failed, and where.
+# summarize prints the lines of a log that say which tests have failed, and where. A program that has crashed names no
+# test, so then it prints the last lines.
 summarize() {
 	local failed='--- FAIL|panic:|FAIL[[:space:]]|[[:space:]]+Error( Trace)?:'
 	local hung='[[:space:]]+Test[^ ]+ \([0-9hms]+\)$'
-	grep -aE -m 15 "^($failed|$hung)" "$1" | cut -c -200 || true
+	{ grep -aE -m 15 "^($failed|$hung)" "$1" || tail -n 10 "$1"; } | cut -c -200
 }
 
 run() {
