@@ -3,7 +3,8 @@ package ai
 import "context"
 
 // PlaceIn returns a Place for a new instance, such as a dungeon. Its AI and Owner are the process of a pool that runs
-// the fewest objects. Pass it to CreateAs or Activate at once, and ask again for the next instance.
+// the fewest objects. Pass it to CreateAs or Activate at once, and ask again for the next instance. During an update,
+// these two take another process if that one knows too little of the instance's class.
 //
 // pool is the Role of processes with Config.Pool. The caller need not be one of them. PlaceIn waits for one round trip,
 // so it is a save point. The error is [CodeNoAI] if no process of the pool is running. See

@@ -84,7 +84,7 @@ type Config struct {
 	Role  string
 	Grace time.Duration // how long the objects of a role wait for the next process; 0: 30 s
 	// Pool lets all processes with this Role run at once. [Repository.PlaceIn] finds the one with the least load.
-	// When one ends, its objects go on in another. They wait for Grace only if there is none.
+	// When one ends, its instances go on in the others. They wait for Grace only if there is none.
 	Pool bool
 
 	// Restore runs as a handler after objects of this process were lost with their State, or while the process was cut off. It
@@ -454,10 +454,7 @@ func (r *Repository) leaveRole(ctx context.Context) {
 
 // leaveTime is how long leaveRole may take.
 func (r *Repository) leaveTime() time.Duration {
-	if r.core.RoleMoves() {
-		return aicore.MoveTime
-	}
-	return lastCalls
+	return aicore.MoveTime
 }
 
 // ended reports whether the repository has ended.

@@ -49,6 +49,7 @@ type Behaviour struct {
 	disable  *handler
 	remove   *handler
 	leave    *handler
+	runHere  *handler
 	away     *handler // of the owner's client
 	back     *handler
 	zones    [len(zoneHooks)]*handler
@@ -114,6 +115,14 @@ func (b *Behaviour) Disable(ctx context.Context, in *Instance) error {
 func (b *Behaviour) Delete(ctx context.Context, in *Instance) error {
 	return b.remove.lifecycle(ctx, in)
 }
+
+// RunHere calls OnRunHere, if there is one: this process has become the object's AI.
+func (b *Behaviour) RunHere(ctx context.Context, in *Instance) error {
+	return b.runHere.lifecycle(ctx, in)
+}
+
+// HearsRunHere reports whether there is an OnRunHere.
+func (b *Behaviour) HearsRunHere() bool { return b.runHere != nil }
 
 // BeforeLeave calls OnBeforeLeave, if there is one: the object is about to leave its process, for to or at a logout.
 func (b *Behaviour) BeforeLeave(ctx context.Context, in *Instance, to Location) (err error) {

@@ -80,6 +80,9 @@ func (b *Behaviour) match(method reflect.Method) error {
 		if name == "BeforeLeave" {
 			return b.matchLeaveHook(method)
 		}
+		if name == "RunHere" {
+			return b.matchRunHook(method)
+		}
 	}
 	if f == nil {
 		return fmt.Errorf("%w: class %s has no field %s", ErrSchema, b.plan.class, name)
@@ -110,6 +113,16 @@ func (b *Behaviour) matchLeaveHook(method reflect.Method) (err error) {
 	}
 
 	b.leave, err = newHandler(method, reflect.TypeFor[Location](), nil, false)
+	return err
+}
+
+// matchRunHook assigns OnRunHere, of a class that has no field with that name.
+func (b *Behaviour) matchRunHook(method reflect.Method) (err error) {
+	if b.side != SideAI && b.side != SideAny {
+		return fmt.Errorf("%w: only an AI runs objects, and this is a %s behaviour", ErrSchema, b.side)
+	}
+
+	b.runHere, err = newHandler(method, nil, nil, false)
 	return err
 }
 

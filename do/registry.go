@@ -148,6 +148,7 @@ func (r *Registry) class(rt reflect.Type, bindings ...Binding) error {
 // nothing, is an error:
 //
 //	OnGenerate, OnDisable, OnDelete   func([ctx]) [error]
+//	OnRunHere                         func([ctx]) [error]: of AIs; this process runs the object from now on
 //	OnBeforeLeave                     func([ctx,] to do.Location) [error]: of AIs; see docs/games/leaving.md
 //	OnOwnerAway, OnOwnerBack          func([ctx]) [error]: of AIs; the owner's client lost its connection, or came back
 //	OnZoneGenerate, OnZoneWake,       func([ctx,] zone do.Zone) [error]: of the AI of a paged parent

@@ -33,10 +33,22 @@ type Raider struct {
 	Loot  do.Call[struct{}, int32] `do:"ownsend"`
 	Rest  do.Call[struct{}, bool]  `do:"ownsend"`
 	Find  do.Event[int32]          `do:"ownsend,airecv"`
+
+	Swords int32                        `do:"required"`
+	Diary  []int32                      `do:"required"`
+	Forge  do.Call[time.Duration, bool] `do:"ownsend"`
+	Say    do.Event[int32]              `do:"ownsend,airecv,broadcast"`
+	Ask    do.Call[int32, bool]         `do:"ownsend"`
+	Go     do.Event[do.ID]              `do:"ownsend,airecv"`
 }
 
 // keeper is what the handlers of one game share.
-type keeper struct{ repo *ai.Repository }
+type keeper struct {
+	repo *ai.Repository
+
+	hookless bool                     // its dungeons are written as for 0.6.0
+	more     func(*do.Registry) error // further classes; may be nil
+}
 
 func (k *keeper) dungeons() server.Game {
 	return server.Game{Name: "dungeons", Classes: k.classes, Start: k.start, AI: ai.Config{Pool: true}}
@@ -70,9 +82,19 @@ func (k *keeper) town() server.Game {
 }
 
 func (k *keeper) classes(r *do.Registry) error {
-	return errors.Join(auth.Register(r), accounts.Register(r), r.Class(Town{}), r.Class(Troll{}),
-		r.Behave(func() *DungeonAI { return &DungeonAI{keeper: k} }),
+	err := errors.Join(auth.Register(r), accounts.Register(r), r.Class(Town{}), r.Class(Troll{}), k.behaveDungeons(r),
 		r.Behave(func() *RaiderAI { return &RaiderAI{keeper: k} }))
+	if err == nil && k.more != nil {
+		err = k.more(r)
+	}
+	return err
+}
+
+func (k *keeper) behaveDungeons(r *do.Registry) error {
+	if k.hookless {
+		return r.Behave(func() *hooklessAI { return &hooklessAI{keeper: k} })
+	}
+	return r.Behave(func() *DungeonAI { return &DungeonAI{keeper: k} })
 }
 
 func (k *keeper) newDungeon(ctx context.Context) (do.ID, error) {
@@ -92,13 +114,9 @@ type DungeonAI struct {
 	trolls []*Troll
 }
 
-func (d *DungeonAI) OnGenerate() error {
+func (d *DungeonAI) OnRunHere() error {
 	repo := d.keeper.repo
-	if !repo.Runs(d.ID()) {
-		return nil // this process has only created it
-	}
-
-	repo.Every(time.Second, d.grow).For(&d.Object)
+	repo.Every(time.Second, d.grow)
 	if d.Filled { // it comes from another process
 		d.trolls = ai.In[Troll](repo, d.ID())
 		return nil
@@ -113,6 +131,27 @@ func (d *DungeonAI) OnGenerate() error {
 func (d *DungeonAI) grow(context.Context) error {
 	d.Age++
 	return nil
+}
+
+// hooklessAI does the same in OnGenerate.
+type hooklessAI DungeonAI
+
+func (d *hooklessAI) OnGenerate() error {
+	repo := d.keeper.repo
+	if !repo.Runs(d.ID()) {
+		return nil // this process has only created it
+	}
+
+	repo.Every(time.Second, (*DungeonAI)(d).grow).For(&d.Object)
+	if d.Filled {
+		d.trolls = ai.In[Troll](repo, d.ID())
+		return nil
+	}
+
+	d.Filled = true
+	d.trolls = []*Troll{{}, {}}
+	hall := do.Location{Parent: d.ID(), Zone: 1}
+	return errors.Join(repo.Create(d.trolls[0], hall), repo.Create(d.trolls[1], hall))
 }
 
 type RaiderAI struct {
@@ -143,3 +182,30 @@ func (r *RaiderAI) OnFind(gold int32) error {
 	r.Gold += gold
 	return nil
 }
+
+// OnForge takes a coin, and delivers a sword after a while and a call of its own.
+func (r *RaiderAI) OnForge(ctx context.Context, takes time.Duration) (bool, error) {
+	r.Gold--
+	if err := r.keeper.repo.Sleep(ctx, takes); err != nil {
+		return false, err
+	}
+	if _, err := r.Ask.Call(ctx, 0); err != nil {
+		return false, err
+	}
+
+	r.Swords++
+	return true, nil
+}
+
+func (r *RaiderAI) OnSay(n int32) {
+	if n != 0 && r.keeper.repo.Runs(r.ID()) {
+		r.Diary = append(r.Diary, n)
+	}
+}
+
+func (r *RaiderAI) OnAsk(n int32) (bool, error) {
+	r.OnSay(n)
+	return true, nil
+}
+
+func (r *RaiderAI) OnGo(to do.ID) error { return r.Move(do.Location{Parent: to, Zone: 1}) }

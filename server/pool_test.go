@@ -24,6 +24,7 @@ type underworld struct {
 	*otpdtest.World
 	t       *testing.T
 	lobby   *keeper
+	next    keeper // how the next process is written
 	running map[string]*keeper
 	stops   map[string]context.CancelFunc
 }
@@ -39,6 +40,7 @@ func inUnderworlds(t *testing.T, test func(t *testing.T, w *underworld)) {
 			w := &underworld{
 				World: otpdtest.New(t, r, otpdtest.Shards(shards), otpdtest.Seed(uint64(seed))),
 				t:     t, lobby: new(keeper), running: map[string]*keeper{}, stops: map[string]context.CancelFunc{},
+				next: keeper{hookless: true},
 			}
 			launch(w.World, "town", w.lobby.town())
 			test(t, w)
@@ -48,7 +50,7 @@ func inUnderworlds(t *testing.T, test func(t *testing.T, w *underworld)) {
 
 func (w *underworld) join(names ...string) {
 	for _, name := range names {
-		k := new(keeper)
+		k := new(w.next)
 		w.running[name] = k
 		w.Start(name, func(ctx context.Context) error {
 			ctx, stop := context.WithCancel(ctx)
@@ -102,11 +104,16 @@ func (w *underworld) census() (counts []int, ages map[do.ID]int32) {
 		repo := w.running[name].repo
 		w.Do(repo, func(context.Context) error {
 			all := ai.FindAll[DungeonAI](repo)
+			for _, d := range ai.FindAll[hooklessAI](repo) {
+				all = append(all, (*DungeonAI)(d))
+			}
+			all = slices.DeleteFunc(all, func(d *DungeonAI) bool { return !repo.Runs(d.ID()) })
+
 			counts = append(counts, len(all))
 			for _, d := range all {
 				require.NotContains(w.t, ages, d.ID())
 				require.Len(w.t, ai.In[Troll](repo, d.ID()), 2)
-				require.Len(w.t, d.trolls, 2, "OnGenerate saw them")
+				require.Len(w.t, d.trolls, 2, "its hook saw them")
 				ages[d.ID()] = d.Age
 			}
 			return nil
@@ -273,7 +280,7 @@ func TestPoolRejoinsARestartedDaemon(t *testing.T) {
 		w.join("c")
 		w.open(6)
 		w.kill("b")
-		w.has(2, 4)
+		w.has(3, 3)
 	})
 }
 

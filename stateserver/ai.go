@@ -65,8 +65,12 @@ func (s *State) passEvents(b *wire.PassEvents, out *wire.Outbox) {
 		s.counters.Refused++
 		return
 	}
-	for _, ai := range s.keepEvents(o, b.Fields, []do.Channel{o.ai}, b.Caller, out) {
-		out.SendTo(ai, b.Caller, &wire.SendFields{DO: o.id, Fields: b.Fields})
+
+	events := &wire.SendFields{DO: o.id, Fields: b.Fields}
+	if s.mail.keeps(o, o.ai) {
+		s.mail.insert(o, keptMessage{to: o.ai, from: b.Caller, body: events})
+	} else {
+		out.SendTo(o.ai, b.Caller, events)
 	}
 }
 
@@ -96,6 +100,9 @@ func (s *State) changeAI(o *object, ai, from do.Channel, out *wire.Outbox) {
 	o.moveCalls()
 	s.departures.aiChanged(o.id)
 	s.told(o)
+	s.handBacks.aiChanged(o, old, out)
+	s.mail.redirect(o, old, out)
+	s.passes.stopAwaiting(o.id)
 	f := s.families[o.id]
 	elsewhere := do.Channel{}
 	if f != nil && f.away > 0 {
@@ -106,8 +113,12 @@ func (s *State) changeAI(o *object, ai, from do.Channel, out *wire.Outbox) {
 		if f != nil && s.hasPlaces { // the new AI must not look into it before all children have followed
 			s.paging.readAgain(o, out)
 		}
-		s.paging.enterAI(o, out)
+		if !s.passes.defers(o, old, ai) {
+			s.paging.enterAI(o, out)
+		}
 	}
+
+	defer s.mail.deliver(o, out) // its handlers may need the children
 	if f == nil {
 		return
 	}
@@ -136,21 +147,29 @@ func (s *State) setOwner(m *wire.Message, b *wire.SetOwner, out *wire.Outbox) er
 	if b.Owner.Kind == do.KindSession && s.closures.has(o.id) {
 		return s.fail(r, wire.CodeGone, "autodelete is deleting it", out)
 	}
-	if old := o.owner(); old != b.Owner {
-		s.sets.changeDriver(o, out)
-		if s.observer != nil {
-			s.observer.Give(Object{o}, b.Owner, m.From)
-		}
-		o.setOwner(b.Owner)
-		s.told(o)
-		out.SendTo(old, m.From, &wire.ChangingOwner{DO: o.id, Version: o.version(), New: b.Owner, Old: old})
-		if !b.Owner.IsZero() {
-			out.SendTo(b.Owner, o.channel(), &wire.EnterOwner{Entry: o.entry(ownerView)})
-		}
-		s.calls.ownerChanged(o, out)
-	}
+	s.changeOwner(o, b.Owner, m.From, out)
 	s.done(r, o, out)
 	return nil
+}
+
+func (s *State) changeOwner(o *object, owner, from do.Channel, out *wire.Outbox) {
+	old := o.owner()
+	if old == owner {
+		return
+	}
+
+	s.sets.changeDriver(o, out)
+	if s.observer != nil {
+		s.observer.Give(Object{o}, owner, from)
+	}
+	o.setOwner(owner)
+	s.told(o)
+
+	out.SendTo(old, from, &wire.ChangingOwner{DO: o.id, Version: o.version(), New: owner, Old: old})
+	if !owner.IsZero() && !s.passes.defers(o, old, owner) {
+		out.SendTo(owner, o.channel(), &wire.EnterOwner{Entry: o.entry(ownerView)})
+	}
+	s.calls.ownerChanged(o, out)
 }
 
 // sayEntered tells an AI that it has the entries of some objects, and of all that inherit the AI from them here. The States of

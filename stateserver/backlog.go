@@ -18,6 +18,7 @@ type backlog struct {
 	left    []do.ID
 	next    uint32 // the page that the AI was told to ask for; 0: it was not
 	done    bool
+	unasked bool // the State has made it, and has yet to send the first page
 }
 
 const (
@@ -68,6 +69,28 @@ func (s *State) sendPage(m *wire.Message, ai do.Channel, context, page uint32, o
 		}
 	}
 	return b.done
+}
+
+// addToBacklog has an object sent with a page, although the AI has not asked for it.
+func (e *env) addToBacklog(ai do.Channel, id do.ID) {
+	b := e.backlogs[ai]
+	if b == nil || b.done {
+		b = &backlog{unasked: true}
+		e.backlogs[ai] = b
+	}
+
+	if n := len(b.left); n == 0 || b.left[n-1] != id {
+		b.left = append(b.left, id)
+	}
+}
+
+// offerBacklog sends the first page of a backlog that addToBacklog has made. The AI then asks for the others.
+func (s *State) offerBacklog(ai do.Channel, out *wire.Outbox) {
+	if b := s.backlogs[ai]; b != nil && b.unasked {
+		b.unasked = false
+		ask := &wire.AskHeld{AI: ai, Page: wire.FirstPage + 1}
+		s.sendPage(&wire.Message{To: []do.Channel{s.self}, From: ai, Body: ask}, ai, 0, ask.Page, out)
+	}
 }
 
 // unansweredOf returns the writes of an AI that wait here, or whose transactions this State coordinates, in the order

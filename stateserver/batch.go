@@ -325,6 +325,7 @@ func (s *State) depose(out *wire.Outbox) {
 	}
 	s.coordinator.depose(out)
 	s.departures.depose(out)
+	s.handBacks.due, s.passes.byHeir = agenda.List[*handBack]{}, nil
 	for s.calls.deadlines.Len() > 0 {
 		s.calls.end(s.calls.deadlines.First(), wire.CodeUnknown, out)
 	}

@@ -35,7 +35,7 @@ type call struct {
 	owner    bool            // the owner was asked, not the AI
 	ai       do.Channel      // the AI that was asked
 	moved    bool            // the object has been given another AI since
-	kept     bool            // not sent yet, because the AI has no process now
+	kept     bool            // not sent yet, because it waits in the mail
 	deadline int64
 }
 
@@ -60,8 +60,8 @@ func (cs *calls) forward(m *wire.Message, b *wire.Call, out *wire.Outbox) error 
 	if err := f.Check(b.Args); err != nil {
 		return cs.refuse(b, wire.ValueCode(err), f.Name+": "+err.Error(), out)
 	}
-	if s.mailboxes[o.answers(f)].full() {
-		return cs.refuse(b, wire.CodeOverload, mailboxFull(), out)
+	if s.mail.refuses(o, o.answers(f)) {
+		return cs.refuse(b, wire.CodeOverload, mailFull(), out)
 	}
 	key := callKey{b.Caller, b.Context}
 	if cs.open[key] != nil {
@@ -84,26 +84,38 @@ func (o *object) answers(f *do.Field) do.Channel {
 // ask sends c to the current AI or owner, and tracks it until it is answered. A set without a context is not tracked: its writer
 // only learns of a refusal, which comes from the AI.
 func (cs *calls) ask(c *call, from do.Channel, out *wire.Outbox) {
-	if c.key.context != 0 || c.set == nil {
-		cs.remember(c)
-	}
-	to, asks := c.object.owner(), wire.Body(c.asked)
+	returned := !c.ai.IsZero()
+	cs.remember(c)
+	to := c.object.owner()
 	if !c.owner {
 		to = c.object.ai
 		c.ai, c.moved = to, false
 	}
-	if c.set != nil {
-		asks = &wire.ReviewFields{Context: c.set.Context, DO: c.set.DO, Fields: c.object.class.parts(c.set.Fields)}
+
+	k := keptMessage{to: to, from: from, body: c.question(), call: c}
+	switch {
+	case !cs.mail.keeps(c.object, to), c.key.caller == to && cs.isLeaving(to): // or its handler could never finish
+		out.SendTo(to, from, k.body)
+	case returned:
+		cs.mail.insert(c.object, k)
+	default:
+		cs.mail.keep(c.object, k)
 	}
-	if r := cs.mailboxes[to]; r != nil {
-		c.kept = true
-		r.keep(keptMessage{from, asks, c})
-		return
+}
+
+// question returns what the AI or the owner is sent.
+func (c *call) question() wire.Body {
+	if c.set == nil {
+		return c.asked
 	}
-	out.SendTo(to, from, asks)
+	return &wire.ReviewFields{Context: c.set.Context, DO: c.set.DO, Fields: c.object.class.parts(c.set.Fields)}
 }
 
 func (cs *calls) remember(c *call) {
+	if c.key.context == 0 && c.set != nil {
+		return
+	}
+
 	cs.open[c.key] = c
 	cs.deadlines.Add(c.deadline, c)
 	e := c.object.more()
@@ -111,12 +123,35 @@ func (cs *calls) remember(c *call) {
 	cs.note(c.object.id)
 }
 
-// goOn remembers a call that another State has sent to an AI or owner.
-func (cs *calls) goOn(c *call, asked do.Channel) {
+// goOnWith remembers a call or a review from an image.
+func (cs *calls) goOnWith(o *object, m *wire.Message) *call {
+	c := &call{object: o}
+	switch b := m.Body.(type) {
+	case *wire.Call:
+		c.key, c.asked, c.deadline = callKey{b.Caller, b.Context}, b, b.Deadline
+		c.owner = o.class != nil && o.class.Field(b.Field).OwnerAnswers()
+	case *wire.SetFields:
+		c.key, c.asked, c.set = callKey{m.From, b.Context}, &wire.Call{DO: o.id}, b
+		c.deadline = cs.now + int64(cs.cfg.CallTimeout)
+	}
+
 	if !c.owner {
-		c.ai, c.moved = asked, asked != c.object.ai
+		c.ai, c.moved = m.To[0], m.To[0] != o.ai
 	}
 	cs.remember(c)
+	return c
+}
+
+// mayReturn reports whether another process than the one that was asked would get a call now.
+func (cs *calls) mayReturn(c *call) bool {
+	s := cs.state
+	if c.owner || c.object.ai.IsZero() || s.objects[c.object.id] != c.object {
+		return false
+	}
+
+	leaves := cs.isLeaving(c.ai) && s.handBacks.able[c.ai]
+	cameBack := s.handBacks.byID[c.object.id] != nil // a promoted standby cannot tell that from moved
+	return c.moved || ((leaves || cameBack) && c.key.caller != c.ai)
 }
 
 // moveCalls notes that the object has another AI than the one that was asked.
@@ -158,7 +193,7 @@ func (cs *calls) reply(c *call, op *wire.Op, out *wire.Outbox) {
 	if c == nil {
 		return
 	}
-	if !op.Final && !c.owner && c.moved && !c.object.ai.IsZero() && cs.state.objects[c.object.id] == c.object {
+	if !op.Final && cs.mayReturn(c) {
 		switch op.Reply.Code {
 		case wire.CodeNoObject, wire.CodeGone, wire.CodeNoAI:
 			cs.ask(c, c.key.caller, out)

@@ -138,23 +138,24 @@ type env struct {
 	cfg  Config
 	self do.Channel // the State's own channel: the sender of what is no object's, and where the database answers
 
-	now       int64 // the time of the last Tick
-	contexts  uint32
-	counters  Counters
-	refusals  refusals
-	causes    causes
-	mailboxes map[do.Channel]*mailbox // of AIs between two processes
-	turns     map[do.Channel]uint64   // turns of the newest processes of roles that have asked for their objects
-	backlogs  map[do.Channel]*backlog // by AI
-	fresh     map[do.ID]struct{}      // objects that came back to life in this Step: their AI has their entries
-	changed   *changes                // the cursor of Images.Follow, for the world file; nil: there is none
-	unlogged  *changes                // the cursor of the log; nil: there is no standby
-	loose     loose                   // objects whose latest fields may be ahead of the standbys
-	deposed   bool                    // the partitions have a newer owner: see depose
-	reading   *zoneReads              // see touch
-	observer  Observer                // nil: none
-	channels  []do.Channel            // slab of recipients for messages to several audiences
-	relieve   func()                  // sends what is in the outbox, in the middle of a Step that sends very much; nil: that waits for its end
+	now      int64 // the time of the last Tick
+	contexts uint32
+	counters Counters
+	refusals refusals
+	causes   causes
+	mail     mail
+	resting  map[do.Channel]*rest    // the AIs between two processes
+	turns    map[do.Channel]uint64   // turns of the newest processes of roles that have asked for their objects
+	backlogs map[do.Channel]*backlog // by AI
+	fresh    map[do.ID]struct{}      // objects that came back to life in this Step: their AI has their entries
+	changed  *changes                // the cursor of Images.Follow, for the world file; nil: there is none
+	unlogged *changes                // the cursor of the log; nil: there is no standby
+	loose    loose                   // objects whose latest fields may be ahead of the standbys
+	deposed  bool                    // the partitions have a newer owner: see depose
+	reading  *zoneReads              // see touch
+	observer Observer                // nil: none
+	channels []do.Channel            // slab of recipients for messages to several audiences
+	relieve  func()                  // sends what is in the outbox, in the middle of a Step that sends very much; nil: that waits for its end
 }
 
 // newContext is for a question of this State. It is never 0, which means that there is no question.

@@ -51,6 +51,7 @@ var byGame = removal{tellParent: true, rows: wire.RowsErased, named: true}
 // the same way (rule 75). Deleted also goes to the children's channel, because an interest below the object has to close even if
 // the session does not see the object itself (rule 123). States ignore it there.
 func (s *State) remove(o *object, from do.Channel, how removal, out *wire.Outbox) {
+	s.handBacks.end(s.handBacks.byID[o.id], out) // what was sent before the removal comes before it
 	at, below := o.location(), removal{unloaded: how.unloaded}
 	if below.rows = s.settleRow(o, &how); s.observer != nil {
 		s.observer.Remove(Object{o}, from)
@@ -67,6 +68,8 @@ func (s *State) remove(o *object, from do.Channel, how removal, out *wire.Outbox
 	})
 	s.loans.forget(o.loan())
 	s.calls.objectGone(o, from, out)
+	s.mail.objectGone(o, out)
+	s.passes.stopAwaiting(o.id)
 	if o.place != nil {
 		s.leave(o, o.place, o.at, out)
 	}
@@ -252,7 +255,8 @@ func (s *State) deleteAIObjects(m *wire.Message, b *wire.DeleteAIObjects, out *w
 	if !one {
 		s.aiGone(b.AI, out)
 		s.note(b.AI.ID)
-		delete(s.mailboxes, b.AI)
+		delete(s.resting, b.AI)
+		s.mail.aiGone(b.AI, out)
 		delete(s.turns, b.AI)
 		s.departures.forget(b.AI)
 	}

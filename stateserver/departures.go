@@ -110,10 +110,10 @@ func (ds *departures) add(id do.ID, m *wire.Message) *departure {
 	return d
 }
 
-// ask asks the object's AI, unless that is between two processes, and plans the next question.
+// ask asks the object's AI, unless the object's calls and events are waiting, and plans the next question.
 func (ds *departures) ask(d *departure, o *object, out *wire.Outbox) {
 	s := ds.state
-	if s.mailboxes[o.ai] == nil {
+	if !s.mail.keeps(o, o.ai) {
 		d.asks++
 		out.SendTo(o.ai, o.channel(), &wire.AskLeave{DO: o.id, Version: o.version()})
 	}

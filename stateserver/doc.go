@@ -27,7 +27,7 @@
 //   - Stored bytes are copies. What was sent is never changed.
 //
 // An object is active while it is in memory, and inactive while it has only its row (inactive.go). Only zones sleep and wake. After a
-// restart, objects are restored (restore.go). An AI between two processes has a mailbox, from RestAI until WakeAI (roles.go).
+// restart, objects are restored (restore.go). An AI between two processes rests, from RestAI until WakeAI (roles.go).
 // The object of a player who has left departs until its AI has run OnBeforeLeave (departures.go).
 //
 // # Places
@@ -88,10 +88,15 @@
 // Who runs an object:
 //
 //	ai.go           its AI and its owner
-//	roles.go        the process of each role, and its mailbox between two processes
+//	roles.go        the process of each role
+//	mail.go         the calls and events that wait while an object changes hands
+//	handback.go     waiting for those that its last AI returns
 //	backlog.go      sending an AI its objects page by page
 //	pools.go        choosing the process of a pool for an instance
-//	passing.go      giving the objects of a process that has ended to its heir
+//	trees.go        which objects make up an instance
+//	heirs.go        choosing the next process for each instance of one that has ended
+//	evening.go      choosing instances that pass between living processes
+//	passing.go      giving instances to their heir
 //
 // Transactions:
 //

@@ -246,8 +246,8 @@ func (fs *fieldSets) announce(o *object, set fields.Map, c checked, writer, know
 		defer fs.tellSerial(o, o.serial, out)
 		o.serial += rise
 	}
-	if len(fs.mailboxes) > 0 {
-		to = fs.keepEvents(o, set, to, writer, out)
+	if fs.mail.keepsAny() {
+		to = fs.mail.keepEvents(o, set, to, writer, out)
 	}
 	if len(to) == 0 {
 		return
@@ -482,8 +482,8 @@ func (s *State) review(m *wire.Message, b *wire.SetFields, o *object, out *wire.
 	if s.calls.open[c.key] != nil {
 		return s.sets.refuseSet(m, b, o, wire.CodeOverload, "the context is in use", out)
 	}
-	if s.mailboxes[o.ai].full() {
-		return s.sets.refuseSet(m, b, o, wire.CodeOverload, mailboxFull(), out)
+	if s.mail.refuses(o, o.ai) {
+		return s.sets.refuseSet(m, b, o, wire.CodeOverload, mailFull(), out)
 	}
 	s.calls.ask(c, m.From, out)
 	return nil

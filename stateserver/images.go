@@ -98,6 +98,8 @@ func (im *Images) known() []do.ID {
 	ids = slices.AppendSeq(ids, maps.Keys(im.open))
 	ids = slices.AppendSeq(ids, maps.Keys(s.paging.byID))
 	ids = s.departures.appendKnown(ids)
+	ids = s.handBacks.appendKnown(ids)
+	ids = s.passes.appendKnown(ids)
 	ids = append(ids, s.refusals.order...)
 	ids = append(ids, s.participant.committed.ring...)
 	return slices.AppendSeq(ids, maps.Keys(im.others()))
@@ -225,20 +227,14 @@ func (im *Images) row(w *rowWriter) wire.RowImage {
 	return r
 }
 
-// What is known of AIs and UberDOGs is in the images of their ids. Of what is kept for an AI, the events are there, and the calls with
-// their objects.
+// What is known of AIs and UberDOGs is in the images of their ids. What is kept for an AI is with its objects.
 
 // openRoles adds the roles, the UberDOGs that they serve, and the AIs between two processes.
 func (im *Images) openRoles(add func(id do.ID, m wire.Message)) {
 	s := im.state
 	to := []do.Channel{s.self}
-	for ai, r := range s.mailboxes {
+	for ai, r := range s.resting {
 		add(ai.ID, wire.Message{To: to, From: s.self, Body: &wire.RestAI{AI: ai, Gone: r.gone}})
-		for _, k := range r.kept {
-			if k.call == nil {
-				add(ai.ID, wire.Message{To: []do.Channel{ai}, From: k.from, Body: k.body})
-			}
-		}
 	}
 	for ai, turn := range s.turns {
 		add(ai.ID, wire.Message{To: to, From: s.self, Body: &wire.WakeAI{AI: ai, Turn: turn}})
@@ -280,11 +276,9 @@ func (s *State) goOnWithRole(m *wire.Message) {
 	rs := &s.roles
 	switch b := m.Body.(type) {
 	case *wire.RestAI:
-		s.mailboxes[b.AI] = &mailbox{gone: b.Gone}
+		s.resting[b.AI] = &rest{gone: b.Gone}
 	case *wire.WakeAI:
 		s.turns[b.AI] = b.Turn
-	case *wire.SendFields:
-		s.mailboxes[m.To[0]].keep(keptMessage{from: m.From, body: b})
 	case *wire.TakeRole:
 		if x := rs.of(b.Role); x.process.IsZero() {
 			x.process, x.turn, x.joins = m.From, b.Turn, b.Joins
@@ -293,6 +287,7 @@ func (s *State) goOnWithRole(m *wire.Message) {
 		}
 	case *wire.LeaveRole:
 		x := rs.of(b.Role)
+		x.seat.passed = true
 		if x.vacant = true; b.Grace >= 0 {
 			rs.ends.Add(b.Grace, x)
 		}

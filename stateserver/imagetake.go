@@ -217,6 +217,7 @@ func (im *Images) goOn(out *wire.Outbox) {
 	s.rows.recountNotes(unwritten)
 	s.jumpLoose()
 	im.goOnWithOpen(out)
+	s.passes.step(out)
 	// Nobody has heard what others said meanwhile to the parents and children of the objects here.
 	s.remotes.compare(&wire.LinkLost{Hosts: []do.Range{{Lo: do.Channel{Kind: do.KindObject}, Hi: do.PartitionRange(do.KindObject, math.MaxUint16).Hi}}}, out)
 	s.restorer.restore(do.Channel{}, math.MaxInt, out) // these need no AI
@@ -235,6 +236,8 @@ func (im *Images) appendOpen(img *wire.Image, o *object) {
 	s.loans.appendOpen(img)
 	s.closures.appendOpen(img)
 	s.departures.appendOpen(img)
+	s.handBacks.appendOpen(img)
+	s.passes.appendOpen(img)
 	s.participant.appendOpen(img)
 	s.rewrite.appendOpen(img)
 	if s.paging.appendOpen(img); o != nil || s.paging.byID[id] != nil {
@@ -242,9 +245,12 @@ func (im *Images) appendOpen(img *wire.Image, o *object) {
 	}
 	if o != nil && o.extra != nil {
 		for _, c := range o.extra.calls {
-			img.Open = append(img.Open, c.message())
+			if !c.kept {
+				img.Open = append(img.Open, c.message())
+			}
 		}
 	}
+	s.mail.appendOpen(img)
 	for _, a := range s.moves.expected[id].coming {
 		img.Open = append(img.Open, wire.Message{To: []do.Channel{do.ObjectChannel(id)}, From: a.by, Body: &wire.Probe{
 			Asker: a.by, Mover: a.id, At: id, Arrival: true, Leaf: true, Class: a.class, // without a context: it has its answer
@@ -286,10 +292,7 @@ func (c *call) message() wire.Message {
 		asked.Deadline = c.deadline
 		m.Body = &asked
 	}
-	switch {
-	case c.kept:
-		m.To[0] = c.object.channel()
-	case c.owner:
+	if c.owner {
 		m.To[0] = c.object.owner()
 	}
 	return m
@@ -382,9 +385,12 @@ func (im *Images) goOnWithOpen(out *wire.Outbox) {
 			prepare, _ := m.Body.(*wire.Prepare)
 			t, _ := m.Body.(*wire.OpenTransaction)
 			_, children := m.Body.(*wire.ChildrenHere)
+			turn, hasTurn := turnOf(turns[id], i)
 			switch {
 			case t != nil:
 				coordinated = append(coordinated, t)
+			case hasTurn && isMail(&m):
+				im.state.mail.goOnWith(im.state.objects[id], &m, turn)
 			case !slices.Contains(m.To, do.ObjectChannel(id)):
 				im.goOnWith(id, &m, out)
 			case prepare != nil && prepare.Held:
@@ -394,11 +400,7 @@ func (im *Images) goOnWithOpen(out *wire.Outbox) {
 			case children:
 				im.state.remotes.childrenReported(&m, m.Body.(*wire.ChildrenHere), out)
 			default:
-				w := waiting{Message: m}
-				if at := slices.IndexFunc(turns[id], func(t wire.Turn) bool { return int(t.Message) == i }); at >= 0 {
-					w.turn = turns[id][at].Turn
-				}
-				later = append(later, w)
+				later = append(later, waiting{Message: m, turn: turn})
 			}
 		}
 	}
@@ -417,6 +419,15 @@ func (im *Images) goOnWithOpen(out *wire.Outbox) {
 	}
 }
 
+// turnOf returns the turn of the message with an index, if it has one.
+func turnOf(turns []wire.Turn, index int) (turn uint64, ok bool) {
+	at, ok := slices.BinarySearchFunc(turns, index, func(t wire.Turn, i int) int { return int(t.Message) - i })
+	if !ok {
+		return 0, false
+	}
+	return turns[at].Turn, true
+}
+
 // goOnWith takes over what was sent about an object.
 func (im *Images) goOnWith(id do.ID, m *wire.Message, out *wire.Outbox) {
 	s := im.state
@@ -424,7 +435,7 @@ func (im *Images) goOnWith(id do.ID, m *wire.Message, out *wire.Outbox) {
 	switch b := m.Body.(type) {
 	case *wire.Done:
 		im.answers.add(&commit{request: request{From: m.To[0], Context: b.Context, Of: b.Of, DO: b.DO}, version: b.Version, others: b.Others}, s.rows.all[id])
-	case *wire.RestAI, *wire.WakeAI, *wire.SendFields, *wire.TakeRole, *wire.LeaveRole, *wire.ServeUberDOG, *wire.Unserved:
+	case *wire.RestAI, *wire.WakeAI, *wire.TakeRole, *wire.LeaveRole, *wire.ServeUberDOG, *wire.Unserved:
 		s.goOnWithRole(m)
 	case *wire.Tick, *wire.FindPlayers:
 		s.autoDeletes.goOnWith(id, b)
@@ -442,22 +453,19 @@ func (im *Images) goOnWith(id do.ID, m *wire.Message, out *wire.Outbox) {
 		im.unsure[id] = m
 	case *wire.LeaveHook, *wire.DeleteRAM, *wire.Unload:
 		s.departures.goOnWith(id, m)
+	case *wire.AskShard, *wire.ChangingAI:
+		s.handBacks.goOnWith(o, m)
+	case *wire.PassTrees:
+		s.passes.goOnWith(b)
 	case *wire.RecallLoan:
 		s.loans.goOnWith(o, m.To[0], out)
 	case *wire.AskLastWord:
 		s.waits.await(&lastWord{id: id, version: b.Version, ai: m.To[0]}, out)
 	case *wire.Call:
-		c := &call{key: callKey{b.Caller, b.Context}, object: o, asked: b, deadline: b.Deadline}
-		if o == nil { // deleted by the bundle that answers the call
-			c.object = &object{id: id}
-		} else {
-			c.owner = o.class.Field(b.Field).OwnerAnswers()
-		}
-		s.calls.goOn(c, m.To[0])
+		s.calls.goOnWith(cmp.Or(o, &object{id: id}), m) // the bundle that answers the call may have deleted it
 	case *wire.SetFields:
 		if o != nil {
-			c := &call{key: callKey{m.From, b.Context}, object: o, asked: &wire.Call{DO: id}, set: b, deadline: s.now + int64(s.cfg.CallTimeout)}
-			s.calls.goOn(c, m.To[0])
+			s.calls.goOnWith(o, m)
 		}
 	}
 }

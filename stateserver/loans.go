@@ -68,7 +68,7 @@ func (ls *loans) allows(o *object, ai do.Channel, f *do.Field) bool {
 	switch {
 	case f != o.class.lendable:
 		return false
-	case o.ai != ai, len(ls.mailboxes) > 0 && ls.mailboxes[ai] != nil: // the AI is being replaced
+	case o.ai != ai, len(ls.resting) > 0 && ls.resting[ai] != nil: // the AI is being replaced
 		return false
 	}
 	return o.place != nil && !o.hasWatchers() // steps go only to the location

@@ -8,11 +8,12 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/rules/knowledge"
 	"github.com/otpd/otpd/wire"
 )
 
 // A pool is a set of roles, its seats, whose processes report their load. The State that has the roles chooses a seat
-// for each new instance, and an heir for each seat whose process has ended. See passing.go for what the heir gets.
+// for each instance: the least loaded of those that know its classes. heirs.go does that again when a process ends.
 
 const (
 	// reportLasts is after how long without a report a process counts as stalled.
@@ -25,11 +26,41 @@ const (
 
 // seat is what a role has as a part of a pool. It is not in the log: the next reports tell it to a promoted standby.
 type seat struct {
-	load   wire.PoolLoad
-	picked uint64     // instances that it was given since the last report
-	since  int64      // time of the first report
-	until  int64      // when the last report is too old; 0: there was none
-	heir   *roleState // of a seat without a process; nil: none is chosen
+	load    wire.PoolLoad
+	classes wire.PoolClasses
+	known   knowledge.Classes // nil: its process is of an earlier release, and does not say
+	picked  uint64            // instances that it was given since the last report
+	offered uint64            // how often it was named in place of the picked seat since then
+	since   int64             // time of the first report
+	until   int64             // when the last report is too old; 0: there was none
+
+	survey   *survey // nil: none is under way
+	surveyAt int64   // when the next one may begin
+	evening
+
+	// Of a seat without a process.
+	heirs  map[do.ID]do.Channel // by the tops that it has passed on
+	passed bool                 // instances may be on their way to heirs
+	empty  bool                 // the last survey has found nothing
+}
+
+// add and remove correct the load until the next report.
+func (st *seat) add(in *instance) {
+	st.load.Objects += in.objects
+	st.load.Instances += uint32(len(in.roots))
+}
+
+func (st *seat) remove(in *instance) {
+	st.load.Objects -= min(st.load.Objects, in.objects)
+	st.load.Instances -= min(st.load.Instances, uint32(len(in.roots)))
+}
+
+// sizeOf returns how much of a class the seat's process knows.
+func (st *seat) sizeOf(class uint32) uint32 {
+	if uint64(class) >= uint64(len(st.classes.Sizes)) {
+		return 0
+	}
+	return st.classes.Sizes[class]
 }
 
 // samePool reports whether two roles are seats of one pool.
@@ -51,62 +82,140 @@ func (rs *roles) poolOf(ai do.Channel) (pool []*roleState) {
 
 // works reports whether a role has a process that is neither loading its objects nor leaving.
 func (rs *roles) works(x *roleState) bool {
-	return !x.process.IsZero() && rs.state.mailboxes[x.ai] == nil
+	return !x.process.IsZero() && rs.state.resting[x.ai] == nil
 }
 
 // reports is works for a process that has also reported its load of late.
 func (rs *roles) reports(x *roleState) bool { return rs.works(x) && x.seat.until > rs.state.now }
 
-// leastLoaded returns the eligible seat with the fewest objects, or nil. An instance that is in no report yet counts as
-// an average one.
-func leastLoaded(pool []*roleState, eligible func(*roleState) bool) (least *roleState) {
+func seatsThat(pool []*roleState, are func(*roleState) bool) []*roleState {
+	return slices.DeleteFunc(slices.Clone(pool), func(x *roleState) bool { return !are(x) })
+}
+
+// knowing returns those of some seats that lack the least of some classes.
+func (rs *roles) knowing(seats []*roleState, classes []uint32) (best []*roleState) {
+	needed := make(knowledge.Classes, len(classes))
+	for _, number := range classes {
+		if k := rs.state.class(number); k != nil {
+			needed[k.Name()] = knowledge.Size(k.Class)
+		}
+	}
+
+	var least uint64
+	for _, x := range seats {
+		switch lacks := x.seat.known.Lacks(needed); {
+		case best == nil || lacks < least:
+			best, least = []*roleState{x}, lacks
+		case lacks == least:
+			best = append(best, x)
+		}
+	}
+	return best
+}
+
+// leastLoaded returns the seat with the fewest objects, or nil.
+func leastLoaded(seats []*roleState) *roleState {
+	return leastWith(seats, func(st *seat) uint64 { return st.picked })
+}
+
+// leastWith is leastLoaded, given the instances that are in no report yet. Each counts as an average one.
+func leastWith(seats []*roleState, unreported func(*seat) uint64) (least *roleState) {
 	var objects, instances uint64
-	for _, x := range pool {
+	for _, x := range seats {
 		objects += uint64(x.seat.load.Objects)
 		instances += uint64(x.seat.load.Instances)
 	}
 	average := max(1, objects/max(1, instances))
-	load := func(x *roleState) uint64 { return uint64(x.seat.load.Objects) + x.seat.picked*average }
+	load := func(x *roleState) uint64 { return uint64(x.seat.load.Objects) + unreported(&x.seat)*average }
 
-	for _, x := range pool {
-		if eligible(x) && (least == nil || load(x) < load(least)) {
+	for _, x := range seats {
+		if least == nil || load(x) < load(least) {
 			least = x
 		}
 	}
 	return least
 }
 
-// pick chooses the seat for a new instance.
-func (rs *roles) pick(m *wire.Message, b *wire.PickAI, out *wire.Outbox) error {
-	pool := rs.poolOf(b.Pool)
-	x := cmp.Or(leastLoaded(pool, rs.reports), leastLoaded(pool, rs.works))
-	if x == nil {
-		return rs.state.fail(requestOf(m), wire.CodeNoAI, "no process of the pool is running", out)
+// pick chooses the seat for a new instance. It answers PickSeats, and the PickAI of earlier releases.
+func (rs *roles) pick(m *wire.Message, pool do.Channel, visitors []uint32, out *wire.Outbox) error {
+	s, r := rs.state, requestOf(m)
+	seats := seatsThat(rs.poolOf(pool), rs.works)
+	if reporting := seatsThat(seats, rs.reports); len(reporting) > 0 {
+		seats = reporting
 	}
 
+	x := leastLoaded(rs.knowing(seats, visitors))
+	if x == nil {
+		return s.fail(r, wire.CodeNoAI, "no process of the pool is running", out)
+	}
 	x.seat.picked++
-	out.SendTo(m.From, rs.state.self, &wire.GetAIResp{Context: b.Context, AI: x.ai})
+
+	if _, old := m.Body.(*wire.PickAI); old {
+		out.SendTo(m.From, s.self, &wire.GetAIResp{Context: r.Context, AI: x.ai})
+	} else {
+		out.SendTo(m.From, s.self, &wire.SeatsPicked{Context: r.Context, AI: x.ai, Others: rs.substitutes(x, seats)})
+	}
 	return nil
 }
 
-// reported takes in the load of a seat. Reports also repeat the passing of vacant seats, which can still get objects:
-// from a transaction that ends late, or from a handler that had picked the seat before.
-func (rs *roles) reported(from do.Channel, b *wire.PoolLoad, out *wire.Outbox) {
-	x, now := rs.all[from], rs.state.now
+// substitutes returns another seat for each class of which the picked one knows too little.
+func (rs *roles) substitutes(picked *roleState, seats []*roleState) (others []wire.ClassSeat) {
+	var offered []*roleState
+	for class := range uint32(len(rs.state.classes)) {
+		knowsMore := func(x *roleState) bool { return x.seat.sizeOf(class) > picked.seat.sizeOf(class) }
+		if !slices.ContainsFunc(seats, knowsMore) {
+			continue
+		}
+
+		x := leastWith(rs.knowing(seats, []uint32{class}), func(st *seat) uint64 { return st.picked + st.offered })
+		others = append(others, wire.ClassSeat{Class: class, AI: x.ai})
+		offered = appendNew(offered, x)
+	}
+
+	for _, x := range offered {
+		x.seat.offered++
+	}
+	return others
+}
+
+// reportedClasses takes in what the process of a seat knows.
+func (rs *roles) reportedClasses(from do.Channel, b *wire.PoolClasses) {
+	x := rs.all[from]
 	if x == nil || !rs.works(x) {
 		return
 	}
 
-	x.seat = seat{load: *b, since: cmp.Or(x.seat.since, now), until: now + reportLasts}
-	if now-x.seat.since >= returnTime {
+	x.seat.classes, x.seat.known = *b, make(knowledge.Classes, len(b.Sizes))
+	for number, size := range b.Sizes {
+		if k := rs.state.class(uint32(number)); k != nil {
+			x.seat.known[k.Name()] = size
+		}
+	}
+}
+
+// reported takes in the load of a seat. Reports are also the clock of all that the pool does by itself.
+func (rs *roles) reported(from do.Channel, b *wire.PoolLoad, out *wire.Outbox) {
+	s, x := rs.state, rs.all[from]
+	if x == nil || !rs.works(x) {
+		return
+	}
+	if s.partitions == 0 { // a survey has to know how many there are
+		s.askSchema(out)
+	}
+
+	st := &x.seat
+	st.load, st.picked, st.offered = *b, 0, 0
+	st.since, st.until = cmp.Or(st.since, s.now), s.now+reportLasts
+	if s.now-st.since >= returnTime {
 		rs.vacateAbsent(from, out)
 	}
 
 	for _, other := range rs.poolOf(from) {
-		if other.vacant && rs.chooseHeir(other) == x {
-			rs.passToHeir(other, out)
+		if other.vacant && other.process.IsZero() {
+			rs.findHeirs(other, out)
 		}
 	}
+	rs.evenOut(x, out)
 }
 
 // reportSavedSeats tells the State that has the roles which other seats of a pool have saved objects in this one.
@@ -139,30 +248,4 @@ func (rs *roles) vacateAbsent(pool do.Channel, out *wire.Outbox) {
 		rs.tellAll(&wire.RestAI{AI: ai, Gone: true}, out)
 	}
 	rs.saved = slices.DeleteFunc(rs.saved, func(ai do.Channel) bool { return samePool(ai, pool) })
-}
-
-// chooseHeir returns the heir of a vacant role, or nil. That stays the same for as long as it works, so that late
-// objects join their instances.
-func (rs *roles) chooseHeir(x *roleState) *roleState {
-	if x.seat.heir != nil && rs.works(x.seat.heir) {
-		return x.seat.heir
-	}
-
-	heir := leastLoaded(rs.poolOf(x.ai), rs.reports)
-	if heir == nil {
-		return nil
-	}
-
-	heir.seat.load.Objects += x.seat.load.Objects
-	heir.seat.load.Instances += x.seat.load.Instances
-	heir.seat.picked += x.seat.picked
-	x.seat = seat{heir: heir}
-	return heir
-}
-
-// passToHeir has all States give the objects of a vacant role to its heir. A role outside of a pool has none.
-func (rs *roles) passToHeir(x *roleState, out *wire.Outbox) {
-	if heir := rs.chooseHeir(x); heir != nil {
-		rs.tellAll(&wire.PassAI{AI: x.ai, Heir: heir.ai}, out)
-	}
 }

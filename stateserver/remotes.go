@@ -92,8 +92,6 @@ func (rm *remotes) parentChangedAI(m *wire.Message, b *wire.ChangingAI, out *wir
 	if f == nil || !f.foreign {
 		return
 	}
-
-	defer rm.state.redirectKept(b.Old, out)()
 	for _, c := range f.children() {
 		if !c.explicit {
 			rm.state.changeAI(c, b.New, m.From, out)

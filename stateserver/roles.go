@@ -1,13 +1,11 @@
 package stateserver
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/agenda"
 	"github.com/otpd/otpd/internal/messagedirector"
 	"github.com/otpd/otpd/wire"
@@ -54,6 +52,9 @@ func (rs *roles) take(m *wire.Message, b *wire.TakeRole, out *wire.Outbox) error
 	}
 	rs.state.note(b.Role.ID)
 	x, by := rs.of(b.Role), candidate{r, b.Joins, b.Rank, b.Again}
+	if rs.isBeingPassed(x) {
+		return rs.turnAway(by, out)
+	}
 	if x.process == m.From || x.process.IsZero() && (x.vacant || b.Again && !b.Back) {
 		rs.give(x, by, out)
 		return nil
@@ -150,7 +151,7 @@ func (rs *roles) leave(m *wire.Message, b *wire.LeaveRole, out *wire.Outbox) {
 		rs.giveNext(x, out)
 	case b.Grace >= 0:
 		rs.ends.Add(rs.state.now+b.Grace, x)
-		rs.passToHeir(x, out)
+		rs.vacated(x, out)
 	}
 }
 
@@ -161,7 +162,11 @@ func (rs *roles) expire(out *wire.Outbox) {
 		x := rs.ends.First()
 		rs.ends.Remove(x)
 		rs.state.note(x.ai.ID)
-		rs.passToHeir(x, out)
+		if !rs.closeSeat(x, out) {
+			rs.ends.Add(rs.state.now+surveyTime, x)
+			continue
+		}
+
 		delete(rs.all, x.ai)
 		rs.forget(x, out)
 		rs.tellAll(&wire.DeleteAIObjects{AI: x.ai}, out)
@@ -175,41 +180,9 @@ func (rs *roles) tellAll(b wire.Body, out *wire.Outbox) {
 	_ = rs.state.dispatch(&m, out) // none of these messages is refused
 }
 
-// mailbox keeps the calls and events for an AI that is between two processes, for the next one. Values need not be kept,
-// because the next process gets the objects.
-type mailbox struct {
-	gone   bool // the process has ended; before that it still gets values and answers
-	passed bool // the AI is a seat whose objects go to an heir: see passAI
-	kept   []keptMessage
-	weight int // of what is kept
-	scale  wire.Scale
-}
-
-// keptMessage is a call or event for the next process.
-type keptMessage struct {
-	from do.Channel
-	body wire.Body
-	call *call // nil: an event
-}
-
-// Limits for each AI. Further calls are refused, and further events are lost.
-const (
-	maxKept       = 8192
-	maxKeptWeight = 8 << 20
-)
-
-func (r *mailbox) full() bool {
-	return r != nil && (len(r.kept) >= maxKept || r.weight >= maxKeptWeight)
-}
-
-// mailboxFull is the text of a refusal because of these limits.
-func mailboxFull() string {
-	return fmt.Sprintf("too many messages are waiting for the next AI process: the limit is %d messages or %d bytes", maxKept, maxKeptWeight)
-}
-
-func (r *mailbox) keep(k keptMessage) {
-	r.kept = append(r.kept, k)
-	r.weight += r.scale.Weigh(k.body)
+// rest is the time in which an AI is between two processes. Its calls and events wait in the mail meanwhile.
+type rest struct {
+	gone bool // the process has ended; before that it still gets values and answers
 }
 
 // restAI begins to keep the messages for an AI. If its process is gone, its open calls end with an unknown outcome.
@@ -220,7 +193,7 @@ func (s *State) restAI(m *wire.Message, b *wire.RestAI, out *wire.Outbox) {
 		return
 	}
 	s.roles.unserve(b.AI)
-	if r := s.mailbox(b.AI); b.Gone {
+	if r := s.rest(b.AI); b.Gone {
 		r.gone = true
 		delete(s.backlogs, b.AI)
 		s.aiGone(b.AI, out)
@@ -228,12 +201,12 @@ func (s *State) restAI(m *wire.Message, b *wire.RestAI, out *wire.Outbox) {
 	s.stateDone(m, b.Context, s.cfg.Partitions, out)
 }
 
-// mailbox returns the mailbox of an AI, and opens one if it has none.
-func (s *State) mailbox(ai do.Channel) *mailbox {
-	if s.mailboxes[ai] == nil {
-		s.mailboxes[ai] = &mailbox{}
+// rest returns the rest of an AI, and begins one if it has none.
+func (s *State) rest(ai do.Channel) *rest {
+	if s.resting[ai] == nil {
+		s.resting[ai] = &rest{}
 	}
-	return s.mailboxes[ai]
+	return s.resting[ai]
 }
 
 // aiGone ends what the process of an AI was asked.
@@ -241,6 +214,8 @@ func (s *State) aiGone(ai do.Channel, out *wire.Outbox) {
 	s.loans.revokeAll(func(l *loan) bool { return l.ai == ai }, out)
 	s.calls.aiDied(ai, out)
 	s.waits.endWords(ai)
+	s.handBacks.aiGone(ai, out)
+	s.passes.forget(ai)
 }
 
 // wakeAI sends the new process of an AI its objects, then the kept messages, and then the answer that this was all.
@@ -258,7 +233,7 @@ func (s *State) wakeAI(m *wire.Message, b *wire.WakeAI, out *wire.Outbox) {
 		s.reportSavedSeats(b.AI, out)
 		delete(s.backlogs, b.AI)
 		if b.Page != 0 { // calls and events must not come before their objects
-			s.mailbox(b.AI).gone = false
+			s.rest(b.AI).gone = false
 		}
 	case b.Page != 0 && (b.Turn < s.turns[b.AI] || s.isGone(b.AI)): // the process has ended since it asked
 		s.stateDone(m, b.Context, nil, out)
@@ -270,19 +245,11 @@ func (s *State) wakeAI(m *wire.Message, b *wire.WakeAI, out *wire.Outbox) {
 		return
 	}
 	s.departures.processBegan(b.AI, b.Turn)
-	if r := s.mailboxes[b.AI]; r != nil {
+	if s.resting[b.AI] != nil {
 		s.note(b.AI.ID)
-		delete(s.mailboxes, b.AI)
-		for _, k := range r.kept {
-			if k.call == nil || k.call.kept {
-				out.SendTo(b.AI, k.from, k.body)
-			}
-			if k.call != nil {
-				k.call.kept = false
-				s.note(k.call.object.id)
-			}
-		}
+		delete(s.resting, b.AI)
 	}
+	s.mail.deliverAll(b.AI, out)
 	if b.Inherit && b.Context != 0 {
 		done := &wire.StateDone{Context: b.Context, Partitions: s.cfg.Partitions, Unanswered: s.unansweredOf(b.AI)}
 		out.SendTo(m.From, s.self, done)
@@ -307,37 +274,15 @@ func (s *State) stateDone(m *wire.Message, context uint32, partitions []do.Parti
 	}
 }
 
-// keepEvents keeps the events of an update for recipients that have a mailbox, and returns the other recipients. One that
-// still gets values gets them in a message without the events.
-func (e *env) keepEvents(o *object, set fields.Map, to []do.Channel, writer do.Channel, out *wire.Outbox) []do.Channel {
-	isEvent := func(n fields.Number) bool { return !o.class.Field(n).HasValue() }
-	events := set.Filter(isEvent)
-	if events.Len() == 0 {
-		return to
-	}
-	var others []do.Channel
-	for _, c := range to {
-		r := e.mailboxes[c]
-		if r == nil {
-			others = append(others, c)
-			continue
-		}
-		if r.full() {
-			e.counters.Refused++
-		} else {
-			e.note(c.ID)
-			r.keep(keptMessage{from: writer, body: &wire.SendFields{DO: o.id, Fields: events}})
-		}
-		if values := set.Filter(func(n fields.Number) bool { return !isEvent(n) }); values.Len() > 0 {
-			out.SendTo(c, writer, &wire.Update{DO: o.id, Version: o.version(), Fields: values, Serial: o.serial})
-		}
-	}
-	return others
+// isLeaving reports whether the process of a role is finishing its handlers.
+func (e *env) isLeaving(ai do.Channel) bool {
+	b := e.backlogs[ai]
+	return e.resting[ai] != nil && !e.isGone(ai) && (b == nil || b.done)
 }
 
 // isGone reports whether this AI has no process now.
 func (e *env) isGone(ai do.Channel) bool {
-	r := e.mailboxes[ai]
+	r := e.resting[ai]
 	return r != nil && r.gone
 }
 

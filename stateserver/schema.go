@@ -164,6 +164,7 @@ type class struct {
 	lendable *do.Field // the field that an AI can borrow; may be nil
 
 	persistent, comesWithZone bool
+	takesRequests             bool // its AI handles calls, events or reviews
 	retires                   bool // it has a retired field
 	watchable                 bool // some class of the schema has a field with the keyword watch or hidden
 }
@@ -178,6 +179,7 @@ type storedField struct {
 func newClass(c *do.Class) *class {
 	k := &class{Class: c, number: c.Number(), retires: slices.ContainsFunc(c.Stored(), (*do.Field).Retired)}
 	k.persistent, k.comesWithZone = c.Traits().Persistent, c.ComesWithZone()
+	k.takesRequests = takesRequests(c)
 	for slot, f := range c.Stored() {
 		sf := storedField{Field: f, key: fields.AppendUint(nil, uint64(f.Number))}
 		if f.Keywords.Has(fields.Required) {

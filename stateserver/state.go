@@ -34,6 +34,8 @@ type State struct {
 	queries   queries   // questions about objects and zones
 	calls     calls     // questions to AIs and owners
 	roles     roles     // which process each role has
+	passes    passings  // instances that their heirs are fetching
+	handBacks handBacks // objects whose last AI may still return calls and events
 	images    Images    // let another State go on where this one ends
 	restorer  restorer  // objects of an earlier daemon that wait for their AIs
 
@@ -85,8 +87,13 @@ func New(cfg Config) (*State, error) {
 		return nil, err
 	}
 	s := &State{
-		env: env{cfg: cfg.withDefaults(), self: do.ControlOf(do.RoleStateServer, cfg.Instance), mailboxes: make(map[do.Channel]*mailbox), turns: make(map[do.Channel]uint64)},
+		env: env{cfg: cfg.withDefaults(), self: do.ControlOf(do.RoleStateServer, cfg.Instance)},
 	}
+	s.resting = make(map[do.Channel]*rest)
+	s.turns = make(map[do.Channel]uint64)
+	s.mail = mail{state: s, byID: make(map[do.ID][]keptMessage), loads: make(map[do.Channel]mailLoad)}
+	s.handBacks = handBacks{state: s, able: make(map[do.Channel]bool), byID: make(map[do.ID]*handBack)}
+	s.passes = passings{state: s, byHeir: make(map[do.Channel]*pass)}
 	s.backlogs = make(map[do.Channel]*backlog)
 	s.rows = newRows(&s.env, s)
 	s.requests = requests{env: &s.env, open: make(map[uint32]*dbRequest)}
@@ -199,6 +206,9 @@ func (s *State) Step(m wire.Message, out *wire.Outbox) error {
 	}
 	if len(s.rewrite.left) > 0 && !s.deposed {
 		s.rewrite.step()
+	}
+	if len(s.passes.byHeir) > 0 && !s.deposed {
+		s.passes.step(out)
 	}
 	s.grids.step(out)
 	s.rows.flush(out)
@@ -353,6 +363,10 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 		return s.claimObject(m, b, out)
 	case *wire.PassEvents:
 		s.passEvents(b, out)
+	case *wire.HandsBack:
+		s.handBacks.announced(m.From, b, out)
+	case *wire.HandedBack:
+		s.handBacks.answered(b, out)
 	case *wire.GetAI:
 		return s.queries.getAI(m, b, out)
 	case *wire.GetAIResp:
@@ -390,11 +404,23 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 	case *wire.PoolLoad:
 		s.roles.reported(m.From, b, out)
 	case *wire.PickAI:
-		return s.roles.pick(m, b, out)
+		return s.roles.pick(m, b.Pool, nil, out)
+	case *wire.PickSeats:
+		return s.roles.pick(m, b.Pool, b.Visitors, out)
+	case *wire.PoolClasses:
+		s.roles.reportedClasses(m.From, b)
 	case *wire.SeatSaved:
 		s.roles.noteSaved(b.AI)
 	case *wire.PassAI:
-		s.passAI(b, out)
+		s.passes.passRest(b, out)
+	case *wire.ListTrees:
+		s.listTrees(b, out)
+	case *wire.Trees:
+		s.roles.listed(b, out)
+	case *wire.ReleaseTrees:
+		s.roles.released(m.From, b, out)
+	case *wire.PassTrees:
+		s.passes.begin(b, out)
 
 	// Questions about zones.
 	case *wire.GetZonesObjects:
@@ -502,6 +528,7 @@ func (s *State) tick(now int64, out *wire.Outbox) {
 	s.loans.sweep(out)
 	s.roles.expire(out)
 	s.calls.expire(out)
+	s.handBacks.expire(out)
 	s.expireRequests(out)
 	s.grids.expire(out)
 	s.moves.expire(out)
@@ -547,7 +574,7 @@ func (s *State) Next() int64 {
 			next = max(t, 1)
 		}
 	}
-	for _, t := range [...]int64{s.rows.due(), s.requests.due(), s.grids.due()} {
+	for _, t := range [...]int64{s.rows.due(), s.requests.due(), s.grids.due(), s.passes.due()} {
 		if t != 0 {
 			at(t)
 		}
@@ -557,6 +584,9 @@ func (s *State) Next() int64 {
 	}
 	if ends := &s.roles.ends; ends.Len() > 0 {
 		at(ends.At(ends.First()))
+	}
+	if due := &s.handBacks.due; due.Len() > 0 && !s.images.partial {
+		at(due.At(due.First()))
 	}
 	if len(s.loose.jumped) > 0 {
 		at(s.now)

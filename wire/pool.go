@@ -40,7 +40,7 @@ func (m *PickAI) code(c *coder) {
 }
 
 // PassAI gives Heir all that a seat without a process runs and owns, with the calls and events that were kept for it.
-// It is repeated each second until the seat's grace ends. A State ignores it if the seat has a process again.
+// It is sent when the seat's grace ends, for what PassTrees has missed. A State ignores it if the seat has a process.
 //
 //	the seat's state server → control stateserver
 type PassAI struct {
@@ -57,17 +57,26 @@ func (m *PassAI) code(c *coder) {
 	c.channel("heir", &m.Heir)
 }
 
-// Passing comes before and after the entries that PassAI causes, so that no handler sees only a part of them.
+// Passing comes before and after the entries that a pass causes, so that no handler sees only a part of them.
 //
 //	state server → the heir
 type Passing struct {
-	Done bool
+	Done   bool
+	Pass   uint32 // as in PassTrees. If it is not 0, the entries come in pages. Since BusProtocol 6
+	States uint32 // as in PassTrees
 }
 
 func (*Passing) Type() Type       { return 5873 }
 func (m *Passing) String() string { return text(m) }
 func (m *Passing) Facts() Facts   { return Facts{} }
-func (m *Passing) code(c *coder)  { c.bool("done", &m.Done) }
+
+func (m *Passing) code(c *coder) {
+	c.bool("done", &m.Done)
+	if c.optional(m.Pass == 0 && m.States == 0) {
+		num(c, "pass", &m.Pass)
+		num(c, "states", &m.States)
+	}
+}
 
 // SeatSaved says that objects of a saved world wait for a seat. It is sent when another seat of the pool is taken.
 //

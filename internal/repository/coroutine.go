@@ -240,6 +240,7 @@ func (s *State) Sleep(ctx context.Context, d time.Duration) error {
 	if at, ok := s.due(ctx); ok {
 		limit = min(limit, at)
 	}
+	w.notBefore = min(end, limit)
 	_, err = s.Scheduler.await(w, limit)
 	return err
 }

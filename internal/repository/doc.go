@@ -57,6 +57,10 @@
 //
 //	doubt.go         objects in doubt, and the held writes of ticks
 //	transit.go       objects on their way to another AI
+//	tenure.go        OnRunHere, and the timers that end when another process runs the object
+//	handback.go      returning calls and events for the next AI, in order
+//	lull.go          letting waiting handlers finish before work leaves the process
+//	release.go       giving up one instance of a pool
 //	leaving.go       OnBeforeLeave, at a change of map and at a logout
 //	withdraw.go      stuck writes
 //

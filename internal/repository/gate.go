@@ -10,6 +10,7 @@ import (
 //
 //	doubt        the present values of an object are known, as after an open transaction
 //	transit      it is known which AI runs an object
+//	release      the waiting handlers of an instance that is to move have finished
 //	zoneWait     the zones that a handler has woken are awake
 //	parking      a zone that a handler may not wake is awake, or the handler may wake it now
 //	backlog      fewer than maxParkedTasks handlers with the goods of an object wait for zones

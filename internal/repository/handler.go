@@ -34,12 +34,14 @@ type Handler struct {
 	timer    *timerOfGame    // the timer that has fired
 	zone     *wire.ZoneState // the zone whose hook it is
 	tick     *ticker         // the game loop whose tick it is. A tick never waits, and has one run
+	tenure   *tenure         // with which its timers end; nil: it is neither OnRunHere nor one of its timers
 	From     Caller
 	cause    cause // on whose behalf it wakes zones; zero: that follows from the rest, see origin
 	steps    bool  // it handles an input, so its change may take the lane
 	forAI    bool  // it handles an event that this side was sent as the object's AI
 	missed   bool  // it handles a value that was set earlier, when this side was not told
 	AtStart  bool  // it runs at every start of the game: it is Restore, or Start has asked for it
+	Durable  bool  // its work is stored, so another process does it if this one is cut off
 	reusable bool  // its method takes no context, so the game cannot have kept a reference to it
 
 	// Who is told of its end.
@@ -52,6 +54,8 @@ type Handler struct {
 	// Its place among the other handlers.
 	number   uint64   // is new whenever it is spawned, and when it starts after a wait. No two handlers share one
 	arrival  uint64   // its number when it was first about to start, by which its line is sorted
+	received uint64   // its first number, if it could be returned for the next AI; otherwise 0
+	listedAt int      // its place in State.undecided, from 1; 0: it is not there
 	queuedAt int64    // when a write of it was first queued; 0: never
 	busy     bool     // it counts in timer.busy
 	turn     *turn    // not nil: it is in its line, and has not started its next run
@@ -88,11 +92,12 @@ const maxSpare = 256
 // recycle releases what a handler that has ended still has, and keeps it for reuse if it can.
 func (a *Handler) recycle() {
 	s := a.s
-	if a.isOnGenerate() {
+	if a.isOnGenerate() || a.isOnRunHere() {
 		a.Object.ungenerated = false
 	}
 	a.releaseTimers()
 	a.leaveBacklog()
+	a.decided()
 	if a.leaveLine(); a.reusable && len(s.Spare) < maxSpare {
 		*a = Handler{Arg: a.Arg[:0]}
 		s.Spare = append(s.Spare, a)
@@ -124,6 +129,7 @@ func (a *Handler) perform() {
 		return
 	}
 
+	a.begun = true
 	reply, err := a.invoke()
 	a.replaceTimers()
 	a.setBusy(false)
@@ -170,7 +176,7 @@ func (a *Handler) start() bool {
 		a.reject(&wire.Error{Code: wire.CodeTimeout})
 		return false
 	}
-	if a.timer.orphaned() || a.passOn() {
+	if a.timer.orphaned() || a.tenure.isOver() || a.overheard() || a.passOn() {
 		a.setBusy(false)
 		a.releaseTimers()
 		return false
@@ -393,7 +399,7 @@ func (a *Handler) ended(err error) {
 	if a.After == nil && errors.Is(err, errNotHeld) {
 		a.warnOfDropped()
 	}
-	if err != nil && !a.timer.orphaned() {
+	if err != nil && !a.timer.orphaned() && !a.tenure.isOver() {
 		if a.retries.gone > 0 && errors.Is(err, ErrNoObject) { // the first run has failed with the State's answer
 			err = fmt.Errorf("%w: %w", err, &wire.Error{Code: wire.CodeNoObject})
 		}
@@ -558,11 +564,15 @@ func (a *Handler) refuse(err error) (concealed bool) {
 		if isShed(err) && a.answersByState() {
 			owner = a.s.Absent(owner.ID) // or the answer would join the queue
 		}
-		if !a.replied {
+		switch {
+		case a.replied:
+		case a.handsBack() && !a.Call.Acted:
+			a.returnCall(reply)
+		default:
 			a.s.Writes.EmitReply(nil, a.Call, reply, owner)
 		}
 	case a.Refused != nil:
-		a.Refused(err)
+		a.inOrder(func() { a.Refused(err) })
 	}
 	return concealed
 }
@@ -573,7 +583,7 @@ func (a *Handler) HasActed(err error) bool { return a.sent || errors.Is(err, wir
 // isReplaced reports whether the handler answers a call to an object's AI, has done nothing yet, and this side is not the AI
 // any more.
 func (a *Handler) isReplaced() bool {
-	return a.Call != nil && !a.sent && a.s.port.Bundles() && a.Object != nil && !a.Object.Runs && !a.Object.UberDOG && a.Field != nil && !a.Field.OwnerAnswers()
+	return a.Call != nil && !a.sent && a.s.port.Bundles() && a.followsObject() && a.lostObject()
 }
 
 var errHandedOver = &wire.Error{Code: wire.CodeConflict, Text: "an object of the call went to another AI while the call was waiting"}

@@ -127,7 +127,7 @@ func (a *Handler) Sender() do.ID {
 
 // FollowsWaking reports whether the handler is one that runs whenever a message wakes the zone of an object.
 func (a *Handler) FollowsWaking(id do.ID) bool {
-	return a.isOnGenerate() && a.Object.ID == id && a.Object.Class.ComesWithZone()
+	return (a.isOnGenerate() || a.isOnRunHere()) && a.Object.ID == id && a.Object.Class.ComesWithZone()
 }
 
 // ErasedChildren returns the children that this side runs, and whose rows go if the object's does.
@@ -170,7 +170,7 @@ func (a *Handler) MustEndBatch() (must bool) {
 func (p Op) hasSequel() bool {
 	switch p.Kind {
 	case OpCreate:
-		return p.Object.Behaviour != nil && p.Object.Behaviour.Generates()
+		return p.Object.HasRunHook() || (p.Object.Behaviour != nil && p.Object.Behaviour.Generates())
 	case OpMove, OpDelete:
 		return true
 	}

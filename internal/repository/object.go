@@ -33,7 +33,7 @@ type Object struct {
 	Gone     bool         // not in the table any more
 	Deferred bool         // its OnGenerate waits for its turn
 
-	ungenerated bool // its OnGenerate was parked, and has not ended
+	ungenerated bool // its OnGenerate or OnRunHere was parked, and has not ended
 	departing   bool // a handler lets it leave memory: see leaving.go
 	hasCrossed  bool // it has been in another location since it came here
 
@@ -57,6 +57,8 @@ type Object struct {
 	place        placeEntry
 	zone         zoneEntry
 	residence    residence
+	undecided    int           // its handlers in State.undecided
+	handBack     *handBack     // nil: its State is not waiting for one
 	inputs       *inputs       // nil: this side has never been its AI, or the class has none
 	trail        *trail        // nil unless this side is an AI process, and the position is timed
 	attached     uint64        // State.attached when it got its Go object

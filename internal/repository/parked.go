@@ -74,7 +74,7 @@ func (a *Handler) park(need *asleepError) bool {
 	a.retries.wakeUntil = 0
 	a.waitAt(&a.parking.gate)
 	a.s.Writes.turns.waiting--
-	if a.isOnGenerate() {
+	if a.isOnGenerate() || a.isOnRunHere() {
 		a.Object.ungenerated = true
 	}
 	return true

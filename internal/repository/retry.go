@@ -259,6 +259,10 @@ func (a *Handler) waitBeforeRetry(wait retryWait, e *retryError) bool {
 // reschedule queues the next run, ahead of the handlers that came later.
 func (a *Handler) reschedule() {
 	behind, c := a.objectInDoubt(), a.s.Scheduler.current
+	if behind != nil && behind != a.Object && behind.Doubt.inherited > 0 && a.received != 0 && a.turn == nil {
+		a.waitAt(&behind.Doubt.gate) // or the later calls and events of its own object would overtake it
+	}
+
 	switch {
 	case a.parking != nil: // it may wait for hours, so it gets no coroutine
 		a.parking.add(Runnable{start: a})

@@ -15,7 +15,8 @@ import (
 // Then all of that leaves as one write. An error drops the ops and undoes the changes. A wait is a save point: what
 // the run did before is sent, and an error undoes only what came after.
 type run struct {
-	co *coroutine // on which it runs, or has run; nil: it has not been scheduled
+	co    *coroutine // on which it runs, or has run; nil: it has not been scheduled
+	begun bool       // the game's code was called
 
 	// What it has read.
 	used    []*Object     // the objects besides the handler's own that it has found, named or made, each once

@@ -109,6 +109,12 @@ type State struct {
 	InTransaction bool // the function of a transaction runs
 	strays        strays
 
+	// Work that leaves.
+	undecided []*Handler         // in no order: see handback.go
+	releases  map[do.ID]*release // by their tops
+	windDown  windDown
+	cutOffAt  uint64 // the number of the last handler when the cluster was last lost
+
 	spreads    []*spread
 	Phase      wire.Phase // of the running part of a spread tick, if agents are to gather its output
 	TickCounts TickCounts
@@ -245,6 +251,7 @@ func (s *State) Spawn(a *Handler) { s.Scheduler.Enqueue(s.admit(a)) }
 func (s *State) admit(a *Handler) Runnable {
 	s.handlers++
 	a.s, a.number = s, s.handlers
+	a.noteUndecided()
 	return Runnable{start: a}
 }
 

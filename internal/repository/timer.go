@@ -105,6 +105,8 @@ type timerOfGame struct {
 	stopped bool    // it will not fire again
 	object  *Object // with which it ends; nil: none
 	ran     bool    // this side was the object's AI when the timer was tied to it
+	waits   bool    // one of its runs has waited
+	tenure  *tenure // with which it ends, too; nil: none
 
 	origin *timerOrigin // nil: the handler that has started it will not run again
 
@@ -132,11 +134,11 @@ func (s *State) gameTimer(after, every int64, run func() *Handler) *Timer {
 		if every == 0 {
 			s.StopTimer(t)
 		}
-		if g.busy > 0 {
+		if g.busy > 0 || (g.waits && s.windDown.until != 0) {
 			return
 		}
 		a := run()
-		a.timer, a.Object = g, g.object
+		a.timer, a.Object, a.tenure = g, g.object, g.tenure
 		a.setBusy(true)
 		s.Spawn(a)
 	}
@@ -155,6 +157,9 @@ func (s *State) StopTimer(t *Timer) {
 	}
 	if t.game.stopped = true; t.game.object != nil {
 		delete(t.game.object.timers, t)
+	}
+	if t.game.tenure != nil {
+		delete(t.game.tenure.timers, t)
 	}
 }
 

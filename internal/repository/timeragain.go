@@ -22,6 +22,9 @@ type timerOrigin struct {
 func (s *State) noteTimer(t *Timer) {
 	a := s.running()
 	s.Writes.loans.beforeEffect(a)
+	if a != nil {
+		a.tenure.adopt(t)
+	}
 	if a == nil || (len(a.timers) == 0 && !a.repeatable()) {
 		return
 	}

@@ -42,6 +42,7 @@ type residence struct {
 	settled bool     // it goes on running the object below parent, whoever runs that
 	parent  do.ID    // with settled
 	transit *transit // nil: the object is not in transit by itself, though it may be with an ancestor
+	tenure  *tenure  // nil: it has no OnRunHere
 
 	contestedUntil int64 // until when writes of its previous AI may still be applied
 }
@@ -55,6 +56,7 @@ type transit struct {
 	timer    *Timer
 	requests []uint32 // the contexts of its open questions
 	rounds   int      // of questions, since the object has had no open move
+	released bool     // it is part of a release, which ends it if the object stays
 }
 
 // TransitQuestion is the request for the AI of an object in transit, or of its parent.
@@ -74,7 +76,11 @@ func (o *Object) checkTransit() {
 	r := &o.residence
 	if !o.Runs {
 		r.transit.end()
+		r.tenure.stopTimers()
 		*r = residence{}
+		return
+	}
+	if r.transit != nil && r.transit.released {
 		return
 	}
 	if !r.tracked {
@@ -238,10 +244,10 @@ func (o *Object) inTransit() *transit {
 
 	s := o.s
 	for range len(s.Objects) { // own moves may have made a cycle, which the State will refuse
-		if o == nil || !o.Runs || o.OwnAI {
+		if o == nil || !o.Runs {
 			return nil
 		}
-		if t := o.residence.transit; t != nil {
+		if t := o.residence.transit; t != nil || o.OwnAI {
 			return t
 		}
 		o = s.Objects[o.At.Parent]
@@ -271,6 +277,8 @@ func (a *Handler) followsObject() bool {
 		return a.Field != nil && !a.Field.OwnerAnswers()
 	case a.timer != nil:
 		return a.timer.ran
+	case a.isOnRunHere():
+		return true
 	case a.isOnGenerate():
 		// Its first run was undone. Unless the object stays in view here, the next AI's run is the only one.
 		return a.retries.total > 0 && !a.Object.Visible && !a.Object.Owned
@@ -292,8 +300,15 @@ func (a *Handler) awaitStart() (waited bool, err error) {
 		return false, nil // nor must it wait behind those that do follow
 	}
 
+	if hold := a.holdOfRelease(); hold != nil && !inTransit {
+		if a.From.Channel == o.AI {
+			return false, nil // a handler that is to finish may be waiting for this call
+		}
+		a.waitAt(hold)
+	}
+
 	waited, err = a.awaitTurn()
-	left := err == nil && o != nil && o.wentToAnotherAI() && a.followsObject()
+	left := err == nil && o != nil && (o.wentToAnotherAI() || a.handsBack()) && a.followsObject()
 	if left || (inTransit && errors.Is(err, errStale)) {
 		err = transitError(nil, clusterError{&wire.Error{Code: wire.CodeGone}})
 	}

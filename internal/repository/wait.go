@@ -24,7 +24,8 @@ type Waiter struct {
 	body any // a wire.Body, or the result of a call
 	err  error
 
-	delivery Delivery // of the request or write that it waits for
+	delivery  Delivery // of the request or write that it waits for
+	notBefore int64    // when a Sleep ends; 0: it is none
 }
 
 // name says what the handler waits for. Most waits are never asked.
@@ -151,6 +152,7 @@ func (d *scheduler) await(w *Waiter, deadline int64) (_ any, err error) {
 	}
 	a.setBusy(false)
 	a.replaceTimers()
+	a.noteWait()
 	ok := d.suspend(w.co)
 	a.setBusy(true)
 	d.timers.Stop(&w.co.timeout)
@@ -160,6 +162,18 @@ func (d *scheduler) await(w *Waiter, deadline int64) (_ any, err error) {
 		return nil, w.interrupted(ErrClosed)
 	}
 	return w.body, w.err
+}
+
+// noteWait is called before the handler is suspended. Waiting for its turn does not count.
+func (a *Handler) noteWait() {
+	if !a.begun {
+		return
+	}
+
+	a.decided()
+	if a.timer != nil {
+		a.timer.waits = true
+	}
 }
 
 // wake gives a waiter its answer. Later answers are ignored.

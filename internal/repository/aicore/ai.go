@@ -56,6 +56,7 @@ type AI struct {
 	onReady []func()
 
 	warnedOfLeaveHook bool // that the daemon is too old for it
+	leftHandBackOrder bool // its director has the post-remove of announceHandBacks
 
 	earlyMessages []wire.Message // wait for the schema, or for Begin
 
@@ -78,6 +79,9 @@ type AI struct {
 	unstored   unstored
 	courier    *courier.Courier
 	pool       pool
+	arrivals   arrivals
+
+	substitutes substitutes
 }
 
 // NewAI makes an AI. Start makes it join.
@@ -91,6 +95,8 @@ func NewAI(cfg repository.Config, ac AIConfig) *AI {
 	a.schemas.a, a.reloads.a, a.creations.a, a.transactions.a = a, a, a, a
 	a.inherited.a = a
 	a.pool.a = a
+	a.arrivals.a = a
+	a.substitutes = make(substitutes)
 	a.SharedGrids = make(map[do.ID]do.Grid)
 	a.courier = courier.New(&a.State, courierHost{a}, courier.Config{Guest: ac.Guest, PreferRows: ac.PreferRows})
 	a.MessageSender = a.courier
@@ -137,6 +143,7 @@ func (a *AI) leaveOrders() {
 func (a *AI) enterCluster(channels []do.Channel) {
 	a.control(&wire.AddChannels{Channels: channels})
 	a.leaveOrders()
+	a.leftHandBackOrder = false
 	a.askShards()
 	a.schemas.offer()
 }
@@ -234,7 +241,7 @@ func (a *AI) settleLocal() {
 // Step handles one message that arrived at now.
 func (a *AI) Step(m wire.Message, now int64) {
 	a.Advance(now)
-	a.pool.receive(m)
+	a.arrivals.receive(m)
 	a.Scheduler.Drain()
 	a.settleLocal()
 	a.restorer.begin(a)
@@ -253,6 +260,7 @@ func (a *AI) dispatch(m wire.Message) {
 	if b, ok := m.Body.(*wire.Shard); ok {
 		a.learnShard(b)
 		a.announceLeaveHook(m.From)
+		a.announceHandBacks(m.From)
 		return
 	}
 	if m.From.Kind == do.KindObject && a.Shards.Heard(m.From.ID) {
@@ -311,6 +319,10 @@ func (a *AI) handle(m wire.Message) {
 		a.receiveEnterOwner(&b.Entry)
 	case *wire.ChangingAI:
 		a.receiveChangingAI(b)
+	case *wire.AskHandBack:
+		a.receiveAskHandBack(b)
+	case *wire.ReleaseTrees:
+		a.pool.release(b)
 	case *wire.GetAIResp:
 		a.receiveAI(b)
 	case *wire.OwnerAway:
@@ -527,7 +539,7 @@ func (a *AI) receiveUpdate(m wire.Message, b *wire.Update) {
 		o.ApplyOwn(b.Fields)
 	} else {
 		a.transactions.othersSet(b.DO, b.Fields)
-		o.ApplySets(a.admitted(o, b.Fields, m.From), repository.Caller{Channel: m.From})
+		o.ApplySets(a.admitted(o, a.withoutKept(o, m, b.Fields), m.From), repository.Caller{Channel: m.From})
 	}
 }
 
@@ -584,6 +596,9 @@ func (a *AI) Close() {
 		a.saveAll()
 		a.courier.Resign()
 	}
+	if open && a.role.leaving && a.Shards.Since(handOverProtocol) {
+		a.ReturnUnbegun()
+	}
 	a.State.Close()
 	if open {
 		a.lastWrites.close()
@@ -594,16 +609,9 @@ func (a *AI) Close() {
 func (a *AI) saveAll() {
 	a.Writes.SendHeld()
 	for _, o := range a.Sorted() {
-		if !o.Runs || o.UberDOG {
-			continue
+		if o.Runs && !o.UberDOG {
+			o.SaveOutsideChanges()
 		}
-		o.UndoSuspect()
-		ops, err := o.TakeChanges()
-		if err != nil {
-			a.Report(err)
-			continue
-		}
-		a.Writes.Emit(ops, &repository.Write{})
 	}
 	a.Writes.SendQueued()
 }

@@ -44,6 +44,7 @@ func (cs *creations) Create(target any, p Place) error {
 	if err != nil {
 		return fmt.Errorf("repository: create: %w", err)
 	}
+	p = a.substitutes.suit(p, class.Number())
 	id := cmp.Or(p.ID, a.InsertedAs(in.Object()))
 	if id.IsZero() {
 		if id, err = cs.newID(p); err != nil {
@@ -87,6 +88,7 @@ func (cs *creations) sent(w *repository.Write) {
 		w.Ops[i].Object.Tell(repository.Made, nil, nil, nil)
 		a.mistakes.reportOverlooked(w.Ops[i].Object)
 		w.Ops[i].Object.Generate()
+		w.Ops[i].Object.BeginTenure()
 	}
 }
 

@@ -7,7 +7,8 @@
 //	creations      makes objects
 //	zoneView       opens zones; clients leave that to their agent
 //	role           makes this process the AI of a role, one process after the other
-//	pool           finds a free seat among the roles of a pool, and takes in the objects of others
+//	pool           finds a free seat among the roles of a pool, reports its load, and releases instances
+//	arrivals       gathers the instances that come from other seats
 //	takeovers      wait until objects that were given to this AI have entered
 //	transactions   change rows in the database directly
 //	lastWrites     writes what the AI has changed on objects that are gone

@@ -128,7 +128,8 @@ func (a *AI) cutOff() {
 func (a *AI) Away(now int64) {
 	a.Advance(now)
 	a.earlyMessages, a.reloads.away = nil, true // Rejoin will ask for the present state
-	a.pool.forget()
+	a.arrivals.forget()
+	a.NoteCutOff()
 	a.Shards.Doubt()
 	a.cutOff()
 	a.Scheduler.Drain()

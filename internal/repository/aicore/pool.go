@@ -1,14 +1,12 @@
 package aicore
 
 import (
-	"context"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/rules/knowledge"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -17,21 +15,13 @@ const (
 	poolProtocol = 5
 	// loadEvery is how often a process of a pool reports its load.
 	loadEvery = time.Second
-	// passingPatience is how long messages wait for the end of a Passing, which is lost if its State dies.
-	passingPatience = 3 * time.Second
 )
 
 var errNoPools = errors.New("repository: this daemon is too old for pools: upgrade it")
 
 // pool makes this process one of several that run at once. Each has a role of its own, its seat: the first free one,
 // counting from the role that has the pool's name.
-type pool struct {
-	a *AI
-
-	passing  int               // how many States are sending the objects of another seat
-	gathered []wire.Message    // all that has arrived since the first of them began
-	timer    *repository.Timer // of passingPatience
-}
+type pool struct{ a *AI }
 
 // tryNextSeat asks for the seat after the one that was refused.
 func (p *pool) tryNextSeat() {
@@ -61,78 +51,43 @@ func (p *pool) report() {
 		return
 	}
 
-	load := new(wire.PoolLoad)
+	load, classes := new(wire.PoolLoad), p.classes()
 	for _, o := range a.Objects {
 		if !o.Runs || o.UberDOG {
 			continue
 		}
+
 		load.Objects++
 		if parent := a.Objects[o.At.Parent]; parent == nil || !parent.Runs {
 			load.Instances++
+			classes.Movable = classes.Movable || o.HasRunHook()
+			classes.Unknown = classes.Unknown || o.Behaviour == nil
 		}
+	}
+
+	if a.Shards.Since(handOverProtocol) {
+		a.send(do.ObjectChannel(a.channel.ID), classes)
 	}
 	a.send(do.ObjectChannel(a.channel.ID), load)
 }
 
-// receive dispatches a message, or keeps it while the objects of another seat are arriving.
-func (p *pool) receive(m wire.Message) {
-	mark, isMark := m.Body.(*wire.Passing)
-	switch {
-	case !isMark && p.passing == 0:
-		p.a.dispatch(m)
-	case !isMark:
-		p.gathered = append(p.gathered, m)
-	case !mark.Done:
-		p.passing++
-		p.a.Timers.Stop(p.timer)
-		p.timer = p.a.Timers.After(passingPatience, p.takeIn)
-	case p.passing > 1:
-		p.passing--
-	default:
-		p.takeIn()
+// classes returns what this process knows of the cluster's classes.
+func (p *pool) classes() *wire.PoolClasses {
+	registry, b := p.a.Config.Registry, new(wire.PoolClasses)
+	known := knowledge.Of(registry.Schema())
+	for _, c := range p.a.ClusterSchema.Classes() {
+		b.Sizes = append(b.Sizes, known[c.Name()])
+		if behaviour := registry.Behaviour(c.Name(), do.SideAI); behaviour != nil && behaviour.HearsRunHere() {
+			b.Hooked = append(b.Hooked, c.Number())
+		}
 	}
+	return b
 }
 
-// takeIn dispatches the gathered messages, and only then lets their handlers run.
-func (p *pool) takeIn() {
-	a, gathered := p.a, p.gathered
-	p.forget()
-
-	wasPaused := a.Scheduler.Paused
-	a.Scheduler.Paused = true
-	for _, m := range gathered {
-		a.dispatch(m)
-		a.Scheduler.Drain()
-	}
-	if !wasPaused {
-		a.Scheduler.Release()
-	}
-	a.Scheduler.Drain()
-}
-
-// forget drops the gathered messages.
-func (p *pool) forget() {
-	p.a.Timers.Stop(p.timer)
-	p.passing, p.gathered, p.timer = 0, nil, nil
-}
-
-// LeastLoaded waits for the AI of a pool that is to get the next instance.
-func (a *AI) LeastLoaded(ctx context.Context, name string) (do.Channel, error) {
-	if a.Shards.Before(poolProtocol) {
-		return do.Channel{}, errNoPools
-	}
-
-	first, what := RoleChannel(name), fmt.Sprintf("place in pool %q", name)
-	b, err := a.Request(ctx, what, do.ObjectChannel(first.ID), func(c uint32) wire.Body {
-		return &wire.PickAI{Context: c, Pool: first}
+// release gives up an instance, for a process with less load.
+func (p *pool) release(b *wire.ReleaseTrees) {
+	a := p.a
+	a.Timers.After(0, func() { // the handlers of earlier messages may not have run yet
+		a.Release(b.Tops, func() { a.send(do.ObjectChannel(a.channel.ID), b) })
 	})
-	if err != nil {
-		return do.Channel{}, err
-	}
-
-	picked, ok := b.(*wire.GetAIResp)
-	if !ok {
-		return do.Channel{}, fmt.Errorf("repository: %s: unexpected %s", what, b.Type())
-	}
-	return picked.AI, nil
 }

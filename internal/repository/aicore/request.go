@@ -130,6 +130,11 @@ func (a *AI) Unload(ctx context.Context, id do.ID) error {
 // Activate loads an object from the database into a place, and waits until it has entered. If this AI ran it before, its
 // last writes go first.
 func (a *AI) Activate(ctx context.Context, id do.ID, p Place, override fields.Map) (any, error) {
+	p, err := a.suitStored(ctx, p, id)
+	if err != nil {
+		return nil, err
+	}
+
 	ai, owner := p.AI, p.Owner
 	if ai.IsZero() && !p.NoAI {
 		ai = a.channel
@@ -152,7 +157,7 @@ func (a *AI) Activate(ctx context.Context, id do.ID, p Place, override fields.Ma
 			return nil, fmt.Errorf("repository: activate %s: %w", id, err)
 		}
 	}
-	err := a.ask(ctx, "activate "+id.String(), do.ObjectChannel(id), func(c uint32) wire.Body {
+	err = a.ask(ctx, "activate "+id.String(), do.ObjectChannel(id), func(c uint32) wire.Body {
 		return &wire.Activate{Context: c, DO: id, Class: wire.AnyClass, Location: p.At, AI: ai, Owner: owner, Fields: override}
 	})
 	if err != nil {

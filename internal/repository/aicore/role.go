@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/otpd/otpd/do"
@@ -58,7 +57,6 @@ type role struct {
 	wake    *wire.WakeAI // the question, while it is for pages of objects
 	leaving bool         // the States keep what comes for the next process
 	silent  bool         // and nothing is under way any more
-	moving  atomic.Bool  // see RoleMoves. It is set on another goroutine
 
 	answered map[do.Partition]bool    // whose States have answered the question
 	early    map[do.ID][]wire.Message // by UberDOG: what comes before that which was kept for it
@@ -163,7 +161,9 @@ func (r *role) take(turn uint64) {
 	r.taken, r.turn = true, turn
 	if r.loaded { // it has been the AI before
 		r.a.rejoined()
-		r.a.Scheduler.Release()
+		if !r.a.ac.Pool { // a seat may have got instances meanwhile, whose handlers need all of their objects
+			r.a.Scheduler.Release()
+		}
 	} else {
 		r.a.channel = r.ai
 		r.a.control(&wire.AddChannels{Channels: []do.Channel{r.ai}})
@@ -174,6 +174,7 @@ func (r *role) take(turn uint64) {
 		inherit := !r.loaded && r.a.Shards.Since(4)
 		return &wire.WakeAI{Context: context, AI: r.ai, Turn: turn, Page: r.a.firstPage(), Inherit: inherit}
 	})
+	r.a.announceHandBacks(do.Control(do.RoleStateServer))
 }
 
 // claim tells the State of the role, which may be another one now, that this process has it.
@@ -218,11 +219,17 @@ func (r *role) stateDone(from do.Channel, b *wire.StateDone) {
 		return
 	}
 	r.a.inherited.adopt(b.Unanswered)
+	if !r.leaving {
+		r.a.announceHandBacks(from) // a State forgets that when it first hears of this process
+	}
 	for _, p := range b.Partitions {
 		r.answered[p] = true
 	}
 	if len(r.answered) > int(r.a.partitions) { // there is partition 0, too
 		r.end()
+		if r.loaded && r.a.ac.Pool && !r.leaving {
+			r.a.Scheduler.Release()
+		}
 		r.loaded = true
 		if r.leaving {
 			r.serveNoMore()
@@ -286,16 +293,10 @@ func (r *role) Begin() {
 	a.restorer.need, a.restorer.doubts = false, false // the game makes what is missing when it begins
 	early := a.earlyMessages
 	a.earlyMessages = nil
-	a.Scheduler.Paused = true
-	for i, m := range early {
-		early[i] = wire.Message{} // or the world would be in memory twice
-		a.dispatch(m)
-		a.Scheduler.Drain()
-	}
-	a.inherited.doubtAll()
-	a.pool.begin()
-	a.Scheduler.Release()
-	a.Scheduler.Drain()
+	a.takeIn(early, func() {
+		a.inherited.doubtAll()
+		a.pool.begin()
+	})
 	a.settleLocal()
 }
 
@@ -311,6 +312,7 @@ func (r *role) LeaveRole(now int64) {
 	r.a.Advance(now)
 	if r.taken && r.a.failure == nil {
 		r.leaving = true
+		r.a.WindDown()
 		r.a.Writes.ReturnLoans()
 		r.askStates(func(context uint32) wire.Body { return &wire.RestAI{Context: context, AI: r.ai, Turn: r.turn} })
 	}
@@ -322,12 +324,5 @@ func (r *role) Left() bool {
 	if !r.leaving || a.failure != nil {
 		return true
 	}
-	if !r.silent || a.Doubts > 0 || !a.Writes.AllAnswered() {
-		return false
-	}
-	if r.RoleMoves() {
-		return !a.Scheduler.Waits(func(*repository.Handler) bool { return true })
-	}
-	called := func(run *repository.Handler) bool { return run.From != (repository.Caller{}) } // or was sent an event
-	return !a.Scheduler.Waits(called)
+	return r.silent && a.Doubts == 0 && a.Writes.AllAnswered() && a.WoundDown()
 }

@@ -4,19 +4,13 @@ import (
 	"context"
 	"errors"
 	"sync/atomic"
-	"time"
 
 	"github.com/otpd/otpd/internal/repository"
-	"github.com/otpd/otpd/internal/sys/sleep"
 )
 
-const (
-	// MoveTime is how long a role that is to move waits for its handlers: first while it serves, and then once more
-	// while the States keep new calls for the next process.
-	MoveTime = 5 * time.Second
-	// moveLook is the time between two looks at the waiting handlers.
-	moveLook = 10 * time.Millisecond
-)
+// MoveTime is how long a role that is to move waits for its handlers: first while it serves, and then once more while
+// the States keep new calls for the next process.
+const MoveTime = repository.LeaveTime
 
 var (
 	errHandlerWaits = errors.New("one of its handlers has been waiting for more than " + MoveTime.String())
@@ -45,60 +39,28 @@ func AttachMover(ctx context.Context, a *AI, loop *repository.Loop) {
 	}
 }
 
-// Prepare waits for a moment at which no handler is waiting. A busy game may have none, so after MoveTime it is enough
-// that the handlers of the first moment have ended. Unless it returns an error, the caller then stops the game.
+// Prepare waits for a lull. Unless it returns an error, the caller then stops the game.
 func (m *Mover) Prepare(ctx context.Context) error {
 	game := m.game.Load()
 	if game == nil {
 		return errNotRunning
 	}
 
-	old, err := game.waiting(ctx)
-	waiting := old
-	for began := time.Now(); err == nil && len(waiting) > 0 && time.Since(began) < MoveTime; {
-		if !sleep.For(ctx, moveLook) {
-			return ctx.Err()
-		}
-
-		waiting, err = game.waiting(ctx)
-		for h := range old {
-			if !waiting[h] {
-				delete(old, h)
-			}
-		}
-	}
-	if err != nil {
-		return err
-	}
-	if len(old) > 0 {
-		return errHandlerWaits
-	}
-
-	game.ai.moving.Store(true)
-	return nil
-}
-
-// waiting asks the loop for the handlers that are suspended.
-func (g *movable) waiting(ctx context.Context) (map[*repository.Handler]bool, error) {
-	all, done := map[*repository.Handler]bool{}, make(chan struct{})
-	posted := g.loop.Post(func() {
-		defer close(done)
-		g.ai.Scheduler.Waits(func(h *repository.Handler) bool {
-			all[h] = true
-			return false
-		})
+	lull := make(chan bool, 1)
+	posted := game.loop.Post(func() {
+		game.ai.AwaitLull(func(*repository.Handler) bool { return true }, func(ok bool) { lull <- ok })
 	})
 	if !posted {
-		return nil, errNotRunning
+		return errNotRunning
 	}
 
 	select {
-	case <-done:
-		return all, nil
+	case ok := <-lull:
+		if !ok {
+			return errHandlerWaits
+		}
+		return nil
 	case <-ctx.Done():
-		return nil, ctx.Err()
+		return ctx.Err()
 	}
 }
-
-// RoleMoves reports whether this process stops because a Mover has prepared that.
-func (r *role) RoleMoves() bool { return r.moving.Load() }

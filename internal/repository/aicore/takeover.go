@@ -168,6 +168,7 @@ func (a *AI) receiveEnterAI(e *wire.Entry) {
 		}
 		a.mistakes.reportOverlooked(o)
 		o.TakenOver()
+		o.BeginTenure()
 	}
 	a.view.claimed(e.DO)
 }

@@ -80,7 +80,7 @@ func (b *batch) deliver(ctx context.Context) error {
 		waiting.Wake(b.c.repo)
 	}
 
-	b.handler = &repository.Handler{Task: b.runOnRow, After: end}
+	b.handler = &repository.Handler{Task: b.runOnRow, Durable: true, After: end}
 	if b.gone {
 		b.handler.Task = b.runWithoutTarget
 	} else if b.at.whereabouts == inProcess {

@@ -134,7 +134,7 @@ func (c *Courier) reviewFailures() {
 		f.hasNames = err == nil
 		return err
 	}
-	c.repo.Spawn(&repository.Handler{What: "count messages", Task: task, After: func(err error) {
+	c.repo.Spawn(&repository.Handler{What: "count messages", Task: task, Durable: true, After: func(err error) {
 		f.reviewing = false
 		if err != nil {
 			c.reportTrouble("count messages", err)

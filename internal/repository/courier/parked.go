@@ -88,7 +88,7 @@ func (c *Courier) checkParkedIfDue(q *classQueue) {
 	p.running = true
 	p.next = c.repo.Now() + int64(sweepEvery-sweepGap)
 	task := func(ctx context.Context) error { return c.checkParked(ctx, q) }
-	c.repo.Spawn(&repository.Handler{What: "find messages", Task: task, After: func(err error) {
+	c.repo.Spawn(&repository.Handler{What: "find messages", Task: task, Durable: true, After: func(err error) {
 		p.running = false
 		if err != nil {
 			p.surveyed = false

@@ -74,7 +74,7 @@ func (c *Courier) sweepIfDue(q *classQueue) {
 	}
 
 	task := func(ctx context.Context) error { return c.readDue(ctx, q, from) }
-	c.repo.Spawn(&repository.Handler{What: "find messages", Task: task, After: func(err error) {
+	c.repo.Spawn(&repository.Handler{What: "find messages", Task: task, Durable: true, After: func(err error) {
 		s.running = false
 		if err != nil {
 			s.next = 0
@@ -145,7 +145,7 @@ func (c *Courier) startBacklog(q *classQueue, from *messagerow.Row) {
 	task := func(ctx context.Context) error {
 		return c.readBacklog(ctx, q, cmp.Or(from, before(messagerow.Earliest)))
 	}
-	c.repo.Spawn(&repository.Handler{What: "find messages", Task: task, After: func(err error) {
+	c.repo.Spawn(&repository.Handler{What: "find messages", Task: task, Durable: true, After: func(err error) {
 		s.hasBacklog = false
 		if err != nil {
 			s.next, s.restsUntil = 0, 0

@@ -61,7 +61,7 @@ func (v *visit) start() {
 	v.started, v.counts = true, true
 	c.running++
 	q.running++
-	c.repo.Spawn(&repository.Handler{What: "deliver messages", Task: v.run, After: func(err error) {
+	c.repo.Spawn(&repository.Handler{What: "deliver messages", Task: v.run, Durable: true, After: func(err error) {
 		c.running--
 		delete(c.visits, v.target)
 		if err != nil { // the next sweep finds what is left

@@ -52,7 +52,7 @@ func (w *World) Request(cmd *Command) (m wire.Message, ok bool, err error) {
 	}
 	to := do.ObjectChannel(w.ID(cmd.Word(0)))
 	switch b := m.Body.(type) {
-	case *wire.RestAI, *wire.WakeAI, *wire.LeaveHook:
+	case *wire.RestAI, *wire.WakeAI, *wire.LeaveHook, *wire.HandsBack:
 		to = do.Control(do.RoleStateServer)
 	case *wire.AskHeld:
 		if len(b.DOs) == 0 {
@@ -90,7 +90,7 @@ var requests = map[string]wire.Body{
 	"serveuberdog": &wire.ServeUberDOG{}, "unserved": &wire.Unserved{}, "call": &wire.Call{},
 	"query": &wire.GetZonesObjects{}, "ask": &wire.AskEntries{}, "children": &wire.GetChildren{},
 	"count": &wire.GetZonesCount{}, "childcount": &wire.GetChildCount{}, "activezones": &wire.GetActiveZones{},
-	"askheldzones": &wire.AskHeldZones{},
+	"askheldzones": &wire.AskHeldZones{}, "handsback": &wire.HandsBack{},
 }
 
 // fill sets the members of a message to the arguments with their names. The first word of a command is the object, or the AI if the message

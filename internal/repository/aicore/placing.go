@@ -1,0 +1,88 @@
+package aicore
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/wire"
+)
+
+// PlaceIn does not know which class its place is for. So while the processes of a pool differ, the State names
+// substitutes for the classes that the chosen one does not know, and Create and Activate look them up.
+
+// substitutes has the SeatsPicked.Others of the last answer that has named each seat.
+type substitutes map[do.Channel][]wire.ClassSeat
+
+// LeastLoaded waits for the AI of a pool that is to get the next instance.
+func (a *AI) LeastLoaded(ctx context.Context, name string) (do.Channel, error) {
+	if a.Shards.Before(poolProtocol) {
+		return do.Channel{}, errNoPools
+	}
+
+	first, what := RoleChannel(name), fmt.Sprintf("place in pool %q", name)
+	b, err := a.Request(ctx, what, do.ObjectChannel(first.ID), func(c uint32) wire.Body {
+		if !a.Shards.Since(handOverProtocol) {
+			return &wire.PickAI{Context: c, Pool: first}
+		}
+		return &wire.PickSeats{Context: c, Pool: first, Visitors: a.visitors()}
+	})
+	if err != nil {
+		return do.Channel{}, err
+	}
+
+	switch picked := b.(type) {
+	case *wire.GetAIResp:
+		return picked.AI, nil
+	case *wire.SeatsPicked:
+		a.substitutes[picked.AI] = picked.Others
+		return picked.AI, nil
+	}
+	return do.Channel{}, fmt.Errorf("repository: %s: unexpected %s", what, b.Type())
+}
+
+// visitors returns the classes of the players' objects that the running handler has used.
+func (a *AI) visitors() (classes []uint32) {
+	h, err := a.Scheduler.Handler()
+	if err != nil {
+		return nil
+	}
+
+	for _, id := range h.Used() {
+		if o := a.Objects[id]; o != nil && o.Owner.Kind == do.KindSession {
+			classes = append(classes, o.Class.Number())
+		}
+	}
+	return classes
+}
+
+// suit returns a place with the seat that knows a class.
+func (all substitutes) suit(p Place, class uint32) Place {
+	for _, other := range all[p.AI] {
+		if other.Class != class {
+			continue
+		}
+
+		if p.Owner == p.AI {
+			p.Owner = other.AI
+		}
+		p.AI = other.AI
+	}
+	return p
+}
+
+// suitStored is suit for a stored object. It asks for the class if that matters.
+func (a *AI) suitStored(ctx context.Context, p Place, id do.ID) (Place, error) {
+	if len(a.substitutes[p.AI]) == 0 {
+		return p, nil
+	}
+
+	asPicked := substitutes{p.AI: a.substitutes[p.AI]}
+	b, err := a.Request(ctx, "activate "+id.String(), do.ObjectChannel(id), func(c uint32) wire.Body {
+		return &wire.GetClass{Context: c, DO: id}
+	})
+	if stored, ok := b.(*wire.GetClassResp); ok {
+		return asPicked.suit(p, stored.Class), nil
+	}
+	return p, err
+}

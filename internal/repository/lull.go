@@ -1,0 +1,80 @@
+package repository
+
+import (
+	"maps"
+	"time"
+)
+
+// Work leaves a process in the same steps, whether it is a whole role or one instance:
+//
+//  1. If the move can wait, the process looks for a lull while it goes on serving: AwaitLull.
+//  2. No new calls and events begin, and the handlers that are waiting may finish, for at most LeaveTime.
+//  3. What has not begun is returned (handback.go).
+
+const (
+	// LeaveTime is how long each of the first two steps may take.
+	LeaveTime = 5 * time.Second
+	// leaveLook is the time between two looks at the waiting handlers.
+	leaveLook = 10 * time.Millisecond
+)
+
+// isMidway reports whether a suspended handler has begun work that nobody would finish if it were cut off.
+func (a *Handler) isMidway() bool { return a.begun && a.parking == nil && !a.Durable }
+
+// midway returns the handlers that are midway, and that concern the work.
+func (s *State) midway(concerns func(*Handler) bool) map[*Handler]bool {
+	all := map[*Handler]bool{}
+	s.Scheduler.Waits(func(a *Handler) bool {
+		if a.isMidway() && concerns(a) {
+			all[a] = true
+		}
+		return false
+	})
+	return all
+}
+
+// pollUntil calls then as soon as is reports true, or with false after LeaveTime.
+func (s *State) pollUntil(is func() bool, then func(ok bool)) {
+	until := later(s.now, LeaveTime)
+	var look func()
+	look = func() {
+		if ok := is(); ok || s.now >= until {
+			then(ok)
+		} else {
+			s.Timers.After(leaveLook, look)
+		}
+	}
+	look()
+}
+
+// AwaitLull calls then at a moment at which no handler of some work is waiting. Busy work may have no such moment, so
+// after LeaveTime it is enough that the handlers of the first moment have ended. Otherwise the work should stay.
+func (s *State) AwaitLull(concerns func(*Handler) bool, then func(ok bool)) {
+	first := s.midway(concerns)
+	s.pollUntil(func() bool {
+		now := s.midway(concerns)
+		maps.DeleteFunc(first, func(a *Handler, _ bool) bool { return !now[a] })
+		return len(now) == 0
+	}, func(bool) { then(len(first) == 0) })
+}
+
+// windDown is the second step of a whole process. The zero value is that of one that is not leaving.
+type windDown struct {
+	until int64
+	last  uint64 // the number of the last handler from before
+}
+
+// WindDown is called when the States begin to keep new calls and events. Timers whose runs wait start no more of them.
+func (s *State) WindDown() { s.windDown = windDown{until: later(s.now, LeaveTime), last: s.handlers} }
+
+// WoundDown reports whether no handler is left that is worth waiting for.
+func (s *State) WoundDown() bool {
+	return !s.Scheduler.Waits(func(a *Handler) bool {
+		if w := a.co.waiter; w != nil && w.notBefore > s.windDown.until {
+			return false
+		}
+
+		// Background work may go on without end, so a new piece counts only once it has changed something.
+		return a.From != (Caller{}) || (a.isMidway() && (a.number <= s.windDown.last || a.wrote))
+	})
+}
