@@ -20,6 +20,7 @@ type actor struct {
 	place   int
 	process *process
 	player  *player
+	guest   viewer // instead of these: a town's program, whose view is being judged
 
 	generated, ended int // number of lives of objects
 	tasks            int // handlers that have not ended

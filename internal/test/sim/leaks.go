@@ -24,6 +24,10 @@ type leaks struct {
 	shown   map[string][]showing // by marker
 }
 
+func newLeaks(w *world) *leaks {
+	return &leaks{w: w, lives: map[do.ID][]*phase{}, owned: map[do.Channel][]*phase{}, shown: map[string][]showing{}}
+}
+
 // phase is an object between two of its changes.
 type phase struct {
 	id          do.ID

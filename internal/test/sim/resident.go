@@ -370,6 +370,9 @@ func (c *cable) write(o *clientagent.Out) {
 	w := c.agent.w
 	if b := bytes.Clone(o.Stream); len(b) > 0 {
 		w.hash.Write(b)
+		if w.leaks != nil {
+			w.leaks.search(c.asConn(), b)
+		}
 		w.frames("", c.agent.name, c.r.name, b)
 		c.toClient(func() {
 			if err := c.r.client.Receive(b, false, w.now); err != nil && c.r.client.Err() == nil {

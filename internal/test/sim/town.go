@@ -26,10 +26,12 @@ type town struct {
 	policy    accounts.Sessions
 	goroutine uint64
 	met       TownCounters
-	annex     annex // nil: none
+	annex     annex              // nil: none
+	observer  func(wire.Message) // of the annex; nil: none
 
 	programs  [3]*program // two with the role, and the clerk
 	started   int
+	crashes   []int64 // when programs were killed or cut off
 	residents []*resident
 	closed    bool // nobody comes any more
 
@@ -307,6 +309,9 @@ func (t *town) observe(from *participant, m wire.Message) {
 	}
 	if b, ok := m.Body.(*wire.Activate); ok {
 		t.given[b.Owner] = sending{from, t.w.now}
+	}
+	if t.observer != nil {
+		t.observer(m)
 	}
 	if t.ambush != nil {
 		t.ambush(from, m)

@@ -51,16 +51,22 @@ func (t *town) start(place int) {
 	}
 	t.started++
 	g.name, t.programs[place] = fmt.Sprint([]string{"game", "game", "clerk"}[place], ".", t.started), g
+	g.launch(g.main, func() { t.start(place) })
+}
+
+// launch runs the program's main function, and calls again a while after that has returned.
+func (g *program) launch(main func(context.Context) error, again func()) {
+	t, w := g.t, g.t.w
 	ctx, stop := context.WithCancel(repository.WithHost(context.Background(), g))
 	g.stop = stop
 	g.resume, _ = iter.Pull(func(yield func(struct{}) bool) {
 		g.yield = yield
-		err := g.main(ctx)
+		err := main(ctx)
 		if err != nil && ctx.Err() == nil && !errors.Is(err, ai.ErrRole) {
 			w.problem("%s has ended: %v", g.name, err)
 		}
 		g.ended = true
-		w.after(w.within(second), func() { t.start(place) })
+		w.after(w.within(second), again)
 	})
 	t.setClock()
 	g.resume()
@@ -84,6 +90,7 @@ func (g *program) kill(unnoticed int64) {
 		return
 	}
 	g.t.w.note(g.name, "is killed")
+	g.t.crashes = append(g.t.crashes, g.t.w.now)
 	if g.part.gone {
 		g.t.w.net.runWill(g.part)
 	} else {
@@ -107,6 +114,7 @@ func (g *program) cutOff() {
 		return
 	}
 	w.note(g.name, "is cut off")
+	g.t.crashes = append(g.t.crashes, w.now)
 	w.net.dies(old, lease)
 	g.rejoinAt = max(w.net.arrived(old), w.now+lease) + 100*ms + w.within(2*second)
 }

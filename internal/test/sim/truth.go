@@ -327,10 +327,24 @@ func cover(covered map[do.Location]bool, h interface {
 	}
 }
 
+// viewer is a repository, as far as its view is judged.
+type viewer interface {
+	View() []repository.ObjectView
+	Schema() *do.Schema
+	Find(do.ID) any
+}
+
+func (a *actor) viewer() viewer {
+	if a.guest != nil {
+		return a.guest
+	}
+	return a.state()
+}
+
 // judgeView compares one repository with the truth, object by object and field by field.
 func (t truth) judgeView(a *actor, covered map[do.Location]bool, me do.Channel, runs func(stateserver.Scanned) bool) {
 	have := map[do.ID]repository.ObjectView{}
-	for _, v := range a.state().View() {
+	for _, v := range a.viewer().View() {
 		if isUberDOG(v.ID) {
 			continue
 		}
@@ -344,7 +358,7 @@ func (t truth) judgeView(a *actor, covered map[do.Location]bool, me do.Channel, 
 	}
 	for _, id := range t.ids {
 		o := t.objects[id]
-		if schema := a.state().Schema(); a.player != nil && schema != nil && schema.Class(o.Class.Name()) == nil {
+		if schema := a.viewer().Schema(); a.player != nil && schema != nil && schema.Class(o.Class.Name()) == nil {
 			continue // its class was added to the schema after the client connected
 		}
 		_, parented := t.objects[o.Location.Parent]
@@ -396,7 +410,7 @@ func (t truth) judgeObject(a *actor, o stateserver.Scanned, v *repository.Object
 		p := wire.Printer{Names: t.w.trace.names}
 		t.w.problem("%s has %s at %s, it is at %s", a.name, t.w.nameOf(o.ID), p.Channel(do.At(v.Location)), p.Channel(do.At(o.Location)))
 	}
-	is := valuesIn(a.state().Find(o.ID))
+	is := valuesIn(a.viewer().Find(o.ID))
 	for _, f := range o.Class.Stored() {
 		if !hears(f, v) && !t.plans(a, o, f, v) || v.Class.Field(f.Number) == nil {
 			continue

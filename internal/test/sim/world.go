@@ -129,9 +129,7 @@ func newWorld(seed uint64, opts Options) (*world, error) {
 		clientagent.InterestAny, clientagent.InterestAny, clientagent.InterestAny, clientagent.InterestVisible, clientagent.InterestPermitted,
 	})
 	if opts.Secrets {
-		w.leaks = &leaks{
-			w: w, lives: map[do.ID][]*phase{}, owned: map[do.Channel][]*phase{}, shown: map[string][]showing{},
-		}
+		w.leaks = newLeaks(w)
 	}
 	if opts.Dungeons || opts.Secrets || opts.crowded() {
 		w.policy, w.befriended = clientagent.InterestAny, map[tie]bool{}

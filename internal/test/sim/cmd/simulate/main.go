@@ -85,13 +85,15 @@ func parse(args []string) (*campaign, error) {
 	worlds := &kind{name: "seeds", simulate: world}
 	towns := &kind{name: "towns", simulate: town}
 	forests := &kind{name: "forests", simulate: sim.RunForest}
-	c := &campaign{kinds: []*kind{worlds, towns, forests}}
+	mines := &kind{name: "mines", simulate: sim.RunMines}
+	c := &campaign{kinds: []*kind{worlds, towns, forests, mines}}
 
 	flags := flag.NewFlagSet("simulate", flag.ExitOnError)
 	flags.Uint64Var(&c.first, "seed", rand.Uint64N(1e12)+1, "the first `seed` of each kind")
-	flags.Uint64Var(&worlds.count, "seeds", 0, "how many plain worlds; without -towns and -forests at least one")
+	flags.Uint64Var(&worlds.count, "seeds", 0, "how many plain worlds; without another kind at least one")
 	flags.Uint64Var(&towns.count, "towns", 0, "how many towns, which check that players play on")
 	flags.Uint64Var(&forests.count, "forests", 0, "how many towns with persistent objects in zones that sleep")
+	flags.Uint64Var(&mines.count, "mines", 0, "how many towns with a pool, in which work changes hands")
 	flags.BoolVar(&c.all, "all", false, "go on after a failure, and only print what did not hold")
 	flags.BoolVar(&c.hash, "hashes", false, "print the hash of each run, to show that a change keeps all behavior")
 	c.opts.Flags(flags)
@@ -102,12 +104,12 @@ func parse(args []string) (*campaign, error) {
 		return nil, fmt.Errorf("unexpected argument %q: see -help", flags.Arg(0))
 	}
 
-	if towns.count == 0 && forests.count == 0 {
+	if towns.count == 0 && forests.count == 0 && mines.count == 0 {
 		worlds.count = max(worlds.count, 1)
 	}
 	ofTowns := sim.Options{Tail: c.opts.Tail, Only: c.opts.Only, Rough: 1}
 	if worlds.count == 0 && !reflect.DeepEqual(c.opts, ofTowns) {
-		return nil, errors.New("towns and forests take -seed, -all, -tail and -only: the other flags are for -seeds")
+		return nil, errors.New("all kinds of towns take -seed, -all, -tail and -only: the other flags are for -seeds")
 	}
 
 	c.kinds = slices.DeleteFunc(c.kinds, func(k *kind) bool { return k.count == 0 })
