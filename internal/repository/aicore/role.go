@@ -99,7 +99,9 @@ func (r *role) ask(to do.Channel, question func(context uint32) wire.Body) {
 		if r.taken { // the answer may be large, and asking again makes it later
 			r.pause = backoff.Doubling{First: roleAgain, Max: time.Minute}.Next(r.pause)
 		}
-		if r.wake == nil || a.failure != nil {
+		if _, waits := b.(*wire.TakeRole); waits && a.failure == nil {
+			b = question(r.context) // its rank may have changed. A standby knows only this context
+		} else if r.wake == nil || a.failure != nil {
 			r.ask(to, question)
 			return
 		}
