@@ -100,6 +100,7 @@ func (im *Images) known() []do.ID {
 	ids = s.departures.appendKnown(ids)
 	ids = s.handBacks.appendKnown(ids)
 	ids = s.passes.appendKnown(ids)
+	ids = im.appendRoleIDs(ids)
 	ids = append(ids, s.refusals.order...)
 	ids = append(ids, s.participant.committed.ring...)
 	return slices.AppendSeq(ids, maps.Keys(im.others()))
@@ -133,6 +134,7 @@ func (im *Images) replicaWithin(ids []do.ID, bytes int) (r *wire.Replica, rest [
 		img := &r.Images[len(r.Images)-1]
 		buf = im.fill(img, id, buf)
 		img.Open = append(img.Open, others[id]...)
+		im.appendOpenRole(img)
 		bytes -= im.weigh(r.Images[len(r.Images)-1:])
 		if img.Is == 0 && len(img.Row)+len(img.Open) == 0 {
 			r.Images = r.Images[:len(r.Images)-1]
@@ -229,34 +231,54 @@ func (im *Images) row(w *rowWriter) wire.RowImage {
 
 // What is known of AIs and UberDOGs is in the images of their ids. What is kept for an AI is with its objects.
 
-// openRoles adds the roles, the UberDOGs that they serve, and the AIs between two processes.
-func (im *Images) openRoles(add func(id do.ID, m wire.Message)) {
+// appendRoleIDs adds the ids about which appendOpenRole knows something.
+func (im *Images) appendRoleIDs(ids []do.ID) []do.ID {
 	s := im.state
-	to := []do.Channel{s.self}
-	for ai, r := range s.resting {
-		add(ai.ID, wire.Message{To: to, From: s.self, Body: &wire.RestAI{AI: ai, Gone: r.gone}})
+	for ai := range s.resting {
+		ids = append(ids, ai.ID)
 	}
-	for ai, turn := range s.turns {
-		add(ai.ID, wire.Message{To: to, From: s.self, Body: &wire.WakeAI{AI: ai, Turn: turn}})
+	for ai := range s.turns {
+		ids = append(ids, ai.ID)
 	}
 	for ai, x := range s.roles.all {
-		if x.process.IsZero() {
-			if !x.vacant {
-				continue // who waits asks again
-			}
-			leave := &wire.LeaveRole{Role: ai, Grace: -1}
-			if slices.Contains(s.roles.ends.All(), x) {
-				leave.Grace = s.roles.ends.At(x)
-			}
-			add(ai.ID, wire.Message{To: to, From: s.self, Body: leave})
-			continue
-		}
-		add(ai.ID, wire.Message{To: to, From: x.process, Body: &wire.TakeRole{Role: ai, Turn: x.turn, Joins: x.joins}})
-		for _, r := range x.next {
-			add(ai.ID, wire.Message{To: to, From: r.From, Body: &wire.TakeRole{Role: ai, Context: r.Context, Joins: r.joins, Rank: r.rank}})
+		if x.vacant || !x.process.IsZero() {
+			ids = append(ids, ai.ID)
 		}
 	}
-	for id, d := range s.roles.uberdogs {
+	return slices.AppendSeq(ids, maps.Keys(s.roles.uberdogs))
+}
+
+// appendOpenRole adds what is known of the image's id as an AI between two processes, as a role, or as an UberDOG.
+func (im *Images) appendOpenRole(img *wire.Image) {
+	s, id := im.state, img.Entry.DO
+	ai := do.AI(id)
+	add := func(from do.Channel, b wire.Body) {
+		img.Open = append(img.Open, wire.Message{To: []do.Channel{s.self}, From: from, Body: b})
+	}
+
+	if r := s.resting[ai]; r != nil {
+		add(s.self, &wire.RestAI{AI: ai, Gone: r.gone})
+	}
+	if turn, known := s.turns[ai]; known {
+		add(s.self, &wire.WakeAI{AI: ai, Turn: turn})
+	}
+
+	switch x := s.roles.all[ai]; {
+	case x == nil:
+	case !x.process.IsZero():
+		add(x.process, &wire.TakeRole{Role: ai, Turn: x.turn, Joins: x.joins})
+		for _, r := range x.next {
+			add(r.From, &wire.TakeRole{Role: ai, Context: r.logged, Joins: r.joins, Rank: r.rank})
+		}
+	case x.vacant: // otherwise its process is not known, and those that wait ask again
+		leave := &wire.LeaveRole{Role: ai, Grace: -1}
+		if slices.Contains(s.roles.ends.All(), x) {
+			leave.Grace = s.roles.ends.At(x)
+		}
+		add(s.self, leave)
+	}
+
+	if d := s.roles.uberdogs[id]; d != nil {
 		serve := &wire.ServeUberDOG{UberDOG: id}
 		if d.role != nil {
 			serve.Role = d.role.ai
@@ -264,14 +286,14 @@ func (im *Images) openRoles(add func(id do.ID, m wire.Message)) {
 		if d.served {
 			serve.Context = 1
 		}
-		add(id, wire.Message{To: to, From: s.self, Body: serve})
+		add(s.self, serve)
 		for _, m := range d.kept {
-			add(id, wire.Message{To: to, From: s.self, Body: &wire.Unserved{UberDOG: id, Message: m}})
+			add(s.self, &wire.Unserved{UberDOG: id, Message: m})
 		}
 	}
 }
 
-// goOnWithRole takes over what openRoles has added.
+// goOnWithRole takes over what appendOpenRole has added.
 func (s *State) goOnWithRole(m *wire.Message) {
 	rs := &s.roles
 	switch b := m.Body.(type) {
@@ -283,7 +305,7 @@ func (s *State) goOnWithRole(m *wire.Message) {
 		if x := rs.of(b.Role); x.process.IsZero() {
 			x.process, x.turn, x.joins = m.From, b.Turn, b.Joins
 		} else {
-			x.next = append(x.next, candidate{requestOf(m), b.Joins, b.Rank, b.Again})
+			x.next = append(x.next, candidateOf(m, b))
 		}
 	case *wire.LeaveRole:
 		x := rs.of(b.Role)

@@ -363,13 +363,12 @@ func (list *waitingAnswers) add(c *commit, w *rowWriter) {
 	(*list)[i].writers = append((*list)[i].writers, w)
 }
 
-// others returns what is under way besides what the objects themselves know, by id.
+// others returns what is under way in transactions, by id.
 func (im *Images) others() map[do.ID][]wire.Message {
 	all := make(map[do.ID][]wire.Message)
 	add := func(id do.ID, m wire.Message) { all[id] = append(all[id], m) }
 	im.state.coordinator.images(add)
 	im.state.participant.images(add)
-	im.openRoles(add)
 	return all
 }
 

@@ -42,6 +42,12 @@ type candidate struct {
 	joins uint32
 	rank  string // see wire.Program
 	again bool   // it waits only to learn whether the role is free
+
+	logged uint32 // the context in its image: that of the last request that changed something
+}
+
+func candidateOf(m *wire.Message, b *wire.TakeRole) candidate {
+	return candidate{request: requestOf(m), joins: b.Joins, rank: b.Rank, again: b.Again, logged: b.Context}
 }
 
 // take gives the role to the sender, at once or when its turn comes.
@@ -50,8 +56,7 @@ func (rs *roles) take(m *wire.Message, b *wire.TakeRole, out *wire.Outbox) error
 	if b.Role.Kind != do.KindAI {
 		return rs.state.fail(r, wire.CodeMalformed, "no role", out)
 	}
-	rs.state.note(b.Role.ID)
-	x, by := rs.of(b.Role), candidate{r, b.Joins, b.Rank, b.Again}
+	x, by := rs.of(b.Role), candidateOf(m, b)
 	if rs.isBeingPassed(x) {
 		return rs.turnAway(by, out)
 	}
@@ -62,11 +67,7 @@ func (rs *roles) take(m *wire.Message, b *wire.TakeRole, out *wire.Outbox) error
 	if b.Again && !x.process.IsZero() {
 		return rs.state.fail(r, wire.CodeExists, "another process has the role", out)
 	}
-	if i := slices.IndexFunc(x.next, func(o candidate) bool { return o.From == m.From }); i >= 0 {
-		x.next[i] = by
-	} else {
-		x.next = append(x.next, by)
-	}
+	rs.enqueue(x, by)
 	if x.process.IsZero() {
 		x.asked = rs.state.newContext()
 		out.SendTo(x.ai, rs.state.self, &wire.TakeRole{Context: x.asked, Role: x.ai})
@@ -74,11 +75,31 @@ func (rs *roles) take(m *wire.Message, b *wire.TakeRole, out *wire.Outbox) error
 	return nil
 }
 
+// enqueue has a process wait for a role. Each waiting process repeats its request once a second, so a repeat that
+// changes nothing stays out of the log.
+//
+// An AI before BusProtocol 6 repeats with a new context. It ignores the next State's answer to an earlier one, and
+// learns with its next request that it has the role.
+func (rs *roles) enqueue(x *roleState, c candidate) {
+	i := slices.IndexFunc(x.next, func(o candidate) bool { return o.From == c.From })
+	if i < 0 {
+		rs.state.note(x.ai.ID)
+		x.next = append(x.next, c)
+		return
+	}
+
+	if before := x.next[i]; before.rank == c.rank && before.joins == c.joins {
+		c.logged = before.logged
+	} else {
+		rs.state.note(x.ai.ID)
+	}
+	x.next[i] = c
+}
+
 // nobody is called when no process has answered the question who has a role.
 func (rs *roles) nobody(context uint32, out *wire.Outbox) {
 	for _, x := range rs.all {
 		if x.asked == context && x.process.IsZero() && len(x.next) > 0 {
-			rs.state.note(x.ai.ID)
 			rs.giveNext(x, out)
 			rs.refuseOthers(x, out)
 			return
@@ -107,6 +128,7 @@ func (rs *roles) of(ai do.Channel) *roleState {
 }
 
 func (rs *roles) give(x *roleState, to candidate, out *wire.Outbox) {
+	rs.state.note(x.ai.ID)
 	rs.ends.Remove(x)
 	if x.process != to.From {
 		x.process, x.turn = to.From, max(uint64(rs.state.now), x.turn+1, rs.state.turns[x.ai]+1)

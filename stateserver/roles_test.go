@@ -74,3 +74,41 @@ func TestEventsFollowTheLastPage(t *testing.T) {
 	require.Equal(t, []string{"EnterAI", "SendFields", "StateDone"}, types(sent))
 	require.Equal(t, &wire.StateDone{Context: 1, Partitions: []do.Partition{1}}, sent[2].Body)
 }
+
+func TestStandbyKnowsWhoWaitsForARoleWithoutHearingOfRepeats(t *testing.T) {
+	l := newTicking(t, 1)
+	process := func(n uint64) do.Channel { return do.AI(do.WellKnown(200 + n)) }
+	logs := func(n uint64, b wire.TakeRole) bool {
+		before := l.images
+		b.Role = tester
+		require.NoError(t, l.Step(wire.Message{From: process(n), Body: &b}))
+		l.flush()
+		return l.images > before
+	}
+
+	for n := range uint64(3) {
+		require.True(t, logs(n, wire.TakeRole{Context: 1, Rank: "1"}))
+	}
+	require.False(t, logs(1, wire.TakeRole{Context: 1, Rank: "1"}))
+	require.False(t, logs(1, wire.TakeRole{Context: 2, Rank: "1"}), "an AI of 0.6.0 repeats with a new context")
+	require.True(t, logs(1, wire.TakeRole{Context: 3, Rank: "1", Joins: 1}))
+	require.True(t, logs(2, wire.TakeRole{Context: 1, Rank: "2"}))
+	l.requireEqualStandby(t)
+
+	p, err := l.standby.Promote(2)
+	require.NoError(t, err)
+	p.Log.Start()
+	require.NoError(t, p.Log.Step(wire.Message{From: process(0), Body: &wire.LeaveRole{Role: tester}}))
+	require.Equal(t, process(2), p.Log.state.roles.all[tester].process, "the newest release need not ask again")
+}
+
+func TestImageOfAnObjectCostsNoMoreBesideManyRoles(t *testing.T) {
+	l := newLogged(t, 1)
+	allocations := func() float64 { return testing.AllocsPerRun(10, func() { l.state.images.replica(l.ids) }) }
+	alone := allocations()
+
+	for n := range uint64(40) {
+		step(t, l.state, &wire.TakeRole{Context: 1, Role: do.AI(do.WellKnown(200 + n))})
+	}
+	require.Equal(t, alone, allocations())
+}
