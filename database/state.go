@@ -39,6 +39,7 @@ type State struct {
 	writing     uint32                    // number of the work that changes it, or 0
 	offers      []offer                   // schemas to merge; the first may be under way
 	programs    map[do.Channel]*do.Schema // the schemas of those that need a text of their own: see accept
+	settled     map[string]acceptance     // by the text of an offer that leaves the present schema as it is
 	locked      lockedTables              // why offers are refused for now
 	replacement *Replacement              // see Config.Replace
 	away        bool                      // the backend failed, and nothing has succeeded since

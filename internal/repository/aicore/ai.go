@@ -477,6 +477,7 @@ func (a *AI) receiveFailed(b *wire.Failed) {
 	case roleQuestion, roleClaim:
 		a.role.refused(b)
 	case schemaRequest:
+		a.schemas.repeatAfter(offerPauses.First)
 		if b.Code == wire.CodeSchema || b.Code == wire.CodeDenied {
 			a.schemas.refused(b.Code, fmt.Errorf("repository: offer schema: %w", err))
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/sys/backoff"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -38,10 +39,15 @@ type schemaSync struct {
 	told          []string // the differences from newest
 }
 
-// offer sends the game's schema to the cluster, and repeats it each second until there is an answer, since the database may
+// offer sends the game's schema to the cluster, and repeats it until there is an answer, since the database may
 // be starting. An AI that joins again first asks for the present schema: it may have new classes, and only a process that
 // was started later may change them.
-func (y *schemaSync) offer() {
+func (y *schemaSync) offer() { y.offerAndWait(offerPauses.First) }
+
+// offerPauses lie between offers that get no answer. The database role may be busy with those of other processes.
+var offerPauses = backoff.Doubling{First: time.Second, Max: 8 * time.Second}
+
+func (y *schemaSync) offerAndWait(pause time.Duration) {
 	if y.joined && !y.claims || y.a.failure != nil {
 		return
 	}
@@ -55,8 +61,13 @@ func (y *schemaSync) offer() {
 		m = &wire.SchemaSet{Context: y.context, Text: text}
 	}
 	y.a.send(do.Control(do.RoleDatabase), m)
+	y.repeatAfter(pause)
+}
+
+// repeatAfter sets the time of the next offer, which is made only if it is still needed.
+func (y *schemaSync) repeatAfter(pause time.Duration) {
 	y.a.Timers.Stop(y.timer)
-	y.timer = y.a.Timers.After(time.Second, y.offer)
+	y.timer = y.a.Timers.After(pause, func() { y.offerAndWait(offerPauses.Next(pause)) })
 }
 
 // known returns the game's schema in the shape of the cluster's.
@@ -210,6 +221,9 @@ func (y *schemaSync) ask() {
 
 // receive takes in the cluster's schema, if that contains the game's.
 func (y *schemaSync) receive(b *wire.SchemaRecord) {
+	if b.Version == 0 { // a guest waits for the game
+		y.repeatAfter(offerPauses.First)
+	}
 	if b.Version == 0 && y.asksFirst && !y.joined {
 		y.asksFirst = false
 		y.offer()

@@ -1,0 +1,53 @@
+package aicore
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/test/coretest"
+	"github.com/otpd/otpd/wire"
+)
+
+// startKeeper starts a process with a role, and returns its first offer.
+func startKeeper(t *testing.T) (*aiTest, *wire.SchemaSet) {
+	cfg := (&coretest.World{}).Config(t)
+	x := &aiTest{t: t, a: NewAI(cfg, AIConfig{Instance: do.NewID(1, 1, 99), Role: "keeper"}), now: coretest.Second}
+	t.Cleanup(x.a.Close)
+	x.a.Start(x.now)
+	return x, body[*wire.SchemaSet](x, x.sent())
+}
+
+// A promoted standby has not heard of the repeats.
+func TestAnswerToTheFirstRequestForARoleStillCounts(t *testing.T) {
+	x, offer := startKeeper(t)
+	x.step(&wire.SchemaRecord{Context: offer.Context, Version: 1, Text: offer.Text, Partitions: 4})
+	first := body[*wire.TakeRole](x, x.sent())
+
+	for range 3 {
+		x.tick(coretest.Second)
+		body[*wire.TakeRole](x, x.sent())
+	}
+	x.step(&wire.Done{Context: first.Context, Of: first.Type()})
+	body[*wire.WakeAI](x, x.sent())
+}
+
+func TestOffersBackOffWhileTheDatabaseRoleIsSilent(t *testing.T) {
+	x, offer := startKeeper(t)
+	var seconds []int
+	for second := 1; second <= 23; second++ {
+		x.tick(coretest.Second)
+		if out := x.sent(); len(out) > 0 {
+			offer = body[*wire.SchemaSet](x, out)
+			seconds = append(seconds, second)
+		}
+	}
+	require.Equal(t, []int{1, 3, 7, 15, 23}, seconds)
+
+	for range 3 { // a role that answers is not overloaded
+		x.step(&wire.Failed{Context: offer.Context, Of: offer.Type(), Code: wire.CodeAway})
+		x.tick(coretest.Second)
+		offer = body[*wire.SchemaSet](x, x.sent())
+	}
+}
