@@ -120,6 +120,25 @@ func TestSilentFailoverCostsOneTimeout(t *testing.T) {
 	}
 }
 
+func TestConnectionsOfABurstAreClosedAgain(t *testing.T) {
+	tier.Integration(t)
+	t.Parallel()
+	address := newPostgres(t)
+	b := opened(t, address+"&pool_health_check_period=1s")
+	fill(t, b, leastConns)
+
+	const query = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'otpd'"
+	require.EqualValues(t, leastConns, count(t, address, query))
+	require.Eventually(t, func() bool {
+		return b.Probe(t.Context()) == nil && count(t, address, query) <= 2
+	}, 3*maxConnIdle, 250*time.Millisecond)
+}
+
+func TestAddressMaySayHowLongConnectionsStayIdle(t *testing.T) {
+	b := opened(t, newPostgres(t)+"&pool_max_conn_idle_time=1h")
+	require.Equal(t, time.Hour, b.engine.(*postgres).pool.Config().MaxConnIdleTime)
+}
+
 // terminateAll has the server close the connections of all backends.
 func terminateAll(t *testing.T, address string) {
 	const others = " FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'otpd'"

@@ -24,6 +24,10 @@ import (
 // leastConns is the least default size of the pool. Expensive queries may occupy two connections, on top of the driver's four.
 const leastConns = 6
 
+// maxConnIdle is after how long an unused connection is closed, which the pool checks once a minute. Most daemons of a
+// cluster need only one or two, but open more whenever the server is slow.
+const maxConnIdle = 30 * time.Second
+
 // OpenPostgres opens a PostgreSQL database by its URL: see Open.
 func OpenPostgres(ctx context.Context, url string) (*Backend, error) {
 	return openPostgres(ctx, url, kept)
@@ -37,6 +41,9 @@ func openPostgres(ctx context.Context, url string, of use) (*Backend, error) {
 	config.ConnConfig.ConnectTimeout = connectTimeout(&config.ConnConfig.Config)
 	if !strings.Contains(url, "pool_max_conns") {
 		config.MaxConns = max(config.MaxConns, leastConns)
+	}
+	if !strings.Contains(url, "pool_max_conn_idle_time") {
+		config.MaxConnIdleTime = maxConnIdle
 	}
 	// The pool would keep the place of a connection whose ping gets no answer for 15 s. BEGIN does as well: see use.
 	config.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false }
