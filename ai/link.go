@@ -240,7 +240,7 @@ func (l *link) leave(r *Repository, node *messagedirector.Node) {
 	}
 }
 
-// Metrics returns the numbers of the link to the cluster, of ticks, of retries, and of messages.
+// Metrics returns the numbers of the link to the cluster, of ticks, of steps, of retries, and of messages.
 func (r *Repository) Metrics() []Metric {
 	up := 0.0
 	if r.link.url == "" || r.link.up.Load() {
@@ -258,6 +258,18 @@ func (r *Repository) Metrics() []Metric {
 			Name:  "otpd_ai_parents_loading",
 			Help:  "Parents that are not paged, and whose stored children are being loaded.",
 			Value: float64(r.core.ParentsLoading.Load()),
+		},
+		{
+			Name:    "otpd_ai_steps_total",
+			Help:    "Plain steps: times that an input or a tick changed only one latest, broadcast field of an object.",
+			Counter: true,
+			Value:   float64(r.core.StepCounts.All.Load()),
+		},
+		{
+			Name:    "otpd_ai_steps_bypassed_total",
+			Help:    "Plain steps that went straight to the agents, and not through a state server.",
+			Counter: true,
+			Value:   float64(r.core.StepCounts.Bypassed.Load()),
 		},
 	}
 

@@ -74,6 +74,13 @@ func (k *track) requireAllSteps() {
 	require.InDelta(k.t, 0.5+0.17*float64(k.walker.inputs), k.requireAgreement().X, 0.001)
 }
 
+// atBothIntervals runs a test with the shortest and the longest time between reports.
+func atBothIntervals(t *testing.T, test func(*testing.T, Option)) {
+	t.Parallel()
+	t.Run("default", func(t *testing.T) { test(t, DirectSteps()) })
+	t.Run("1s", func(t *testing.T) { test(t, ReportEvery(time.Second)) })
+}
+
 func TestViewersGetEachStepAndOtherProcessesOneWithin100ms(t *testing.T) {
 	t.Parallel()
 	k := newTrack(t)
@@ -92,9 +99,10 @@ func TestViewersGetEachStepAndOtherProcessesOneWithin100ms(t *testing.T) {
 	k.requireAllSteps()
 }
 
-func TestNewViewerGetsTheStepThatTheStateLacks(t *testing.T) {
-	t.Parallel()
-	k := newTrack(t)
+func TestNewViewerGetsTheStepThatTheStateLacks(t *testing.T) { atBothIntervals(t, addViewer) }
+
+func addViewer(t *testing.T, interval Option) {
+	k := newTrack(t, interval)
 	late := k.join("late", 80, 80, Link{})
 	k.getAhead()
 
@@ -105,10 +113,11 @@ func TestNewViewerGetsTheStepThatTheStateLacks(t *testing.T) {
 	require.Equal(t, k.requireAgreement(), client.Find[Runner](late.c, k.walker.me.ID()).Body)
 }
 
-func TestNoStepUndoesTheTeleportOfAnotherProcess(t *testing.T) {
-	t.Parallel()
+func TestNoStepUndoesTheTeleportOfAnotherProcess(t *testing.T) { atBothIntervals(t, teleportWalker) }
+
+func teleportWalker(t *testing.T, interval Option) {
 	for _, lag := range []time.Duration{0, 20 * time.Millisecond} {
-		k := newTrack(t)
+		k := newTrack(t, interval)
 		k.SetLink("game", Link{RoundTrip: lag})
 		k.getAhead()
 
@@ -126,10 +135,11 @@ func TestNoStepUndoesTheTeleportOfAnotherProcess(t *testing.T) {
 	}
 }
 
-func TestUpdateOfTheGameTakesNoStepBack(t *testing.T) {
-	t.Parallel()
+func TestUpdateOfTheGameTakesNoStepBack(t *testing.T) { atBothIntervals(t, updateTrack) }
+
+func updateTrack(t *testing.T, interval Option) {
 	for _, shards := range []int{1, 3} {
-		k := newTrack(t, Shards(shards))
+		k := newTrack(t, interval, Shards(shards))
 		k.getAhead()
 
 		ended, cancel := context.WithCancel(t.Context())
@@ -163,9 +173,10 @@ func TestCrashOfTheGameTakesBackOnlyTheLastPlainSteps(t *testing.T) {
 	require.EqualValues(t, shots, k.walker.me.Shots)
 }
 
-func TestShotOnItsWayToACrashingGameCountsOnce(t *testing.T) {
-	t.Parallel()
-	k := newTrack(t)
+func TestShotOnItsWayToACrashingGameCountsOnce(t *testing.T) { atBothIntervals(t, shootDuringCrash) }
+
+func shootDuringCrash(t *testing.T, interval Option) {
+	k := newTrack(t, interval)
 	k.SetLink("game", Link{RoundTrip: 20 * time.Millisecond})
 	k.getAhead()
 
@@ -178,9 +189,10 @@ func TestShotOnItsWayToACrashingGameCountsOnce(t *testing.T) {
 	require.EqualValues(t, 1, k.walker.me.Shots)
 }
 
-func TestTakeOverTakesNoStepBack(t *testing.T) {
-	t.Parallel()
-	k := newTrack(t)
+func TestTakeOverTakesNoStepBack(t *testing.T) { atBothIntervals(t, takeWalkerOver) }
+
+func takeWalkerOver(t *testing.T, interval Option) {
+	k := newTrack(t, interval)
 	k.Do(k.watcher, func(ctx context.Context) error { return k.watcher.SetOwner(ctx, arenaID(), k.watcher.Channel()) })
 	k.SetLink("game", Link{RoundTrip: 20 * time.Millisecond})
 	k.getAhead()
@@ -195,9 +207,10 @@ func TestTakeOverTakesNoStepBack(t *testing.T) {
 	k.requireAllSteps()
 }
 
-func TestDirectInputsEndWithTheirOwner(t *testing.T) {
-	t.Parallel()
-	k := newTrack(t)
+func TestDirectInputsEndWithTheirOwner(t *testing.T) { atBothIntervals(t, changeWalkersOwner) }
+
+func changeWalkersOwner(t *testing.T, interval Option) {
+	k := newTrack(t, interval)
 	k.getAhead()
 	for range 28 { // more than the rate allows at once
 		require.NoError(t, k.walker.Input(Stick{Y: 1}))
@@ -239,11 +252,12 @@ type Drifter struct {
 	Pos Point `do:"required,db,latest,save=10s,broadcast,position"`
 }
 
-func TestRowGetsTheLastStepOfAnObjectThatIsUnloaded(t *testing.T) {
-	t.Parallel()
+func TestRowGetsTheLastStepOfAnObjectThatIsUnloaded(t *testing.T) { atBothIntervals(t, unloadDrifter) }
+
+func unloadDrifter(t *testing.T, interval Option) {
 	classes := do.NewRegistry()
 	require.NoError(t, errors.Join(classes.Class(Arena{}), classes.Class(Drifter{})))
-	w := New(t, classes, DirectSteps())
+	w := New(t, classes, interval)
 	game, other := w.AI("game", buildArena), w.AI("other")
 
 	var id do.ID

@@ -59,6 +59,7 @@ type runner struct {
 	a           *arena
 	c           *client.Repository
 	me          *Runner
+	view        client.Interest
 	inputs      uint32
 	corrections int
 }
@@ -87,9 +88,9 @@ func (a *arena) play(name string, id do.ID, l Link) *runner {
 		if p.me, err = client.AwaitOwn[Runner](ctx, p.c); err != nil {
 			return err
 		}
-		view, err := p.c.Follow(&p.me.Object, 0)
+		p.view, err = p.c.Follow(&p.me.Object, 0)
 		require.NoError(a.t, err)
-		return view.Wait(ctx)
+		return p.view.Wait(ctx)
 	})
 	a.Advance(time.Second)
 	var err error

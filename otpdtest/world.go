@@ -63,6 +63,7 @@ type config struct {
 	failOnAdviceOf release
 	invalid        error // of an option
 	borrowing      repository.Borrowing
+	reportEvery    time.Duration
 }
 
 // Option is an option of New.
@@ -80,6 +81,15 @@ func Shards(n int) Option { return func(c *config) { c.shards = n } }
 // Other processes and the database then have positions that are up to 100 ms old, and [World.Kill] takes the last steps
 // back. By default everybody has each step at once, which makes tests simpler.
 func DirectSteps() Option { return func(c *config) { c.borrowing = repository.EagerBorrowing() } }
+
+// ReportEvery is [DirectSteps] with the daemon's setting report_every, so positions are up to that old. An interval
+// below 100 ms counts as 100 ms, and one above a second as a second.
+func ReportEvery(interval time.Duration) Option {
+	return func(c *config) {
+		DirectSteps()(c)
+		c.reportEvery = interval
+	}
+}
 
 // Beats, for otpd's own packages, has the agent hold its output for a beat after any input, as it does under load.
 func Beats(on bool) Option { return func(c *config) { c.beats = on } }
@@ -129,7 +139,8 @@ func New(t testing.TB, registry *do.Registry, options ...Option) *World {
 func (w *World) start(now time.Time, saved *wire.Replica) (err error) {
 	cfg := cluster.Config{
 		Now: now, World: saved, Backend: w.cfg.data, Partitions: 4, Shards: max(w.cfg.shards, 1),
-		ID: func(string) do.ID { return do.NewID(0, now.UnixMilli(), w.rand.Uint64()) },
+		ID:             func(string) do.ID { return do.NewID(0, now.UnixMilli(), w.rand.Uint64()) },
+		ReportInterval: w.cfg.reportEvery,
 	}
 	w.storage.drop()
 	cfg.Beats = w.cfg.beats

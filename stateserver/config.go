@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/rules/bypass"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -48,6 +49,9 @@ type Config struct {
 	MaxCommits int
 	// MaxParked limits the messages that wait for one object. Further ones are refused. Default 4096.
 	MaxParked int
+	// ReportInterval is how often an AI tells the State of an object whose steps go straight to the agents. It is kept
+	// between 100 ms, which is the default, and 1 s.
+	ReportInterval time.Duration `json:",omitempty"`
 }
 
 // ErrConfig is wrapped by errors about an invalid Config.
@@ -81,6 +85,7 @@ func (c Config) withDefaults() Config {
 		}
 	}
 	c.LastWord = cmp.Or(c.LastWord, 6*time.Second)
+	c.ReportInterval = min(max(c.ReportInterval, bypass.MinReportInterval), bypass.MaxReportInterval)
 	if c.MaxCommits <= 0 {
 		c.MaxCommits = 1 << 16
 	}

@@ -74,6 +74,14 @@ func (ls *loans) allows(o *object, ai do.Channel, f *do.Field) bool {
 	return o.place != nil && !o.hasWatchers() // steps go only to the location
 }
 
+// answer completes the answer to an applied set that asks for a loan.
+func (ls *loans) answer(done *wire.SetDone, o *object, ai do.Channel, set *wire.Set, out *wire.Outbox) {
+	done.Lent = ls.lend(o, ai, set, out)
+	if done.Lent && set.Paced {
+		done.ReportEvery = uint16(ls.cfg.ReportInterval.Milliseconds())
+	}
+}
+
 // lend reports whether it grants the loan that an applied set asks for. An AI also asks for a loan that it has, when it
 // has lost track of the object's serial.
 func (ls *loans) lend(o *object, ai do.Channel, set *wire.Set, out *wire.Outbox) bool {

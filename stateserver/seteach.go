@@ -31,7 +31,7 @@ func (s *State) setEach(m *wire.Message, b *wire.SetEach, out *wire.Outbox) {
 		if o != nil && s.applyPlain(o, set, m.From, out) {
 			done = append(done, wire.SetDone{Context: set.Context, Version: o.version(), Now: o.serial})
 			if set.Borrow != 0 {
-				done[len(done)-1].Lent = s.loans.lend(o, m.From, set, out)
+				s.loans.answer(&done[len(done)-1], o, m.From, set, out)
 			}
 			continue
 		}

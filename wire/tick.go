@@ -60,20 +60,26 @@ type Set struct {
 	After   uint32 // the context of an earlier set of the object, as in Bundle; 0: none. Since BusProtocol 4
 	Serial  uint16 // not 0: the set reports the step with this serial, under a loan. Since BusProtocol 5
 	Borrow  uint32 // not 0: the AI asks for a loan of the field, and gives it this number. Since BusProtocol 5
+	Paced   bool   // with Borrow: the AI can read SetDone.ReportEvery. Since BusProtocol 6
 }
 
 func (m *Set) code(c *coder) {
 	c.about(&m.Context, &m.DO)
 	c.fields("fields", &m.Fields)
 	num(c, "had", &m.Had)
-	if c.optional(m.After == 0 && m.Serial == 0 && m.Borrow == 0) {
+
+	borrows := m.Borrow != 0 || m.Paced
+	if c.optional(m.After == 0 && m.Serial == 0 && !borrows) {
 		num(c, "after", &m.After)
 	}
-	if c.optional(m.Serial == 0 && m.Borrow == 0) {
+	if c.optional(m.Serial == 0 && !borrows) {
 		num(c, "serial", &m.Serial)
 	}
-	if c.optional(m.Borrow == 0) {
+	if c.optional(!borrows) {
 		num(c, "borrow", &m.Borrow)
+	}
+	if c.optional(!m.Paced) {
+		c.bool("paced", &m.Paced)
 	}
 }
 
@@ -84,6 +90,7 @@ func (m *Set) print(w *printing) {
 	w.member("after", m.After)
 	w.member("serial", m.Serial)
 	w.member("borrow", m.Borrow)
+	w.member("paced", m.Paced)
 }
 
 // Alone returns the message that the set stands for: a SetFields, or a Bundle if it depends on an earlier set.
@@ -119,14 +126,19 @@ type SetDone struct {
 	Version do.Version
 	Now     uint16 // as in Done
 	Lent    bool   // the loan that the set has asked for is granted
+
+	ReportEvery uint16 // with Lent: the milliseconds between two reports; 0: 100. Only for a set that is Paced
 }
 
 func (m *SetDone) code(c *coder) {
 	num(c, "context", &m.Context)
 	c.version(&m.Version)
 	num(c, "now", &m.Now)
-	if c.optional(!m.Lent) {
+	if c.optional(!m.Lent && m.ReportEvery == 0) {
 		c.bool("lent", &m.Lent)
+	}
+	if c.optional(m.ReportEvery == 0) {
+		num(c, "reportevery", &m.ReportEvery)
 	}
 }
 
@@ -135,6 +147,7 @@ func (m *SetDone) print(w *printing) {
 	w.member("version", m.Version)
 	w.member("now", m.Now)
 	w.member("lent", m.Lent)
+	w.member("reportevery", m.ReportEvery)
 }
 
 // TickEnd follows the updates of a SetEach. The tick has gathered them already, so agents write to the sessions that watch these

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/rules/bypass"
 	"github.com/otpd/otpd/messagedirector"
 )
 
@@ -32,6 +33,7 @@ type Config struct {
 	DB           string        `yaml:"db" env:"OTPD_DB" secret:"password" help:"Database: a postgres:// URL, or empty for SQLite in the data directory."`
 	DBWait       time.Duration `yaml:"db_wait" default:"30s" env:"OTPD_DB_WAIT" help:"How long to wait at startup for a database that is not up yet, or that is read-only; 0: do not wait. At shutdown, a daemon of a cluster that can neither hand over nor save its shards waits this long, and at least 5s."`
 	WriteEvery   time.Duration `yaml:"write_every" default:"10ms" env:"OTPD_WRITE_EVERY" help:"How often changed rows are written to the database; at most 1s. A longer interval saves CPU, but a crash loses more uncommitted changes, and queries see older rows. Commit does not wait for it. 0: 10ms."`
+	ReportEvery  time.Duration `yaml:"report_every" default:"100ms" env:"OTPD_REPORT_EVERY" help:"How often a game tells the state server where an object is that keeps moving; from 100ms to 1s. Players still get each step. A longer interval lets a shard hold more players, but other processes see older positions, and a crash of the game takes more steps back. 0: the default."`
 	Migrate      string        `yaml:"migrate" enum:"auto,manual," default:"" env:"OTPD_MIGRATE" help:"How the tables, columns and indexes for the game's schema are created: auto, by the daemon; manual, by otpd migrate up. Empty: manual, but with dev the daemon migrates and accepts any change to a class."`
 	Cert         string        `yaml:"cert" env:"OTPD_CERT" path:"" live:"" help:"TLS certificate chain (PEM). Required unless domain, dev, cluster, proxies or plain_from is set."`
 	Key          string        `yaml:"key" env:"OTPD_KEY" path:"" live:"" help:"TLS private key (PEM)."`
@@ -165,6 +167,8 @@ func (c *Config) Validate() error {
 		return bad("workers", "%d is not between 1 and %d, or 0 to go by the number of cores", c.Workers, maxWorkers)
 	case c.WriteEvery < 0 || c.WriteEvery > time.Second:
 		return bad("write_every", "%v is not between 0 and 1s", c.WriteEvery)
+	case c.ReportEvery != 0 && (c.ReportEvery < bypass.MinReportInterval || c.ReportEvery > bypass.MaxReportInterval):
+		return bad("report_every", "%v is not between 100ms and 1s", c.ReportEvery)
 	case c.lastPort() > 65535:
 		return bad("agents", "each listens on the next port, up to %d", c.lastPort())
 	case (c.Cert == "") != (c.Key == ""):

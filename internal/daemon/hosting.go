@@ -300,5 +300,7 @@ func (p *placer) awaitRequests(ctx context.Context) {
 
 // stateConfig returns the settings of a State, which are the same for one that begins as a standby.
 func (c *Config) stateConfig(partitions []do.Partition) stateserver.Config {
-	return stateserver.Config{Partitions: partitions, IdleUnload: c.IdleUnload, WriteInterval: c.WriteEvery}
+	return stateserver.Config{
+		Partitions: partitions, IdleUnload: c.IdleUnload, WriteInterval: c.WriteEvery, ReportInterval: c.ReportEvery,
+	}
 }

@@ -29,12 +29,14 @@ func TestWorkersGoByTheCores(t *testing.T) {
 	}
 }
 
-func TestWorkersAndWriteEveryHaveLimits(t *testing.T) {
+func TestWorkersAndIntervalsHaveLimits(t *testing.T) {
 	for want, cfg := range map[string]Config{
 		"workers: -1 is not between 1 and 16":       {Workers: -1},
 		"workers: 17 is not between 1 and 16":       {Workers: 17},
 		"write_every: -1ms is not between 0 and 1s": {WriteEvery: -time.Millisecond},
 		"write_every: 2s is not between 0 and 1s":   {WriteEvery: 2 * time.Second},
+		"report_every: 99ms is not between 100ms":   {ReportEvery: 99 * time.Millisecond},
+		"report_every: 2s is not between 100ms":     {ReportEvery: 2 * time.Second},
 	} {
 		cfg.Listen, cfg.Data, cfg.Dev = "127.0.0.1:0", "data", true
 		cfg.Partitions, cfg.Shards, cfg.Agents = 1, 1, 1
@@ -42,14 +44,19 @@ func TestWorkersAndWriteEveryHaveLimits(t *testing.T) {
 	}
 }
 
-func TestWriteEveryReachesTheState(t *testing.T) {
+func TestIntervalsReachTheState(t *testing.T) {
 	record := t.TempDir()
-	d := startStreet(t, "127.0.0.1:0", func(c *Config) { c.WriteEvery, c.Record = 250*time.Millisecond, record })
+	d := startStreet(t, "127.0.0.1:0", func(c *Config) {
+		c.WriteEvery = 250 * time.Millisecond
+		c.ReportEvery = 700 * time.Millisecond
+		c.Record = record
+	})
 	require.NoError(t, d.Stop())
 
 	recorded, err := os.ReadFile(filepath.Join(record, "stateserver-1"+RecordingSuffix))
 	require.NoError(t, err)
 	require.Contains(t, string(recorded), `"WriteInterval":250000000`)
+	require.Contains(t, string(recorded), `"ReportInterval":700000000`)
 }
 
 func scrapeMetrics(t *testing.T, d *Daemon) string {

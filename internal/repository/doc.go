@@ -87,6 +87,7 @@
 //	lane.go          the fast path for ticks and inputs
 //	loans.go         the loans by which steps bypass the State
 //	reports.go       those steps, and what the State is told of them
+//	reportpace.go    when a report is due
 //	loaninputs.go    the inputs that bypass it
 //	ledger.go        a write's cause, for the ledger
 //	message.go       what the method of a durable message may do

@@ -339,7 +339,7 @@ func (o *Object) idles() bool {
 		return true
 	}
 	_, f := o.Class.Inputs()
-	if now, _ := o.Instance.Value(f.Number); sameButTimes(f, x.idle.before, now) {
+	if now, _ := o.Instance.Value(f.Number); sameBut(isTime, f, x.idle.before, now) {
 		x.idle.rests = true
 		return false
 	}
@@ -408,14 +408,18 @@ func (o *Object) scheduleIdle() (due bool) {
 	return at <= o.s.now
 }
 
-// sameButTimes compares two values of a predicted field, except for their timestamps, which games set in each step.
-func sameButTimes(f *do.Field, a, b []byte) bool {
+// isTime reports whether a member is a timestamp, which games set in each step.
+func isTime(m *fields.Member) bool { return m.Type.Kind() == fields.KindTime }
+
+// sameBut compares two values of a struct, except for the ignored members.
+func sameBut(ignored func(*fields.Member) bool, f *do.Field, a, b []byte) bool {
+	members := f.Type.Members()
 	_, a, _ = fields.ReadArrayHeader(a)
 	_, b, _ = fields.ReadArrayHeader(b)
-	for _, m := range f.Type.Members() {
+	for n := range members {
 		i, _ := fields.Skip(a)
 		j, _ := fields.Skip(b)
-		if m.Type.Kind() != fields.KindTime && !bytes.Equal(a[:i], b[:j]) {
+		if !ignored(&members[n]) && !bytes.Equal(a[:i], b[:j]) {
 			return false
 		}
 		a, b = a[i:], b[j:]

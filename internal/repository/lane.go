@@ -65,6 +65,10 @@ type laneSender interface {
 // sendInLane sends the ops of a tick or a step, if they are one set that the lane can carry, and reports whether it
 // has. It then takes over their memory.
 func (ws *writes) sendInLane(a *Handler, ops []Op) bool {
+	if isPlainStep(ops) {
+		ws.s.StepCounts.All.Add(1)
+	}
+
 	ws.bookOverdue()
 	if len(ops) != 1 || !ops[0].fitsLane() || ws.lanePort == nil || len(ws.eventsRevealedBy(&ops[0])) > 0 {
 		return false

@@ -5,6 +5,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/agenda"
 	"github.com/otpd/otpd/internal/rules/bypass"
 	"github.com/otpd/otpd/internal/rules/serials"
 	"github.com/otpd/otpd/wire"
@@ -43,10 +44,11 @@ type loans struct {
 	all        objectSet // those whose loans are not loanNone
 	sweepTimer *Timer    // nil if all is empty
 
-	due         []dueReport // ascending by time
-	reportTimer *Timer      // for the first of them; may be nil
-	reporter    ticker      // stands for the tick that has made a report, since nothing depends on one
-	op          Op          // memory for the report that is being sent
+	due         agenda.List[*loan] // those that owe a report
+	reportTimer *Timer             // for the first of them; may be nil
+	reportAt    int64              // when that timer fires
+	reporter    ticker             // stands for the tick that has made a report, since nothing depends on one
+	op          Op                 // memory for the report that is being sent
 
 	visit visit
 }
@@ -64,6 +66,9 @@ type borrower interface {
 
 // loan is an object's present loan, and what decides about the next one.
 type loan struct {
+	agenda.Entry // in loans.due, while it owes a report
+	object       *Object
+
 	stage loanStage
 	field *do.Field // the one that its class can lend; may be nil
 	class *do.Class // for which field was found
@@ -82,7 +87,7 @@ type loan struct {
 
 	owed     fields.Map // the newest step, if the State has not been sent it; else empty
 	replaced []byte     // with owed: the value that the State has
-	reportAt int64      // with owed: when it is due
+	pace     reportPace
 
 	inputs directInputs
 }
@@ -108,7 +113,7 @@ func (ls *loans) noteStep(p *Op) *loan {
 	}
 
 	if o.loan == nil {
-		o.loan = new(loan)
+		o.loan = &loan{object: o}
 	}
 	l := o.loan
 	if l.class != o.Class && l.stage == loanNone {
@@ -119,8 +124,10 @@ func (ls *loans) noteStep(p *Op) *loan {
 		return nil
 	}
 
-	if now-l.steppedAt > maxStepGap {
+	if gap := now - l.steppedAt; gap > maxStepGap {
 		l.inRow = 0
+	} else {
+		l.pace.noteGap(gap)
 	}
 	l.steppedAt = now
 	l.inRow++
@@ -160,6 +167,7 @@ func (ls *loans) answered(o *Object, done *wire.SetDone) {
 		l.stage = loanReady
 		l.serial = done.Now
 		l.confirmed = done.Now
+		l.pace.interval = int64(done.ReportEvery) * int64(time.Millisecond)
 	}
 }
 
@@ -203,7 +211,8 @@ func (o *Object) returnLoan() {
 
 func (ls *loans) forget(o *Object) {
 	l := o.loan
-	*l = loan{field: l.field, class: l.class, notBefore: l.notBefore}
+	ls.due.Remove(l)
+	*l = loan{object: o, field: l.field, class: l.class, notBefore: l.notBefore}
 	delete(ls.all, o)
 }
 

@@ -2,6 +2,7 @@ package repository
 
 import (
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/otpd/otpd/fields"
@@ -11,17 +12,21 @@ import (
 // With a loan, a step goes to the agents, and the State is owed its value. A report pays that: it is a set in the lane
 // like that of a tick, only later, and for several steps. Whatever books the object's sets sends its report first.
 
-const (
-	// reportAfter is for how long the State may lack a step.
-	reportAfter = int64(100 * time.Millisecond)
-	// reportEarly is how much sooner a report may leave, to share a message with others.
-	reportEarly = int64(4 * time.Millisecond)
-)
+// reportEarly is how much sooner a report may leave, to share a message with others.
+const reportEarly = int64(4 * time.Millisecond)
 
-// dueReport says when an object's report is due, unless that has been sent already.
-type dueReport struct {
-	o  *Object
-	at int64
+// StepCounts counts the inputs and ticks that have changed only one latest field of an object, which its viewers hear.
+// It can be read on any goroutine.
+type StepCounts struct {
+	All, Bypassed atomic.Uint64
+}
+
+// isPlainStep reports whether the ops of an input or a tick count in StepCounts.
+func isPlainStep(ops []Op) bool {
+	if len(ops) != 1 || ops[0].Kind != OpSet || len(ops[0].Old) != 1 {
+		return false
+	}
+	return ops[0].Old[0].Field.Keywords.Has(fields.Latest | fields.Broadcast)
 }
 
 // visit has the steps of the running tick, or of one visit of a TickEach. If that does anything else, such as hitting
@@ -97,15 +102,22 @@ func (ls *loans) sendStep(a *Handler, p *Op, l *loan) bool {
 
 	if !l.owes() {
 		l.replaced = append(l.replaced[:0], p.Old[0].Value...)
-		l.reportAt = s.now + reportAfter
-		ls.due = append(ls.due, dueReport{p.Object, l.reportAt})
+		ls.due.Add(s.now+reportAfter, l)
+	}
+	if at := l.putOff(p, s.now); at > ls.due.At(l) {
+		ls.due.Remove(l)
+		ls.due.Add(at, l)
+	}
+	if ls.reportTimer == nil || ls.due.At(l) < ls.reportAt {
 		ls.reportLater()
 	}
+
 	l.owed = append(l.owed[:0], p.Fields...)
 	l.serial = serial
 	l.shown = serial
 	l.usedAt = s.now
 
+	s.StepCounts.Bypassed.Add(1)
 	ls.port.SendStep(p.Object, serial, p.Fields, a.tick != nil)
 	return true
 }
@@ -120,6 +132,8 @@ func (o *Object) report() {
 	p := &ws.loans.op
 	*p = Op{Kind: OpSet, Object: o, Fields: l.owed, Old: append(p.Old[:0], OldValue{l.field, l.replaced})}
 	l.owed = l.owed[:0]
+	l.pace.reportedAt = ws.s.now
+	ws.loans.due.Remove(l)
 
 	context := ws.s.Requests.next(0)
 	ws.noteInLaneBelow(o)
@@ -132,35 +146,38 @@ func (o *Object) report() {
 // steps, but not after one that has only received the inputs for the next step.
 func (ws *writes) ReportDue(stepped bool) {
 	ls := &ws.loans
-	if stepped || (len(ls.due) > 0 && ls.due[0].at <= ws.s.now) {
+	if stepped || ls.due.Due(ws.s.now) {
 		ls.reportUntil(ws.s.now + reportEarly)
 	}
+	ls.reportLater()
 }
 
 func (ls *loans) reportAll() { ls.reportUntil(endOfTime) }
 
 func (ls *loans) reportUntil(until int64) {
-	n := 0
-	for ; n < len(ls.due) && ls.due[n].at <= until; n++ {
-		if r := ls.due[n]; r.o.loan.reportAt == r.at {
-			r.o.report()
-		}
+	for ls.due.Due(until) {
+		l := ls.due.First()
+		ls.due.Remove(l)
+		l.object.report()
 	}
-	if n == 0 {
-		return
-	}
-
-	ls.due = slices.Delete(ls.due, 0, n)
-	ls.s.Timers.Stop(ls.reportTimer)
-	ls.reportTimer = nil
-	ls.reportLater()
 }
 
 // reportLater sees to it that there is a round when the next report is due. The report then follows a tick that is due
 // at the same time.
 func (ls *loans) reportLater() {
-	if ls.reportTimer == nil && len(ls.due) > 0 {
-		ls.reportTimer = ls.s.Timers.Add(ls.due[0].at, 0, func() {})
+	var at int64
+	if ls.due.Len() > 0 {
+		at = ls.due.At(ls.due.First())
+	}
+	if at == ls.reportAt {
+		return
+	}
+
+	ls.s.Timers.Stop(ls.reportTimer)
+	ls.reportTimer = nil
+	ls.reportAt = at
+	if at != 0 {
+		ls.reportTimer = ls.s.Timers.Add(at, 0, func() {})
 	}
 }
 

@@ -118,6 +118,7 @@ type State struct {
 	spreads    []*spread
 	Phase      wire.Phase // of the running part of a spread tick, if agents are to gather its output
 	TickCounts TickCounts
+	StepCounts StepCounts
 	// ParentsLoading counts the parents that are not paged and still lack children. It can be read on any goroutine.
 	ParentsLoading atomic.Int64
 	health         health

@@ -182,3 +182,16 @@ func TestInputsStayFilled(t *testing.T) {
 	})
 	require.Equal(t, []pedal{{By: 2}}, cart.Pedal.Inputs, "a change is undone like any other")
 }
+
+// An earlier State could not decode the set.
+func TestOnlyAStateThatKnowsItIsAskedForTheIntervalOfReports(t *testing.T) {
+	for protocol, paced := range map[uint64]bool{5: false, 6: true} {
+		x, _, round := carts(t, 1, protocol)
+		x.a.Config.Borrowing = repository.EagerBorrowing()
+		round()
+
+		set := x.laneSets()[0]
+		require.NotZero(t, set.Borrow)
+		require.Equal(t, paced, set.Paced)
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/rules/bypass"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -299,6 +300,7 @@ func (a *AI) SendInLane(context, after, borrow uint32, p *repository.Op, ofTick 
 
 	sum := had(p, p.Fields)
 	set := wire.Set{Context: context, DO: id, Fields: a.patched(p, sum), Had: sum, After: after, Borrow: borrow}
+	set.Paced = borrow != 0 && a.Shards.Since(bypass.PacedProtocol)
 	a.sendInTick(a.Shards.Of(id), set, phase)
 	return true
 }

@@ -27,6 +27,8 @@ type Config struct {
 
 	// Beats has the agent work in beats after any input.
 	Beats bool
+	// ReportInterval is that of stateserver.Config.
+	ReportInterval time.Duration
 	// World has the objects that the cluster before has left, as stateserver.Remains.Asleep returns them.
 	World *wire.Replica
 	// Nodes carry the messages between the parts, over the bus of a real cluster. Without them a table does.
@@ -86,7 +88,9 @@ func New(cfg Config) (*Cluster, error) {
 	}
 	for i, parts := range do.Shards(opening.Partitions, cfg.Shards) {
 		name := fmt.Sprintf("state%d", i+1)
-		s, err := stateserver.New(stateserver.Config{Instance: cfg.ID(name), Partitions: parts, Epoch: opening.Epoch})
+		s, err := stateserver.New(stateserver.Config{
+			Instance: cfg.ID(name), Partitions: parts, Epoch: opening.Epoch, ReportInterval: cfg.ReportInterval,
+		})
 		if err != nil {
 			return nil, err
 		}

@@ -5,6 +5,7 @@ package bypass
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
@@ -13,6 +14,16 @@ import (
 
 // Protocol is the first bus protocol with the bypass.
 const Protocol = 5
+
+// PacedProtocol is the first bus protocol in which a State says how often it wants reports.
+const PacedProtocol = 6
+
+// The time between two reports of an object that keeps moving. The shortest is the default. The longest leaves an AI
+// as much time before its loan is revoked as one has whose object rests.
+const (
+	MinReportInterval = 100 * time.Millisecond
+	MaxReportInterval = time.Second
+)
 
 // MaxAhead is how far the serial of a step may be ahead of the last one that its AI has heard from the State. A State
 // takes steps back by skipping so many serials.
@@ -49,13 +60,19 @@ func Field(c *do.Class) *do.Field {
 
 // LastInput returns the number of the last input in a checked value of an input field, or 0 if that has none.
 func LastInput(value []byte) uint32 {
-	_, value, _ = fields.ReadArrayHeader(value)
-	first, value, _ := fields.ReadUint(value)
-	n, _, _ := fields.ReadArrayHeader(value)
+	first, n := Inputs(value)
 	if n == 0 {
 		return 0
 	}
-	return uint32(first) + uint32(n) - 1
+	return first + uint32(n) - 1
+}
+
+// Inputs returns the number of the first input in a checked value of an input field, and how many it has.
+func Inputs(value []byte) (first uint32, n int) {
+	_, value, _ = fields.ReadArrayHeader(value)
+	number, value, _ := fields.ReadUint(value)
+	n, _, _ = fields.ReadArrayHeader(value)
+	return uint32(number), n
 }
 
 // maxInputsLate is how many inputs can overtake another one. Numbers that are further apart have begun anew.
