@@ -2,6 +2,7 @@ package sim
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -22,10 +23,11 @@ func simulateBypass(t *testing.T, worlds uint64) {
 	for s := uint64(1); s <= worlds || min(sum.InputsDirect, sum.LoansInherited, sum.ReportsRefused) == 0; s++ {
 		require.Less(t, s, uint64(200), "one of them never happens")
 
-		opts := Options{Bypass: true, Beats: s%5 == 0, Crowds: s%3 == 0}
+		opts := Options{Bypass: true, Beats: s%5 == 0, Crowds: s%3 == 0, ReportEvery: time.Duration(s%2) * time.Second}
 		r, err := Run(s, opts)
-		require.NoError(t, err, "go run ./internal/test/sim/cmd/simulate -bypass -beats=%t -crowds=%t -seed %d",
-			opts.Beats, opts.Crowds, s)
+		require.NoError(t, err,
+			"go run ./internal/test/sim/cmd/simulate -bypass -beats=%t -crowds=%t -report-every %v -seed %d",
+			opts.Beats, opts.Crowds, opts.ReportEvery, s)
 		sum.Add(r.Counters)
 	}
 

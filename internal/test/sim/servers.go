@@ -196,7 +196,7 @@ func (sv *servers) buildShard(i int) error {
 		return err
 	}
 	id := sv.newID()
-	state, err := stateserver.New(configOf(id, parts, epoch))
+	state, err := stateserver.New(sv.configOf(id, parts, epoch))
 	if err != nil {
 		return err
 	}
@@ -210,9 +210,10 @@ func (sv *servers) buildShard(i int) error {
 	return nil
 }
 
-func configOf(id do.ID, partitions []do.Partition, epoch uint32) stateserver.Config {
+func (sv *servers) configOf(id do.ID, partitions []do.Partition, epoch uint32) stateserver.Config {
 	return stateserver.Config{
 		Instance: id, Partitions: partitions, Epoch: epoch, AnswerTimeout: 2 * time.Second, CallTimeout: 2 * time.Second, LastWord: 2 * time.Second,
+		ReportInterval: sv.w.opts.ReportEvery,
 	}
 }
 

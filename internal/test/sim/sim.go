@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"reflect"
 	"strings"
+	"time"
 
 	"github.com/otpd/otpd/internal/agenda"
 )
@@ -39,6 +40,8 @@ type Options struct {
 	Crowds bool
 	// Bypass has players walk and objects drift, and AIs send these steps straight to the agents.
 	Bypass bool
+	// ReportEvery is the setting report_every, for Bypass.
+	ReportEvery time.Duration
 }
 
 // Flags adds the options to a command line.
@@ -57,6 +60,7 @@ func (o *Options) Flags(set *flag.FlagSet) {
 	set.BoolVar(&o.Beats, "beats", false, "agents work in beats after any input")
 	set.BoolVar(&o.Crowds, "crowds", false, "small values, detail by distance and budgets")
 	set.BoolVar(&o.Bypass, "bypass", false, "steps and inputs bypass the States")
+	set.DurationVar(&o.ReportEvery, "report-every", 0, "with -bypass: the `time` between reports, up to 1s")
 	set.IntVar(&o.Shards, "shards", 0, "a cluster with this `number` of States, 1 to 3; 0: the seed decides")
 	set.IntVar(&o.Rough, "rough", 1, "how many `times` as often as else links are cut and processes end")
 }

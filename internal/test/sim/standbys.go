@@ -50,7 +50,7 @@ func (sv *servers) protect(s *shard) {
 func (sv *servers) attach(s *shard) {
 	w := sv.w
 	b := &standby{id: sv.newID(), owner: s}
-	b.reader = stateserver.NewLogReader(b.id, configOf(do.ID{}, sv.shards[s.place], 0))
+	b.reader = stateserver.NewLogReader(b.id, sv.configOf(do.ID{}, sv.shards[s.place], 0))
 	b.participant = w.net.join(w.name(b.id, "standby."), true, func(m wire.Message) { sv.stepStandby(b, m) })
 	b.standsBy, s.standby = true, b
 	b.reader.Start(&b.out)
