@@ -16,5 +16,6 @@
 //	colyseus/  the same game for Colyseus
 //	floor/     a server that does nothing but read and write
 //	load/      the generator
+//	statecost/ a benchmark of its own: the core of a shard's owner, with forty machines
 //	build.sh   builds them, and the game of otpd new with a larger map
 package main
