@@ -41,6 +41,8 @@ type cluster struct {
 	port      *relay.Relay // leads from databaseNet to PostgreSQL's socket
 	all       []*host
 	bystander *host // nil without -apart
+
+	connections connections // only with -restarts
 }
 
 func newCluster(o options, size int) *cluster {
@@ -56,8 +58,10 @@ func newCluster(o options, size int) *cluster {
 
 // start returns when the maps are spread, and each player is on its map.
 func (c *cluster) start(ctx context.Context) (err error) {
-	if err := makeSwitches(); err != nil {
-		return err
+	if !c.restarts {
+		if err := makeSwitches(); err != nil {
+			return err
+		}
 	}
 	if c.dir, err = os.MkdirTemp(c.work, "run"); err != nil {
 		return err
@@ -90,7 +94,15 @@ func (c *cluster) startDatabase(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	port, err := relay.Listen(netip.MustParseAddr(databaseNet.address(switchNumber)), 0)
+
+	address := databaseNet.address(switchNumber)
+	if c.restarts {
+		address = "127.0.0.1"
+		if err := c.connections.watch(ctx, c.database.URL()); err != nil {
+			return err
+		}
+	}
+	port, err := relay.Listen(netip.MustParseAddr(address), 0)
 	if err != nil {
 		return err
 	}
@@ -115,23 +127,28 @@ func (c *cluster) commands() [][]string {
 func (c *cluster) addHost(ctx context.Context, command []string) (err error) {
 	number := len(c.all) + 1
 	h := &host{name: fmt.Sprint("host", number)}
-	if h.namespace, err = newNamespace(number); err != nil {
+	if c.restarts {
+		err = h.joinLoopback(ctx, number)
+	} else {
+		err = h.joinSwitches(number)
+	}
+	if err != nil {
 		return err
 	}
 	if h.log, err = os.Create(filepath.Join(c.work, h.name+".log")); err != nil {
 		return err
 	}
 
-	announced := h.public()
+	announced := h.public
 	if c.stay && len(c.all) > 0 {
-		announced = c.all[0].public()
+		announced = c.all[0].public
 	}
 	h.env = []string{fmt.Sprintf("%s=%d %d", worldVariable, c.crowd.World.Maps, c.crowd.World.Cells)}
 	h.args = slices.Concat(command, []string{
 		"-c", newSettings, "--cluster", "--node-name", h.name, "--data", filepath.Join(c.dir, h.name),
 		"--db", "postgres://postgres@" + c.port.Addr() + "/postgres", "--migrate", "auto",
-		"--bus", busNet.address(number) + ":7199", "--bus-token", c.token,
-		"--listen", h.public(), "--public", announced,
+		"--bus", h.bus, "--bus-token", c.token, "--admin", h.admin,
+		"--listen", h.public, "--public", announced, "--report-every", c.reportEvery.String(),
 	})
 	c.all = append(c.all, h)
 	if err := h.start(); err != nil {
@@ -162,7 +179,7 @@ func (c *cluster) addPlayers(ctx context.Context, l layout) error {
 	for round := range c.players {
 		for home := range l.maps {
 			h := l.maps[(home+round)%len(l.maps)] // the players of each map dial all hosts alike
-			if err := c.crowd.Add(ctx, h.public(), home); err != nil {
+			if err := c.crowd.Add(ctx, h.public, home); err != nil {
 				return err
 			}
 		}

@@ -34,13 +34,19 @@ var faults = []fault{
 	{"cut off the host that a role is moving to", true, func(_ layout, m move) *host { return m.to }},
 }
 
-// runFaults lets hosts fail during a busy game, and then compares the database with what the server has answered.
+// runFaults lets hosts fail during a busy game.
 func (c *cluster) runFaults(ctx context.Context) error {
-	c.crowd.SetHabits(realms.Habits{Walk: true, Trade: time.Second, Post: 8 * time.Second, Travel: 8 * time.Second})
+	habits := realms.Habits{Walk: true, Trade: time.Second, Post: 8 * time.Second, Travel: 8 * time.Second}
+	return c.playDuring(ctx, habits, c.strikeAll)
+}
+
+// playDuring has the players play while disturb runs, and then compares the database with what the server has answered.
+func (c *cluster) playDuring(ctx context.Context, habits realms.Habits, disturb func(context.Context) error) error {
+	c.crowd.SetHabits(habits)
 	shop := startShop(ctx, c)
 	sleep.For(ctx, warmUp)
 
-	if err := c.strikeAll(ctx); err != nil {
+	if err := disturb(ctx); err != nil {
 		return err
 	}
 

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -28,10 +29,35 @@ type host struct {
 	args, env []string
 	log       *os.File
 	process   *subprocess.Process
+
+	public, bus, admin string // addresses
 }
 
-// public returns the address for players.
-func (h *host) public() string { return playerNet.address(h.number) + ":7198" }
+// joinSwitches gives the host a namespace of its own.
+func (h *host) joinSwitches(number int) (err error) {
+	h.public = playerNet.address(number) + ":7198"
+	h.bus = busNet.address(number) + ":7199"
+	h.admin = "127.0.0.1:7180"
+	h.namespace, err = newNamespace(number)
+	return err
+}
+
+// joinLoopback gives the host an address of its own on this machine's loopback. It fails if that is in use.
+func (h *host) joinLoopback(ctx context.Context, number int) error {
+	ip := fmt.Sprint("127.77.0.", number)
+	h.public = ip + ":17198"
+	h.bus = ip + ":17199"
+	h.admin = ip + ":17180"
+
+	for _, address := range []string{h.public, h.bus, h.admin} {
+		l, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
+		if err != nil {
+			return err
+		}
+		_ = l.Close()
+	}
+	return nil
+}
 
 func (h *host) start() error {
 	cmd := exec.Command(h.args[0], h.args[1:]...)
@@ -49,7 +75,7 @@ func (h *host) kill() { _ = h.process.Wait(0) }
 
 // get asks the daemon's admin port, on the host's own loopback.
 func (h *host) get(ctx context.Context, path string) ([]byte, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://127.0.0.1:7180"+path, nil)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+h.admin+path, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -30,9 +30,10 @@ const (
 type options struct {
 	hosts               []int
 	players             int
-	time                time.Duration
+	time, reportEvery   time.Duration
 	work                string
 	apart, stay, faults bool
+	restarts            bool
 }
 
 func main() {
@@ -59,12 +60,23 @@ func run() error {
 		return runOnce(ctx, o, hosts)
 	}
 
-	build := exec.CommandContext(ctx, "sh", "bench/build.sh", o.work, "otpd")
-	if out, err := build.CombinedOutput(); err != nil {
-		return fmt.Errorf("build otpd, in the root of a checkout: %w\n%s", err, out)
+	if err := os.MkdirAll(o.work, 0o755); err != nil {
+		return err
 	}
+	if o.apart {
+		build := exec.CommandContext(ctx, "sh", "bench/build.sh", o.work, "otpd")
+		if out, err := build.CombinedOutput(); err != nil {
+			return fmt.Errorf("build otpd, in the root of a checkout: %w\n%s", err, out)
+		}
+	}
+
 	for _, hosts := range o.hosts {
-		if err := isolate(ctx, hosts); err != nil {
+		if o.restarts {
+			err = runOnce(ctx, o, hosts)
+		} else {
+			err = isolate(ctx, hosts)
+		}
+		if err != nil {
 			return fmt.Errorf("%d hosts: %w; the logs are in %s", hosts, err, o.work)
 		}
 	}
@@ -79,12 +91,14 @@ func parseFlags() (o options, err error) {
 	flag.StringVar(&o.work, "work", "", "folder for otpd and the logs (default: in the user's cache)")
 	flag.BoolVar(&o.apart, "apart", false, "add hosts for the shard's owner, its standby, and an idle bystander")
 	flag.BoolVar(&o.faults, "faults", false, "kill and cut off hosts instead of measuring")
+	flag.BoolVar(&o.restarts, "restarts", false, "restart the daemons in turn instead of measuring, on loopback")
+	flag.DurationVar(&o.reportEvery, "report-every", 100*time.Millisecond, "the daemons' setting report_every")
 	flag.Parse()
 
 	for word := range strings.SplitSeq(*hosts, ",") {
 		n, err := strconv.Atoi(word)
-		if err != nil || n < 2 || n > 12 {
-			return o, fmt.Errorf("-hosts: %q is not a number from 2 to 12", word)
+		if err != nil || n < 2 || n > 40 {
+			return o, fmt.Errorf("-hosts: %q is not a number from 2 to 40", word)
 		}
 		if o.faults && (n < 4 || o.apart || o.stay) {
 			return o, errors.New("-faults needs -hosts 4 or more, and does not go with -apart or -stay")
@@ -97,7 +111,9 @@ func parseFlags() (o options, err error) {
 		return o, errors.New("-players must be from 2 to 100, which is the limit for one address")
 	case o.time < time.Second:
 		return o, errors.New("-for must be at least 1s")
-	case os.Geteuid() != 0:
+	case o.restarts && (o.apart || o.stay || o.faults):
+		return o, errors.New("-restarts does not go with -apart, -stay or -faults")
+	case os.Geteuid() != 0 && !o.restarts:
 		return o, errors.New("only root can make network namespaces")
 	case o.work == "":
 		cache, err := os.UserCacheDir()
@@ -131,6 +147,9 @@ func runOnce(ctx context.Context, o options, hosts int) (err error) {
 	}
 	if o.faults {
 		return c.runFaults(ctx)
+	}
+	if o.restarts {
+		return c.runRestarts(ctx)
 	}
 	return c.measure(ctx)
 }

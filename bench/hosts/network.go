@@ -65,7 +65,8 @@ func makeSwitches() error {
 	return ip("link set lo up")
 }
 
-// namespace is the network of one host. A thread stays in it until this process ends.
+// namespace is the network of one host. A thread stays in it until this process ends. A host on this machine's own
+// loopback has a nil namespace, which can only do and dial.
 type namespace struct {
 	number int
 	thread int
@@ -105,6 +106,10 @@ func newNamespace(number int) (*namespace, error) {
 
 // do calls f inside the namespace. The sockets and processes that f makes stay there.
 func (ns *namespace) do(f func() error) error {
+	if ns == nil {
+		return f()
+	}
+
 	done := make(chan error)
 	ns.work <- func() { done <- f() }
 	return <-done

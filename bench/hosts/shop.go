@@ -61,7 +61,7 @@ func (s *shop) run(ctx context.Context) error {
 // report calls the webhook at any host, as through a load balancer.
 func (s *shop) report(ctx context.Context, path string) error {
 	h := s.cluster.all[rand.IntN(len(s.cluster.all))]
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+h.public()+path, nil)
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+h.public+path, nil)
 	if err != nil {
 		return err
 	}

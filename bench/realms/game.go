@@ -3,6 +3,7 @@ package realms
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"net/http"
 
@@ -40,6 +41,11 @@ func (m *realm) classes(r *do.Registry) error {
 
 func (m *realm) start(repo *ai.Repository) (err error) {
 	m.repo = repo
+	fmt.Print(Started.Line(m.number))
+	repo.OnStop(func(context.Context) error {
+		fmt.Print(Stopped.Line(m.number))
+		return nil
+	})
 	if m.number != 0 {
 		return nil
 	}
@@ -58,7 +64,12 @@ func (m *realm) restore(ctx context.Context, repo *ai.Repository) error {
 	if ai.Find[Land](repo, mapID(m.number)) != nil {
 		return nil
 	}
-	return repo.CreateWait(ctx, &Land{Ground: m.ground()}, ai.Place{ID: mapID(m.number)})
+
+	err := repo.CreateWait(ctx, &Land{Ground: m.ground()}, ai.Place{ID: mapID(m.number)})
+	if err == nil {
+		fmt.Print(Created.Line(m.number))
+	}
+	return err
 }
 
 // webhook is that of docs/games/outside.md, without its signature. Each payment is one gem.
