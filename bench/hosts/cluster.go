@@ -98,9 +98,7 @@ func (c *cluster) startDatabase(ctx context.Context) (err error) {
 	address := databaseNet.address(switchNumber)
 	if c.restarts {
 		address = "127.0.0.1"
-		if err := c.connections.watch(ctx, c.database.URL()); err != nil {
-			return err
-		}
+		go c.connections.watch(ctx, c.database)
 	}
 	port, err := relay.Listen(netip.MustParseAddr(address), 0)
 	if err != nil {

@@ -9,12 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
+	"github.com/otpd/otpd/internal/rig/testpg"
 	"github.com/otpd/otpd/internal/sys/sleep"
 )
-
-const connectionsQuery = "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'otpd'"
 
 // connections counts the daemons' connections to PostgreSQL.
 type connections struct{ now, peak atomic.Int64 }
@@ -23,23 +20,15 @@ func (cs *connections) String() string {
 	return fmt.Sprintf("%d connections to PostgreSQL, at most %d so far", cs.now.Load(), cs.peak.Load())
 }
 
-// watch counts four times a second, until ctx ends.
-func (cs *connections) watch(ctx context.Context, address string) error {
-	conn, err := pgx.Connect(ctx, address)
-	if err != nil {
-		return err
-	}
-
-	go func() {
-		defer func() { _ = conn.Close(ctx) }()
-		for sleep.For(ctx, 250*time.Millisecond) {
-			var n int64
-			if err := conn.QueryRow(ctx, connectionsQuery).Scan(&n); err != nil && ctx.Err() == nil {
-				log.Print("count the connections: ", err)
-			}
+// watch counts twice a second, until ctx ends.
+func (cs *connections) watch(ctx context.Context, database *testpg.Server) {
+	for sleep.For(ctx, 500*time.Millisecond) {
+		n, err := database.Connections(ctx, "otpd")
+		if err == nil {
 			cs.now.Store(n)
 			cs.peak.Store(max(n, cs.peak.Load()))
+		} else if ctx.Err() == nil {
+			log.Print("count the connections: ", err)
 		}
-	}()
-	return nil
+	}
 }

@@ -44,6 +44,18 @@ func (s *Server) DropDatabase(ctx context.Context, name string) error {
 	return nil
 }
 
+// Connections returns how many connections have an application_name.
+func (s *Server) Connections(ctx context.Context, application string) (n int64, err error) {
+	conn, err := pgx.Connect(ctx, s.URL())
+	if err != nil {
+		return 0, err
+	}
+	defer conn.Close(ctx)
+
+	err = conn.QueryRow(ctx, "SELECT count(*) FROM pg_stat_activity WHERE application_name = $1", application).Scan(&n)
+	return n, err
+}
+
 func (s *Server) exec(ctx context.Context, statement string) error {
 	conn, err := pgx.Connect(ctx, s.URL())
 	if err != nil {
