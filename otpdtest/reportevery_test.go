@@ -43,6 +43,20 @@ func TestWalkerIsReportedOnceInEachInterval(t *testing.T) {
 	}
 }
 
+func TestJitterIsNoStop(t *testing.T) {
+	t.Parallel()
+	k := newTrack(t, ReportEvery(time.Second))
+	k.pace(5, 100*time.Millisecond)
+
+	stored := []uint32{k.in(k.watcher).Body.Input}
+	for _, gap := range slices.Repeat([]time.Duration{60 * time.Millisecond, 140 * time.Millisecond}, 15) {
+		require.NoError(t, k.walker.Input(Stick{X: 1}))
+		k.Advance(gap)
+		stored = append(stored, k.in(k.watcher).Body.Input)
+	}
+	require.Len(t, slices.Compact(stored), 1+3, "a report each second")
+}
+
 func TestStopIsReportedAtOnceDespiteALongInterval(t *testing.T) {
 	t.Parallel()
 	for period, within := range map[time.Duration]time.Duration{

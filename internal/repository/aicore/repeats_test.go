@@ -25,9 +25,12 @@ func TestAnswerToTheFirstRequestForARoleStillCounts(t *testing.T) {
 	x.step(&wire.SchemaRecord{Context: offer.Context, Version: 1, Text: offer.Text, Partitions: 4})
 	first := body[*wire.TakeRole](x, x.sent())
 
-	for range 3 {
+	x.a.bus = wire.BusProtocol
+	x.a.ac.Program.Rank = "7"
+	for _, nearness := range []string{"1", "2"} {
+		x.a.ac.Nearness = func() string { return nearness }
 		x.tick(coretest.Second)
-		body[*wire.TakeRole](x, x.sent())
+		require.Equal(t, "7"+nearness, body[*wire.TakeRole](x, x.sent()).Rank)
 	}
 	x.step(&wire.Done{Context: first.Context, Of: first.Type()})
 	body[*wire.WakeAI](x, x.sent())
@@ -49,5 +52,14 @@ func TestOffersBackOffWhileTheDatabaseRoleIsSilent(t *testing.T) {
 		x.step(&wire.Failed{Context: offer.Context, Of: offer.Type(), Code: wire.CodeAway})
 		x.tick(coretest.Second)
 		offer = body[*wire.SchemaSet](x, x.sent())
+	}
+}
+
+func TestGuestKeepsAskingEachSecondWhileThereIsNoSchema(t *testing.T) {
+	x, _ := startKeeper(t)
+	x.a.ac.Guest = true
+	for range 3 {
+		x.tick(coretest.Second)
+		x.step(&wire.SchemaRecord{Context: body[*wire.SchemaGet](x, x.sent()).Context})
 	}
 }
