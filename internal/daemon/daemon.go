@@ -75,6 +75,8 @@ type Daemon struct {
 	drainOrder sync.Mutex
 	draining   atomic.Pointer[draining] // changed with drainOrder held; nil: it does not drain
 
+	stopBy atomic.Pointer[time.Time] // see leaveDeadline; nil: the daemon is not stopping
+
 	loading atomic.Int64 // games in this process that are loading their worlds: see holdReadiness
 
 	up     atomic.Bool // Start is done: others may ask how this daemon is
@@ -381,6 +383,7 @@ func (d *Daemon) replaced(reason error) bool {
 
 // stop ends everything that runs, in reverse order.
 func (d *Daemon) stop(reason error) error {
+	d.noteStop(reason)
 	errs := []error{reason}
 	if d.admin != nil {
 		errs = append(errs, d.admin.stop())

@@ -100,6 +100,30 @@ func (d *Daemon) endEmpty(s *draining) {
 	}
 }
 
+// noteStop sets the deadline of a daemon that begins to stop. One that has failed waits for no handler.
+func (d *Daemon) noteStop(reason error) {
+	if d.director == nil {
+		return
+	}
+
+	deadline := d.director.Now()
+	if reason == nil {
+		deadline = deadline.Add(d.cfg.Drain)
+	}
+	d.stopBy.Store(&deadline)
+}
+
+// leaveDeadline is the aicore.LeaveDeadline of the games here. Their handlers get what players have left of the drain.
+func (d *Daemon) leaveDeadline() time.Time {
+	if s := d.draining.Load(); s != nil {
+		return s.until
+	}
+	if deadline := d.stopBy.Load(); deadline != nil {
+		return *deadline
+	}
+	return time.Time{}
+}
+
 // cutLooks is for how many looks in a row a daemon is cut off, on top of its lease, before its players are sent away.
 const cutLooks = int(messagedirector.DefaultLease / lookLeft)
 

@@ -139,6 +139,7 @@ func StartWith(ctx context.Context, cfg Config, log *slog.Logger, game Hosted) (
 func (d *Daemon) startGame(ctx context.Context) error {
 	ready := make(chan struct{}, len(d.ais))
 	s, running := d.begin()
+	running = aicore.WithLeaveDeadline(running, d.leaveDeadline)
 	for _, a := range d.ais {
 		d.serve(s, running, "game", func(ctx context.Context) error {
 			return d.runGame(ctx, a, sync.OnceFunc(func() { ready <- struct{}{} }))
@@ -172,7 +173,8 @@ func (d *Daemon) gameBlocked() error {
 	return nil
 }
 
-// gameStopTime is how long a game may take to stop. Its OnStop functions have 5 s of it.
+// gameStopTime is how long a game may take to stop. Its routes have 3 s of it, and OnStop and its waiting handlers 5 s
+// each.
 const gameStopTime = 15 * time.Second
 
 var errGameStuck = fmt.Errorf("the game has not stopped within %v, because a handler blocks its loop: the world was saved without that handler's changes", gameStopTime)
