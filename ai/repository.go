@@ -53,7 +53,7 @@ const defaultWait = 30 * time.Second
 // defaultGrace is Config.Grace unless that is set.
 const defaultGrace = 30 * time.Second
 
-// lastCalls is how long a process may finish what it has begun before it leaves its role to the next one.
+// lastCalls is how long a process may finish what it has begun even if its daemon's drain is over.
 const lastCalls = 300 * time.Millisecond
 
 // Config configures an AI process. Registry and one of Director and URL are needed.
@@ -157,6 +157,7 @@ type Repository struct {
 	host     repository.Host           // of a test's world; nil: none
 	routes   *routes.Server
 	hasRole  bool
+	deadline aicore.LeaveDeadline // of the daemon in this process, or nil
 
 	// Owned by the loop.
 	batch     []wire.Message
@@ -268,6 +269,7 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 	r.core.Limits.Log = r.logRefusals
 	r.loop = repository.NewLoop(r.core, shell)
 	aicore.AttachMover(ctx, r.core, r.loop)
+	r.deadline = aicore.LeaveDeadlineOf(ctx)
 	r.join()
 	if r.link.node != nil {
 		r.link.watch(r)
@@ -448,13 +450,14 @@ func (r *Repository) leaveRole(ctx context.Context) {
 		return
 	}
 	began := r.loop.Now()
+	end := began + int64(r.leaveTime())
 	r.core.LeaveRole(began)
-	r.loop.Until(ctx, func() bool { return r.ended() || r.core.Left() || r.loop.Now()-began >= int64(r.leaveTime()) })
+	r.loop.Until(ctx, func() bool { return r.ended() || r.core.Left() || r.loop.Now() >= end })
 }
 
-// leaveTime is how long leaveRole may take.
+// leaveTime is how long leaveRole may take if it begins now.
 func (r *Repository) leaveTime() time.Duration {
-	return aicore.MoveTime
+	return max(lastCalls, r.deadline.Limit(r.Now(), aicore.MoveTime))
 }
 
 // ended reports whether the repository has ended.
