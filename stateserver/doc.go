@@ -92,6 +92,8 @@
 //	mail.go         the calls and events that wait while an object changes hands
 //	handback.go     waiting for those that its last AI returns
 //	backlog.go      sending an AI its objects page by page
+//	rolestart.go    keeping the objects and messages of a role that fails to start
+//	poolscan.go     the processes of a pool, for operators
 //	pools.go        choosing the process of a pool for an instance
 //	trees.go        which objects make up an instance
 //	heirs.go        choosing the next process for each instance of one that has ended

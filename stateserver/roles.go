@@ -254,7 +254,7 @@ func (s *State) wakeAI(m *wire.Message, b *wire.WakeAI, out *wire.Outbox) {
 		s.turns[b.AI] = b.Turn
 		s.reportSavedSeats(b.AI, out)
 		delete(s.backlogs, b.AI)
-		if b.Page != 0 { // calls and events must not come before their objects
+		if b.Page != 0 || b.Hold { // calls and events must not come before their objects
 			s.rest(b.AI).gone = false
 		}
 	case b.Page != 0 && (b.Turn < s.turns[b.AI] || s.isGone(b.AI)): // the process has ended since it asked
@@ -267,17 +267,24 @@ func (s *State) wakeAI(m *wire.Message, b *wire.WakeAI, out *wire.Outbox) {
 		return
 	}
 	s.departures.processBegan(b.AI, b.Turn)
-	if s.resting[b.AI] != nil {
-		s.note(b.AI.ID)
-		delete(s.resting, b.AI)
+	if !b.Hold {
+		s.endRest(b.AI, out)
 	}
-	s.mail.deliverAll(b.AI, out)
 	if b.Inherit && b.Context != 0 {
 		done := &wire.StateDone{Context: b.Context, Partitions: s.cfg.Partitions, Unanswered: s.unansweredOf(b.AI)}
 		out.SendTo(m.From, s.self, done)
 		return
 	}
 	s.stateDone(m, b.Context, s.cfg.Partitions, out)
+}
+
+// endRest sends an AI the calls and events that were kept for it, and keeps no more.
+func (s *State) endRest(ai do.Channel, out *wire.Outbox) {
+	if s.resting[ai] != nil {
+		s.note(ai.ID)
+		delete(s.resting, ai)
+	}
+	s.mail.deliverAll(ai, out)
 }
 
 // waitsForLate has a message wait for the objects of an AI that still lack their rows, and reports whether there are any.

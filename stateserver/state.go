@@ -397,6 +397,10 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 		s.roles.serve(m, b, out)
 	case *wire.Unserved:
 		s.roles.unserved(b, out)
+	case *wire.KeepRole:
+		s.roles.keep(b)
+	case *wire.BeginAI:
+		s.beginAI(m, b, out)
 	case *wire.RestAI:
 		s.restAI(m, b, out)
 	case *wire.WakeAI:

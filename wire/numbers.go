@@ -290,6 +290,8 @@ var messages = specs[Type, Body]{
 	of[HandedBack](),
 	of[ReleaseTrees](),
 	of[PassTrees](),
+	of[BeginAI](),
+	of[KeepRole](),
 	of[AddChannels](),
 	of[RemoveChannels](),
 	of[AddRanges](),

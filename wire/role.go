@@ -93,6 +93,7 @@ type WakeAI struct {
 	Turn    uint64
 	Page    uint32 // FirstPage, or StateDone.Next; 0: all at once. Only for a State of BusProtocol 3 or later
 	Inherit bool   // asks for StateDone.Unanswered. Only for a State of BusProtocol 4 or later
+	Hold    bool   // the calls and events stay kept until BeginAI; since BusProtocol 6
 }
 
 // FirstPage is the Page with which WakeAI and AskHeld begin.
@@ -106,11 +107,14 @@ func (m *WakeAI) code(c *coder) {
 	num(c, "context", &m.Context)
 	c.channel("ai", &m.AI)
 	num(c, "turn", &m.Turn)
-	if c.optional(m.Page == 0 && !m.Inherit) {
+	if c.optional(m.Page == 0 && !m.Inherit && !m.Hold) {
 		num(c, "page", &m.Page)
 	}
-	if c.optional(!m.Inherit) {
+	if c.optional(!m.Inherit && !m.Hold) {
 		c.bool("inherit", &m.Inherit)
+	}
+	if c.optional(!m.Hold) {
+		c.bool("hold", &m.Hold)
 	}
 }
 
