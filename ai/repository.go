@@ -263,7 +263,7 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 	}
 	r.core = aicore.NewAI(core, aicore.AIConfig{
 		Instance: cfg.Instance, Guest: cfg.Guest, Keep: cfg.Keep, Restore: restore, Role: cfg.Role, Grace: cfg.Grace,
-		Program: r.program, Differs: r.logDifference, Nearness: aicore.NearnessOf(ctx),
+		Program: r.program, Differs: r.logDifference, Rank: aicore.RankOf(ctx), Trial: aicore.OnTrial(ctx),
 		PreferRows: prefersRows(host), Pool: cfg.Pool,
 	})
 	r.core.Limits.Log = r.logRefusals
@@ -300,6 +300,7 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 		r.Close()
 		return nil, fmt.Errorf("ai: connect: %s: %w", why, ctx.Err())
 	}
+	r.core.AwaitStart()
 	r.loop.Post(r.core.Begin)
 	r.loop.Post(r.beginRoutes)
 	r.loop.Post(r.core.StartCourier)

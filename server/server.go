@@ -84,6 +84,7 @@ type Game struct {
 	// Classes registers classes, UberDOGs, behaviours, and the steps of package migrate.
 	Classes func(r *do.Registry) error
 	// Start runs after the program has joined and before any handler. It serves UberDOGs and starts ticks, and cannot wait for answers.
+	// Its error ends the program, except for a daemon of a cluster, which gives the role back and goes on.
 	Start func(repo *ai.Repository) error
 	// Restore is a handler that creates what is missing from the world. It runs after Start, and again when objects were lost with a
 	// daemon. A single whole server lets players in when its first run has returned. If it fails, the error is logged and it is repeated after a pause.
@@ -100,11 +101,13 @@ type Game struct {
 	AI ai.Config
 	// Restartable says that Start may run again in the same process, with a new Repository, after the last one has stopped. In a cluster
 	// of whole servers, the role then follows the world's shard to its daemon, which saves each call a round trip.
-	// With the setting spread_roles, several such roles are spread over the daemons instead.
+	// With the setting spread_roles, several such roles are spread over the daemons instead. A daemon of a cluster
+	// also tries such a role again after Start has failed.
 	Restartable bool
 	// OtherRoles are further games of the same program, such as one for each map. Each has its own Name, repository and loop, so they run on
 	// several cores, and must not share variables. All register the same classes. Only the first Game has Page, Flags and OtherRoles.
-	// A process runs all roles, or those that the flag --ai-roles names. If one of them fails, all stop.
+	// A process runs all roles, or those that the flag --ai-roles names. If one of them fails, all stop,
+	// except as Start says.
 	OtherRoles []Game
 }
 
@@ -207,9 +210,10 @@ func (g Game) hosted(cfg ai.Config, list string) (h daemon.Hosted, _ *do.Registr
 		run := func(ctx context.Context, director *messagedirector.Director, ready func(ai.Measured)) error {
 			return r.named(r.run(ctx, ai.Config{Director: director, Log: cfg.Log, Dev: cfg.Dev}, ready))
 		}
-		hosted := daemon.HostedAI{Role: r.roleName(), Run: run, Restartable: r.Restartable}
-		if r.AI.Pool { // it runs in every daemon, so there is no role to move or to wait for
-			hosted = daemon.HostedAI{Run: run}
+		name := cmp.Or(r.AI.Role, r.Name)
+		hosted := daemon.HostedAI{Name: name, Pool: r.AI.Pool, Run: run, Restartable: r.Restartable}
+		if !r.AI.Pool { // a pool runs in every daemon, so there is no role to move or to wait for
+			hosted.Role = r.roleName()
 		}
 		h.AIs = append(h.AIs, hosted)
 	}

@@ -18,7 +18,23 @@ import (
 )
 
 // Province is the root of one map of an empire. It is only in memory.
-type Province struct{ do.Object }
+type Province struct {
+	do.Object
+	Tribute do.Event[int32]      `do:"airecv"`
+	Audit   do.Call[bool, int32] `do:"airecv,timeout=3m"`
+}
+
+type provinceAI struct {
+	Province
+	treasure *atomic.Int32
+}
+
+func (p *provinceAI) OnTribute(_ context.Context, coins int32) error {
+	p.treasure.Add(coins)
+	return nil
+}
+
+func (p *provinceAI) OnAudit(context.Context, bool) (int32, error) { return p.treasure.Load(), nil }
 
 // empire is a cluster with spread_roles, whose game has a role for each map.
 type empire struct {
@@ -26,7 +42,10 @@ type empire struct {
 	db    string
 	maps  int
 	start func(role int, repo *ai.Repository) error // may be nil
+	// alter changes a role of the daemon that joins next. It may be nil.
+	alter func(role int, g *server.Game)
 
+	treasure        atomic.Int32
 	running         []*atomic.Int32 // how many roles each daemon has
 	starts, created atomic.Int32
 }
@@ -38,9 +57,10 @@ func newEmpire(t *testing.T, maps int) *empire {
 }
 
 func (r *empire) game(role int, running *atomic.Int32) server.Game {
-	return server.Game{
+	province := func() *provinceAI { return &provinceAI{treasure: &r.treasure} }
+	g := server.Game{
 		Name: fmt.Sprint("map", role), Restartable: true,
-		Classes: func(classes *do.Registry) error { return classes.Class(Province{}) },
+		Classes: func(classes *do.Registry) error { return classes.Behave(province) },
 		Start: func(repo *ai.Repository) error {
 			r.starts.Add(1)
 			repo.OnStop(func(context.Context) error { running.Add(-1); return nil })
@@ -51,7 +71,7 @@ func (r *empire) game(role int, running *atomic.Int32) server.Game {
 		},
 		Restore: func(ctx context.Context, repo *ai.Repository) error {
 			if id := do.WellKnown(uint64(10 + role)); ai.Find[Province](repo, id) == nil {
-				if err := repo.CreateWait(ctx, &Province{}, ai.Place{ID: id}); err != nil {
+				if err := repo.CreateWait(ctx, province(), ai.Place{ID: id}); err != nil {
 					return err
 				}
 				r.created.Add(1)
@@ -61,6 +81,10 @@ func (r *empire) game(role int, running *atomic.Int32) server.Game {
 			return nil
 		},
 	}
+	if r.alter != nil {
+		r.alter(role, &g)
+	}
+	return g
 }
 
 func (r *empire) join(flags ...string) *server.Server {
@@ -71,8 +95,10 @@ func (r *empire) join(flags ...string) *server.Server {
 		game.OtherRoles = append(game.OtherRoles, r.game(role, running))
 	}
 
-	flags = append(flags, "--spread-roles", "--cluster", "--db", r.db, "--bus-token=a-token-of-this-test",
-		"--migrate=auto", "--bus=127.0.0.1:0", fmt.Sprint("--node-name=daemon", len(r.running)))
+	flags = append([]string{
+		"--spread-roles", "--cluster", "--db", r.db, "--bus-token=a-token-of-this-test",
+		"--migrate=auto", "--bus=127.0.0.1:0", fmt.Sprint("--node-name=daemon", len(r.running)),
+	}, flags...)
 	s, err := server.Start(r.t.Context(), game, freePorts(r.t.TempDir(), flags...)...)
 	require.NoError(r.t, err)
 	r.t.Cleanup(func() { _ = s.Stop() })

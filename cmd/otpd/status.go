@@ -110,6 +110,7 @@ func printStatus(out io.Writer, s *daemon.Status) error {
 	printDatabase(out, s.Database)
 	printReach(out, s)
 	printProcesses(out, s)
+	printFailedStarts(out, s)
 	printStalling(out, s)
 	if len(s.Vacant) > 0 {
 		fmt.Fprintf(out, "no daemon hosts these partitions right now: %s\n", listed(s.Vacant))
@@ -193,7 +194,7 @@ func printProcesses(out io.Writer, s *daemon.Status) {
 		}
 		return printable.Lines(strings.Join(all, ", "))
 	}
-	if len(s.Processes) > 0 || s.Processes != nil && len(s.AIRoles) == 0 { // nil: the daemon is older than this program
+	if len(s.Processes) > 0 || (s.Processes != nil && len(s.AIRoles)+len(s.Pools) == 0) { // nil: an older daemon
 		fmt.Fprintf(out, "AI processes: %s\n", cmp.Or(names(s.Processes...), "none has joined"))
 	}
 	for _, r := range s.AIRoles {
@@ -207,6 +208,16 @@ func printProcesses(out io.Writer, s *daemon.Status) {
 		fmt.Fprintf(out, "AI role %s: %s; %s\n", printable.Lines(r.Role), active, waiting)
 	}
 	all := slices.Clone(s.Processes)
+	for _, pool := range s.Pools {
+		title := "AI pool " + printable.Line(pool.Name)
+		if len(pool.Members) == 0 {
+			fmt.Fprintf(out, "%s: no process is active\n", title)
+		}
+		for _, m := range pool.Members {
+			fmt.Fprintf(out, "%s: %s, instances: %d, objects: %d\n", title, names(m.Process), m.Instances, m.Objects)
+			all = append(all, m.Process)
+		}
+	}
 	for _, r := range s.AIRoles { // games in a daemon's own process are only here
 		if r.Active != nil {
 			all = append(all, *r.Active)
@@ -222,6 +233,22 @@ func printProcesses(out io.Writer, s *daemon.Status) {
 			age = "newest"
 		}
 		fmt.Fprintf(out, "AI %s: build %s, schema %s (%s)\n", names(p), printable.Lines(p.Build), printable.Lines(p.Schema), age)
+	}
+}
+
+// printFailedStarts prints the roles and pools whose last start in a daemon has failed.
+func printFailedStarts(out io.Writer, s *daemon.Status) {
+	for _, d := range s.Daemons {
+		for _, f := range d.FailedStarts {
+			next := "restart that daemon"
+			if f.Retries {
+				next = fmt.Sprint("attempts: ", f.Attempts)
+			}
+
+			fmt.Fprintln(out, printable.Line(fmt.Sprintf("AI role %s failed to start on %s at %s (%s): %s",
+				f.Role, strings.TrimSpace(d.Name+" "+d.Bus), f.Last.Local().Format(time.DateTime), next,
+				cmp.Or(f.Error, "its log says why"))))
+		}
 	}
 }
 

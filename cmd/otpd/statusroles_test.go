@@ -3,13 +3,17 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
+	"io"
 	"log/slog"
+	"net/http"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/ai"
@@ -111,4 +115,66 @@ func TestStatusShowsTheRoleOfAGameInTheDaemon(t *testing.T) {
 	var text strings.Builder
 	require.NoError(t, printStatus(&text, &status))
 	require.Contains(t, text.String(), "AI role tavern: alpha is active; standby: spare\n")
+}
+
+// The daemon that is asked is not the one with the pool's seats.
+func TestStatusShowsPoolsAndFailedStarts(t *testing.T) {
+	t.Parallel()
+	tier.Integration(t)
+	db := testpg.URL(t)
+	whole := func(name string, game gameserver.Game) *gameserver.Server {
+		s, err := gameserver.Start(t.Context(), game, "--data="+t.TempDir(), "--cluster", "--db="+db, "--migrate=auto",
+			"--bus-token=secret", "--listen=127.0.0.1:0", "--bus=127.0.0.1:0", "--admin=127.0.0.1:0", "--node-name="+name)
+		require.NoError(t, err)
+		t.Cleanup(func() { require.NoError(t, s.Stop()) })
+		return s
+	}
+	pool := gameserver.Game{
+		Name: "caves", AI: ai.Config{Pool: true}, Classes: func(r *do.Registry) error { return r.Class(Square{}) },
+		Restore: func(ctx context.Context, repo *ai.Repository) error {
+			root := new(Square)
+			if err := repo.CreateWait(ctx, root, ai.Place{}); err != nil {
+				return err
+			}
+			return repo.Create(new(Square), do.Location{Parent: root.ID(), Zone: 1})
+		},
+	}
+	alpha := whole("alpha", pool)
+
+	fail := func(*ai.Repository) error { return errors.New("wrong password hunter2") }
+	broken := gameserver.Game{Name: "tavern", Classes: pool.Classes, Start: fail}
+	broken.OtherRoles = []gameserver.Game{{Name: "mines", AI: pool.AI, Classes: pool.Classes, Start: fail}}
+	url := "http://" + whole("beta", broken).AdminAddr() + "/status"
+
+	for _, pool.Name = range []string{"caves", "arenas"} {
+		game, ended := pool, make(chan error)
+		go func() { ended <- game.Run(t.Context(), ai.Config{URL: alpha.JoinURL(), Name: game.Name + "-1"}) }()
+		t.Cleanup(func() { <-ended })
+	}
+
+	require.EventuallyWithT(t, func(t *assert.CollectT) {
+		var status daemon.Status
+		var text strings.Builder
+		_, body := page(url)
+		require.NoError(t, json.Unmarshal([]byte(body), &status))
+		require.NoError(t, printStatus(&text, &status))
+		require.Contains(t, text.String(), `AI role tavern: no process is active; no standby
+AI pool arenas: arenas-1, instances: 1, objects: 2
+AI pool caves: alpha, instances: 1, objects: 2
+AI pool caves: caves-1, instances: 1, objects: 2
+AI pool mines: no process is active
+`)
+		require.Regexp(t, `AI role tavern failed to start on beta .*\(restart that daemon\): .*hunter2`, text.String())
+	}, patience, 50*time.Millisecond)
+
+	proxied, err := http.NewRequest(http.MethodGet, url, nil)
+	require.NoError(t, err)
+	proxied.Header.Set("X-Forwarded-For", "192.0.2.1")
+	answer, err := http.DefaultClient.Do(proxied)
+	require.NoError(t, err)
+	defer answer.Body.Close()
+	body, err := io.ReadAll(answer.Body)
+	require.NoError(t, err)
+	require.Contains(t, string(body), "failed_starts")
+	require.NotContains(t, string(body), "hunter2")
 }

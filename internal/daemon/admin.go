@@ -50,7 +50,7 @@ func startAdmin(d *Daemon, addr string) (*admin, error) {
 	for _, method := range []string{http.MethodGet, http.MethodPut, http.MethodDelete} {
 		mux.HandleFunc(method+" /drain", d.serveDrain)
 	}
-	mux.HandleFunc("GET /status", func(w http.ResponseWriter, r *http.Request) { WriteJSON(w, d.Status(r.Context())) })
+	mux.HandleFunc("GET /status", d.serveStatus)
 	mux.HandleFunc("PUT /partitions", d.serveMove)
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
 	mux.HandleFunc("GET /truth", d.private(func(w http.ResponseWriter, r *http.Request) {
@@ -132,12 +132,25 @@ func (a *admin) stop() error {
 
 // mayCommand reports whether a request has the key in the data directory, and refuses it otherwise.
 func (d *Daemon) mayCommand(w http.ResponseWriter, r *http.Request) bool {
-	if subtle.ConstantTimeCompare([]byte(r.Header.Get("Authorization")), []byte("Bearer "+d.adminKey)) == 1 {
+	if d.hasKey(r) {
 		return true
 	}
 	w.Header().Set("WWW-Authenticate", "Bearer")
 	http.Error(w, "this needs the key in "+AdminKeyFile+": send it as Authorization: Bearer KEY", http.StatusUnauthorized)
 	return false
+}
+
+func (d *Daemon) hasKey(r *http.Request) bool {
+	return subtle.ConstantTimeCompare([]byte(r.Header.Get("Authorization")), []byte("Bearer "+d.adminKey)) == 1
+}
+
+// serveStatus is /status. Anybody who reaches the port may ask, but the game's errors are private.
+func (d *Daemon) serveStatus(w http.ResponseWriter, r *http.Request) {
+	if isLocal(r) || d.hasKey(r) {
+		WriteJSON(w, d.privateStatus(r.Context()))
+		return
+	}
+	WriteJSON(w, d.Status(r.Context()))
 }
 
 // private guards a route that shows objects or profiles: it needs the key, unless the request is local.

@@ -22,6 +22,7 @@ import (
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon/placement"
+	"github.com/otpd/otpd/internal/rules/knowledge"
 	"github.com/otpd/otpd/internal/sys/sleep"
 	"github.com/otpd/otpd/messagedirector"
 )
@@ -264,6 +265,8 @@ type order struct {
 
 	TakeRole *placement.RoleMove `json:"take_role,omitempty"` // fetch a role from its daemon
 	GiveRole *placement.RoleMove `json:"give_role,omitempty"` // give it up when its handlers have ended
+	Classes  bool                `json:"classes,omitempty"`   // say which classes your game knows
+	Seats    []string            `json:"seats,omitempty"`     // you host partition 0: describe these pools
 }
 
 // result is the answer to an order.
@@ -271,6 +274,9 @@ type result struct {
 	Error  string          `json:"error,omitempty"`
 	Status *DaemonStatus   `json:"status,omitempty"`
 	Admin  json.RawMessage `json:"admin,omitempty"`
+
+	Classes knowledge.Classes     `json:"classes,omitempty"`
+	Seats   map[string][]seatLoad `json:"seats,omitempty"`
 }
 
 // answer carries out an order.
@@ -284,6 +290,10 @@ func (c *cluster) answer(request []byte) []byte {
 		done.Admin = c.d.answerAPI(o.Admin)
 	case o.Status:
 		done.Status = new(c.d.own())
+	case o.Classes:
+		done.Classes = c.d.game.knows()
+	case o.Seats != nil:
+		done.Seats = c.d.ownSeats(context.Background(), o.Seats)
 	case o.Yield:
 		err = c.d.yield(o.Role)
 	case o.TakeRole != nil:

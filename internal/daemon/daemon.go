@@ -44,7 +44,8 @@ type Daemon struct {
 	hosting    hosting
 	world      world
 	game       Hosted
-	ais        []*runningAI         // of game
+	ais        []*runningAI // of game
+	bids       bids
 	acme       *acmeManager         // nil without a domain
 	cluster    *cluster             // nil: there is one daemon
 	entered    *cluster             // the same, but set as soon as this daemon is among those in the database
@@ -164,6 +165,7 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 	}
 	d = &Daemon{given: cfg, cfg: cfg, log: log, changes: make(chan change), adminKey: cmp.Or(from.adminKey, crand.Text()), failed: make(chan error, 64), ended: make(chan struct{})}
 	d.game, d.acme = from.game, newACME(cfg, log)
+	d.bids.began = time.Now()
 	for _, a := range d.game.AIs {
 		d.ais = append(d.ais, &runningAI{HostedAI: a})
 	}

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -50,7 +51,11 @@ type Hosted struct {
 type HostedAI struct {
 	// Role is its role, or empty.
 	Role string
-	// Run runs it until ctx ends. It calls ready once it serves. If it returns earlier, the daemon ends.
+	// Name is what operators call one without a Role, and Pool says that it is the name of a pool.
+	Name string
+	Pool bool
+	// Run runs it until ctx ends. It calls ready once it serves. If it returns earlier, the daemon ends, except
+	// for an error before ready in a cluster: see pauseAfterFailure.
 	Run func(ctx context.Context, director *messagedirector.Director, ready func(ai.Measured)) error
 	// Restartable says that Run may be called again, so the AI can give its role to the owner of the world: see nearOwner.
 	Restartable bool
@@ -63,12 +68,16 @@ type runningAI struct {
 	yield   atomic.Pointer[context.CancelFunc] // has it give up its role; nil: it cannot now
 	stuck   error                              // Set by runGame, and read when that has returned.
 
+	failure  atomic.Pointer[FailedStart] // nil: its last start has not failed
+	failures atomic.Uint64               // of all its starts
+
 	// For spread_roles.
-	mover    aicore.Mover
-	heir     atomic.Bool   // it should get the role if the holder ends
-	chosen   atomic.Bool   // the leader is moving the role here
-	requests atomic.Uint64 // how often it has asked for the role
+	mover     aicore.Mover
+	contested atomic.Bool   // the daemons know different classes
+	requests  atomic.Uint64 // how often it has asked for the role
 }
+
+func (a *HostedAI) name() string { return cmp.Or(a.Role, a.Name) }
 
 // roleSeparator is between the roles that a daemon announces on the bus.
 const roleSeparator = "\n"
@@ -146,6 +155,9 @@ func (d *Daemon) startGame(ctx context.Context) error {
 		})
 	}
 	if d.cluster != nil { // another daemon may have the game's role, for as long as it lives
+		if len(d.ais) > 0 {
+			d.serve(s, running, "game", d.keepFailedRoles)
+		}
 		return nil
 	}
 	for range d.ais {
@@ -226,56 +238,72 @@ func (d *Daemon) awaitAgents(ctx context.Context) error {
 // the role is free. If it is not, the owner asks the daemon that has it to give it up, which only a
 // Restartable game does. With spread_roles, the leader moves roles instead: see spreader.
 
-// The values of aicore.AIConfig.Nearness. The standby is the next owner, after a failover and after a shutdown.
-const (
-	atStandby = "1"
-	atOwner   = "2"
-	atHeir    = "3"
-	atChosen  = "4"
-)
-
 // settleAsks is how often in a row a game asks for its role at the owner before the role is moved. By then the State knows where it waits.
 const settleAsks = 3
 
 var errKeepsRole = errors.New("the game here does not give up its role")
 
-// nearOwner runs the game until ctx ends. After it has given up its role, it waits for it again.
+// nearOwner runs the game until ctx ends. After it has given up its role, or failed to start, it waits for it again.
 func (d *Daemon) nearOwner(ctx context.Context, a *runningAI, ready func()) error {
 	for {
-		turn, yield := context.WithCancel(ctx)
-		var attracting sync.WaitGroup
-		if c := d.cluster; c != nil && d.cfg.SpreadRoles {
-			turn = aicore.WithNearness(turn, func() string { return c.preference(a) })
-			turn = aicore.WithMover(turn, &a.mover)
-		} else if c != nil {
-			asks := make(chan string, 1)
-			turn = aicore.WithNearness(turn, func() string {
-				near := c.nearness()
-				select {
-				case asks <- near:
-				default:
-				}
-				return near
-			})
-			attracting.Go(func() { c.attractRole(turn, a.Role, asks) })
-		}
-		err := a.Run(turn, d.director, func(m ai.Measured) {
-			if a.metrics.Store(&m); a.Restartable {
-				a.yield.Store(&yield)
+		yielded, err := d.runTurn(ctx, a, ready)
+		switch served := a.metrics.Load() != nil; {
+		case ctx.Err() != nil, errors.Is(err, ai.ErrHung):
+			return err
+		case yielded:
+			if a.metrics.Store(nil); err != nil {
+				d.log.Warn("the game has given up its role with an error", "err", err)
 			}
-			d.holdReadiness(turn, m)
-			ready()
-		})
-		yielded := turn.Err() != nil && ctx.Err() == nil
-		yield()
-		attracting.Wait()
-		if a.yield.Store(nil); !yielded || errors.Is(err, ai.ErrHung) {
+		case err != nil && !served && d.cluster != nil:
+			d.pauseAfterFailure(ctx, a, err)
+		default:
 			return err
 		}
-		if a.metrics.Store(nil); err != nil {
-			d.log.Warn("the game has given up its role with an error", "err", err)
+
+		if ctx.Err() != nil {
+			return nil
 		}
 	}
+}
+
+// runTurn runs the game once, and reports whether it was told to stop.
+func (d *Daemon) runTurn(ctx context.Context, a *runningAI, ready func()) (yielded bool, err error) {
+	var attracting sync.WaitGroup
+	defer attracting.Wait()
+	turn, yield := context.WithCancel(ctx)
+	defer yield()
+	defer a.yield.Store(nil)
+
+	if c := d.cluster; c != nil {
+		asks := make(chan placement.Nearness, 1)
+		turn = aicore.WithRank(aicore.WithTrial(turn), func(release string) string {
+			a.requests.Add(1)
+			near := c.nearness()
+			select {
+			case asks <- near:
+			default:
+			}
+			return d.bids.rank(a, release, near)
+		})
+		if d.cfg.SpreadRoles {
+			turn = aicore.WithMover(turn, &a.mover)
+		} else {
+			attracting.Go(func() { c.attractRole(turn, a.Role, asks) })
+		}
+	}
+
+	err = a.Run(turn, d.director, func(m ai.Measured) {
+		if a.metrics.Store(&m); a.Restartable {
+			a.yield.Store(&yield)
+		}
+		d.bids.started(a)
+		if a.failure.Swap(nil) != nil {
+			d.log.Info("a role that had failed has started", "role", a.name())
+		}
+		d.holdReadiness(turn, m)
+		ready()
+	})
+	return turn.Err() != nil, err
 }
 
 // yield has an AI stop as it does at a shutdown, which frees its role.
@@ -292,28 +320,33 @@ func (d *Daemon) yield(role string) error {
 	return nil
 }
 
-func (c *cluster) nearness() string {
+func (c *cluster) nearness() placement.Nearness {
 	switch daemons, _ := c.d.node.Daemons(); {
 	case slices.Contains(daemons[0].Hosts, 0):
-		return atOwner
+		return placement.AtOwner
 	case slices.Contains(daemons[0].Standbys, 0):
-		return atStandby
+		return placement.AtStandby
 	}
-	return ""
+	return placement.Elsewhere
 }
 
 // attractRole has the role moved here while the game waits for it at the owner. asks has the nearness of each of its requests.
-func (c *cluster) attractRole(ctx context.Context, role string, asks <-chan string) {
+func (c *cluster) attractRole(ctx context.Context, role string, asks <-chan placement.Nearness) {
 	for count, patience := 0, settleAsks; ; {
 		select {
 		case near := <-asks:
-			if count++; near != atOwner {
+			if count++; near != placement.AtOwner {
 				count = 0
 			}
 		case <-ctx.Done():
 			return
 		}
-		if count >= patience && c.askForRole(ctx, role) {
+		if count < patience {
+			continue
+		}
+
+		c.d.bids.abandon(role) // an earlier move has come to nothing
+		if c.askForRole(ctx, role) {
 			count, patience = 0, 4*patience // if it goes elsewhere all the same, it must not go round and round
 		}
 	}
@@ -339,8 +372,16 @@ func (c *cluster) askForRole(ctx context.Context, role string) bool {
 	if i < 0 { // a process of its own has it, which would have to exit
 		return false
 	}
+	if !d.bids.choose(role) {
+		return false
+	}
+
 	ctx, cancel := context.WithTimeout(ctx, statusTime)
 	defer cancel()
 	var done result
-	return d.node.Ask(ctx, daemons[i].ID, order{Yield: true, Role: role}, &done) != nil || done.Error == ""
+	if err := d.node.Ask(ctx, daemons[i].ID, order{Yield: true, Role: role}, &done); err == nil && done.Error != "" {
+		d.bids.abandon(role)
+		return false
+	}
+	return true
 }

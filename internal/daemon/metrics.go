@@ -219,6 +219,7 @@ func (h health) Collect(ch chan<- prometheus.Metric) {
 	gauge("certificate_expiry_timestamp_seconds", "Unix time at which the certificate for clients expires.", int(d.cert.Load().until.Unix()), nil)
 
 	h.collectStalls(ch)
+	h.collectStarts(ch)
 
 	processes, roles := d.processes()
 	gauge("processes", "AI processes and tools that have joined by the bus.", len(processes), nil)

@@ -6,12 +6,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
+	"sync"
 	"time"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon/placement"
 	"github.com/otpd/otpd/internal/repository/aicore"
+	"github.com/otpd/otpd/internal/rules/knowledge"
 	"github.com/otpd/otpd/internal/sys/sleep"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
@@ -22,12 +23,13 @@ import (
 type spreader struct {
 	// Set before run, then read-only.
 	d    *Daemon
-	life context.Context // ends when the daemon begins to stop
+	life context.Context              // ends when the daemon begins to stop
+	part *messagedirector.Participant // nil without spread_roles
 
 	// Owned by run.
 	core    placement.Spreader
-	part    *messagedirector.Participant // nil without spread_roles
-	offered map[string]bool              // the roles whose spreadChannel is subscribed
+	offers  signals
+	classes map[string]knowledge.Classes // of the daemons' games, by wire.Program.Schema
 }
 
 const (
@@ -37,20 +39,34 @@ const (
 	roleMoveTime = time.Minute
 )
 
-var errTakesNoRole = errors.New("the game there does not take the role now")
+var (
+	errTakesNoRole = errors.New("the game there does not take the role now")
+	errCannotStart = errors.New("the game there has failed to start: its log says why")
+)
 
 // spreadChannel is subscribed by the daemons that would take a role, or give it up. Nothing is sent there.
 func spreadChannel(role string) do.Channel {
 	return do.ControlOf(do.RoleDatabase, aicore.RoleChannel(role).ID)
 }
 
+// waryChannel is subscribed by the daemons of placement.RoleView.Wary.
+func waryChannel() do.Channel { return spreadChannel("") }
+
 // spreadRoles runs this daemon's spreader until ctx ends.
 func (c *cluster) spreadRoles(ctx context.Context) error {
-	s := &spreader{d: c.d, life: ctx, offered: map[string]bool{}}
-	if c.d.cfg.SpreadRoles && len(c.d.ais) > 0 {
-		s.part = c.d.director.Join("roles")
+	d := c.d
+	s := &spreader{d: d, life: ctx, classes: map[string]knowledge.Classes{d.game.release.Schema: d.game.knows()}}
+	if d.cfg.SpreadRoles && len(d.ais) > 0 {
+		s.part = d.director.Join("roles")
+		s.offers.part = s.part
 		defer s.part.Leave()
-		defer s.inherit(nil)
+		defer d.bids.observe(d.node.ID(), placement.RoleView{}) // it is nobody's heir
+
+		var surveys sync.WaitGroup
+		defer surveys.Wait()
+		for _, a := range d.ais {
+			surveys.Go(func() { s.survey(a) })
+		}
 	}
 
 	c.spreader.Store(s)
@@ -81,14 +97,27 @@ func (s *spreader) run() {
 	}
 }
 
-// refresh brings this daemon's offers and its claims as an heir up to date, and returns the present view.
+// refresh brings this daemon's offers and bids up to date, and returns the present view.
 func (s *spreader) refresh() placement.RoleView {
+	var offers []do.Channel
 	for _, a := range s.d.ais {
-		s.offer(a.Role, s.spreads(a))
+		if s.spreads(a) {
+			offers = append(offers, spreadChannel(a.Role))
+		}
 	}
+	if s.part != nil && s.d.bids.wary() {
+		offers = append(offers, waryChannel())
+	}
+	s.offers.set(offers)
 
-	view := s.view()
-	s.inherit(view.Heirs())
+	view, classesKnown := s.view()
+	if s.part != nil && classesKnown {
+		s.d.bids.observe(s.d.node.ID(), view)
+	}
+	for _, a := range s.d.ais {
+		contested := func(r placement.Role) bool { return r.Name == a.Role && len(r.Contested()) > 0 }
+		a.contested.Store(slices.ContainsFunc(view.Roles, contested))
+	}
 	return view
 }
 
@@ -101,30 +130,33 @@ func (s *spreader) spreads(a *runningAI) bool {
 	if _, holds := d.director.Subscribers(aicore.RoleChannel(a.Role)); holds {
 		return a.yield.Load() != nil
 	}
-	return d.cluster.pinger.silence() < placement.DoubtTime // a game may need the database to start
+	return d.bids.takes(a.Role) && d.cluster.pinger.silence() < placement.DoubtTime // a start may need the database
 }
 
-func (s *spreader) offer(role string, on bool) {
-	if on == s.offered[role] {
-		return
-	}
-	s.offered[role] = on
-
-	channels := []do.Channel{spreadChannel(role)}
-	var change wire.Body = &wire.RemoveChannels{Channels: channels}
-	if on {
-		change = &wire.AddChannels{Channels: channels}
-	}
-	s.part.Route([]wire.Message{{To: []do.Channel{do.Control(do.RoleDirector)}, Body: change}})
+// signals are subscriptions that only tell the other daemons something.
+type signals struct {
+	part *messagedirector.Participant
+	on   []do.Channel
 }
 
-func (s *spreader) inherit(heirs map[string]do.ID) {
-	for _, a := range s.d.ais {
-		a.heir.Store(heirs[a.Role] == s.d.node.ID())
+// set subscribes to these channels, and to no others. The last one is the last to come, and the first to go.
+func (s *signals) set(channels []do.Channel) {
+	without := func(all, some []do.Channel) []do.Channel {
+		return slices.DeleteFunc(slices.Clone(all), func(c do.Channel) bool { return slices.Contains(some, c) })
 	}
+	to := []do.Channel{do.Control(do.RoleDirector)}
+
+	if added := without(channels, s.on); len(added) > 0 {
+		s.part.Route([]wire.Message{{To: to, Body: &wire.AddChannels{Channels: added}}})
+	}
+	if removed := without(s.on, channels); len(removed) > 0 {
+		slices.Reverse(removed)
+		s.part.Route([]wire.Message{{To: to, Body: &wire.RemoveChannels{Channels: removed}}})
+	}
+	s.on = channels
 }
 
-func (s *spreader) view() placement.RoleView {
+func (s *spreader) view() (_ placement.RoleView, classesKnown bool) {
 	d := s.d
 	daemons, complete := d.node.Daemons()
 	v := placement.RoleView{Settled: complete && len(d.cluster.vacant(daemons)) == 0}
@@ -137,37 +169,27 @@ func (s *spreader) view() placement.RoleView {
 	}
 	slices.SortFunc(v.Daemons, do.ID.Compare)
 
-	ranks := map[do.ID]string{}
-	newest := map[string]string{} // by role. A free role goes to a process with this rank
-	inDaemons := map[string]bool{}
-	self := messagedirector.PeerStats{Node: d.node.ID(), Role: d.game.roles(), Program: d.game.release}
-	for _, p := range append(d.director.Stats().Peers, self) {
-		ranks[p.Node] = p.Program.Rank
-		isDaemon := slices.Contains(v.Daemons, p.Node)
-		for role := range strings.SplitSeq(p.Role, roleSeparator) {
-			newest[role] = max(newest[role], p.Program.Rank)
-			if isDaemon && role != "" {
-				inDaemons[role] = true
-			}
-		}
+	roles, classesKnown := s.releases(v.Daemons)
+	v.Settled = v.Settled && classesKnown
+	v.Wary = s.subscribers(waryChannel())
+	for _, name := range slices.Sorted(maps.Keys(roles)) {
+		v.Roles = append(v.Roles, s.role(name, roles[name]))
 	}
-
-	for _, name := range slices.Sorted(maps.Keys(inDaemons)) {
-		v.Roles = append(v.Roles, s.role(name, func(id do.ID) bool { return ranks[id] == newest[name] }))
-	}
-	return v
+	return v, classesKnown
 }
 
-func (s *spreader) role(name string, isNewest func(do.ID) bool) placement.Role {
-	r := placement.Role{Name: name}
+// role adds to a role what the subscriptions say of it.
+func (s *spreader) role(name string, r placement.Role) placement.Role {
+	r.Name = name
 	if holders := s.subscribers(aicore.RoleChannel(name)); len(holders) == 1 {
 		r.Holder = holders[0]
+		r.Uses = s.uses(r)
 	}
 
 	for _, id := range s.subscribers(spreadChannel(name)) {
 		if id == r.Holder {
 			r.Movable = true
-		} else if isNewest(id) {
+		} else {
 			r.Takers = append(r.Takers, id)
 		}
 	}
@@ -230,29 +252,32 @@ func (s *spreader) game(role string) *runningAI {
 // take is the new daemon's part of a move.
 func (s *spreader) take(m *placement.RoleMove) error {
 	a := s.game(m.Role)
-	if a == nil || !a.chosen.CompareAndSwap(false, true) {
+	if a == nil || !s.d.bids.choose(m.Role) {
 		return errTakesNoRole
 	}
-	defer a.chosen.Store(false)
+	defer s.d.bids.abandon(m.Role)
 
 	ctx, cancel := context.WithTimeout(s.life, roleMoveTime)
 	defer cancel()
 	serves := func() bool { return a.yield.Load() != nil }
+	over := func() bool { return serves() || !s.d.bids.chosen(m.Role) }
 
 	// The State does not answer a process that waits. By the second request, it has had a second to get the first.
 	before := a.requests.Load()
-	if err := pollUntil(ctx, func() bool { return serves() || a.requests.Load() >= before+2 }); err != nil {
+	if err := pollUntil(ctx, func() bool { return over() || a.requests.Load() >= before+2 }); err != nil {
 		return fmt.Errorf("the game there does not ask for the role: %w", err)
 	}
-	if serves() { // the old daemon has ended meanwhile
-		return nil
+	if !over() { // else the old daemon has ended meanwhile
+		if err := s.ask(ctx, m.From, order{GiveRole: m}); err != nil {
+			return err
+		}
 	}
 
-	if err := s.ask(ctx, m.From, order{GiveRole: m}); err != nil {
-		return err
-	}
-	if err := pollUntil(ctx, serves); err != nil {
+	if err := pollUntil(ctx, over); err != nil {
 		return fmt.Errorf("the game there has not started: %w", err)
+	}
+	if !serves() {
+		return errCannotStart
 	}
 	return nil
 }
@@ -296,16 +321,4 @@ func pollUntil(ctx context.Context, done func() bool) error {
 		}
 	}
 	return nil
-}
-
-// preference is the nearness with which a game asks for its role under spread_roles.
-func (c *cluster) preference(a *runningAI) string {
-	a.requests.Add(1)
-	switch {
-	case a.chosen.Load():
-		return atChosen
-	case a.heir.Load():
-		return atHeir
-	}
-	return c.nearness()
 }

@@ -29,6 +29,7 @@ type Status struct {
 	Processes []Process `json:"processes"`
 	// AIRoles are the roles that have a process, including games in a daemon's own process.
 	AIRoles  []AIRole       `json:"ai_roles"`
+	Pools    []Pool         `json:"pools,omitempty"`
 	Database DatabaseStatus `json:"database"`
 	// Stalling are the daemons and AI processes that stutter, or whose game is stuck.
 	Stalling []Stalling `json:"stalling,omitempty"`
@@ -57,6 +58,9 @@ type DaemonStatus struct {
 	NoDatabase string `json:"no_database,omitempty"`
 	// SlowDatabase is the round trip to the database, in seconds, if that has been 25 ms or more for several seconds.
 	SlowDatabase float64 `json:"slow_database,omitempty"`
+
+	Pools        []string      `json:"pools,omitempty"` // of the game in its process
+	FailedStarts []FailedStart `json:"failed_starts,omitempty"`
 }
 
 // Agent is where players connect.
@@ -101,13 +105,28 @@ const statusTime = time.Second
 
 // Status describes the daemons.
 func (d *Daemon) Status(ctx context.Context) Status {
-	s := Status{Daemons: []DaemonStatus{d.own()}}
+	s := d.privateStatus(ctx)
+	s.hideGameErrors()
+	return s
+}
+
+// daemonsStatus is the part of the status that the daemons tell of themselves.
+func (d *Daemon) daemonsStatus(ctx context.Context) Status {
 	if d.cluster != nil {
-		s = d.cluster.status(ctx)
-	} else {
-		s.sumUpDatabase(d.cfg.engine())
+		return d.cluster.status(ctx)
 	}
+
+	s := Status{Daemons: []DaemonStatus{d.own()}}
+	s.sumUpDatabase(d.cfg.engine())
+	return s
+}
+
+// privateStatus is Status with the errors of the game.
+func (d *Daemon) privateStatus(ctx context.Context) Status {
+	s := d.daemonsStatus(ctx)
 	s.Processes, s.AIRoles = d.processes()
+	s.dropFailedStandbys()
+	s.Pools = d.pools(ctx, &s)
 	s.Stalling = slices.DeleteFunc(d.stalling(), func(s Stalling) bool { return s.Pauses == 0 && s.Blocked == 0 })
 	return s
 }
@@ -120,6 +139,7 @@ func (d *Daemon) own() DaemonStatus {
 	}
 	s.State, s.Reason, s.Bus, s.Agents, s.CPU = StateReady, "", d.BusAddr(), d.ownAgents(), d.load.Load()
 	s.NotRenewed = d.renewalOverdue()
+	s.Pools, s.FailedStarts = d.game.pools(), d.failedStarts()
 	if d.node != nil {
 		s.ID = d.node.ID()
 	}
@@ -244,22 +264,17 @@ type AIRole struct {
 // one that has a role subscribes the role's channel, so nobody has to be asked.
 func (d *Daemon) processes() ([]Process, []AIRole) {
 	joined, byRole := []Process{}, map[string][]Process{}
-	peers, own := d.director.Stats().Peers, d.game.release
-	all := []wire.Program{own}
-	for _, peer := range peers {
-		all = append(all, peer.Program)
-	}
-	self := Process{Name: d.cfg.name(), Build: own.Build, Schema: own.Schema, Newest: own.NewestAmong(all)}
+	peers := d.director.Stats().Peers
+	self, describe := d.describer(peers)
 	var daemons []messagedirector.DaemonInfo
 	if d.node != nil {
-		self.ID = d.node.ID()
 		daemons, _ = d.node.Daemons()
 	}
 	for _, a := range d.ais {
 		byRole[a.Role] = []Process{self}
 	}
 	for _, peer := range peers {
-		p := Process{ID: peer.Node, Name: peer.Name, Build: peer.Program.Build, Schema: peer.Program.Schema, Newest: peer.Program.NewestAmong(all)}
+		p := describe(peer)
 		for role := range strings.SplitSeq(peer.Role, roleSeparator) {
 			byRole[role] = append(byRole[role], p)
 		}
@@ -283,6 +298,24 @@ func (d *Daemon) processes() ([]Process, []AIRole) {
 	}
 	slices.SortFunc(joined, Process.compare)
 	return joined, roles
+}
+
+// describer returns this process, and a function that describes each of its peers.
+func (d *Daemon) describer(peers []messagedirector.PeerStats) (Process, func(messagedirector.PeerStats) Process) {
+	all := []wire.Program{d.game.release}
+	for _, peer := range peers {
+		all = append(all, peer.Program)
+	}
+	describe := func(peer messagedirector.PeerStats) Process {
+		p := peer.Program
+		return Process{ID: peer.Node, Name: peer.Name, Build: p.Build, Schema: p.Schema, Newest: p.NewestAmong(all)}
+	}
+
+	self := messagedirector.PeerStats{Name: d.cfg.name(), Program: d.game.release}
+	if d.node != nil {
+		self.Node = d.node.ID()
+	}
+	return describe(self), describe
 }
 
 func (p Process) compare(o Process) int {

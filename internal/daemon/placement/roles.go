@@ -15,7 +15,12 @@ type Role struct {
 	Name    string
 	Holder  do.ID   // the process that has it; zero: none
 	Movable bool    // the holder is a daemon that would give it up
-	Takers  []do.ID // the other daemons that wait for it with the newest release, and would take it now
+	Takers  []do.ID // the other daemons that wait for it, and would take it now
+
+	Releases []Program // of the daemons whose game has this role
+	Outsider string    // the highest rank of its processes outside of daemons
+	// Uses says of each Contested class whether the holder runs an object of it. nil: the holder has not told.
+	Uses map[string]bool
 }
 
 // RoleView is what a daemon knows of the roles of a cluster.
@@ -24,6 +29,7 @@ type RoleView struct {
 	Daemons []do.ID // sorted
 	Settled bool    // all daemons have told what they have, and each shard has an owner
 	Owner   do.ID   // of the world, if that is one shard
+	Wary    []do.ID // the daemons to which no running role is to move: see Bidder.Wary
 }
 
 // RoleMove is the leader's order to move a role.
@@ -83,22 +89,33 @@ func (s *Spreader) rest(now time.Duration, role roleAt) {
 	s.rests[role] = rest{until: now + length, length: length}
 }
 
-// bestMove returns the move that closes the widest gap between two daemons. A gap of one role stays, so each move
-// makes the cluster more even, and moves come to an end. A cluster's only role goes to the owner of the world instead.
+// bestMove returns the move that closes the widest gap between two daemons. A gap of one role stays, unless the other
+// daemon knows more of the role. So each move improves the cluster, and moves come to an end. A cluster's only role
+// goes to the owner of the world instead.
 func (v RoleView) bestMove(may func(Role) bool) (best RoleMove, ok bool) {
-	if len(v.Roles) == 1 {
-		r := v.Roles[0]
-		return RoleMove{Role: r.Name, From: r.Holder, To: v.Owner}, may(r) && slices.Contains(r.Takers, v.Owner)
-	}
-
 	load, widest := v.load(), 1
 	for _, r := range v.Roles {
-		if !may(r) || len(r.Takers) == 0 {
+		if !may(r) || (r.Uses == nil && len(r.Contested()) > 0) {
 			continue
 		}
 
-		to := leastLoaded(r.Takers, load)
-		if gap := load[r.Holder] - load[to]; gap > widest {
+		lacks := r.lacks()
+		takers := slices.DeleteFunc(r.eligible(), func(id do.ID) bool {
+			return lacks[id] > lacks[r.Holder] || slices.Contains(v.Wary, id)
+		})
+		if len(takers) == 0 {
+			continue
+		}
+		if len(v.Roles) == 1 && slices.Contains(takers, v.Owner) {
+			return RoleMove{Role: r.Name, From: r.Holder, To: v.Owner}, true
+		}
+
+		to := leastLoaded(takers, load)
+		gap := load[r.Holder] - load[to]
+		if lacks[to] < lacks[r.Holder] {
+			gap++
+		}
+		if gap > widest {
 			best = RoleMove{Role: r.Name, From: r.Holder, To: to}
 			widest = gap
 		}
@@ -116,14 +133,15 @@ func (v RoleView) Heirs() map[string]do.ID {
 	heirs := map[string]do.ID{}
 	loadAfter := map[do.ID]map[do.ID]int{} // by the holder that has ended
 	for _, r := range v.Roles {
-		if len(r.Takers) == 0 {
+		takers := r.eligible()
+		if len(takers) == 0 {
 			continue
 		}
 		if loadAfter[r.Holder] == nil {
 			loadAfter[r.Holder] = v.load()
 		}
 
-		heir := leastLoaded(r.Takers, loadAfter[r.Holder])
+		heir := leastLoaded(takers, loadAfter[r.Holder])
 		heirs[r.Name] = heir
 		loadAfter[r.Holder][heir]++
 	}

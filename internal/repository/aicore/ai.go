@@ -34,9 +34,12 @@ type AIConfig struct {
 	Restore func(ctx context.Context) error
 	// Program says which release this process runs.
 	Program wire.Program
-	// Nearness is called each time that the process asks for its role, once a second while it waits. Of the waiting processes with the
-	// newest release, the one with the greatest text gets the role. It may be nil.
-	Nearness func() string
+	// Rank is called each time that the process asks for its role, once a second while it waits. It returns the rank to
+	// ask with, given that of Program. It may be nil.
+	Rank func(release string) string
+	// Trial says that the game may fail between AwaitStart and Begin, which must cost its role nothing. It needs States
+	// of bus protocol 6, as a game in a daemon's process has.
+	Trial bool
 	// Differs is told once of each difference between the cluster's schema and the game's that changes what the game can rely on. It may be nil.
 	Differs func(text string)
 	// PreferRows delivers durable messages to the row of an object in memory, too, where that is safe. It is for tests.
@@ -70,6 +73,7 @@ type AI struct {
 	role
 	schemas    schemaSync
 	view       zoneView
+	trial      trial
 	reloads    reloads
 	inherited  inheritance
 	lastWrites lastWrites
@@ -93,6 +97,7 @@ func NewAI(cfg repository.Config, ac AIConfig) *AI {
 	a.Setup(cfg, a)
 	a.Scheduler.HoldBack, a.Shards.Ask = a.HoldBack, a.askShards
 	a.schemas.a, a.reloads.a, a.creations.a, a.transactions.a = a, a, a, a
+	a.trial.a = a
 	a.inherited.a = a
 	a.pool.a = a
 	a.arrivals.a = a
@@ -252,7 +257,7 @@ func (a *AI) TakeOutput() []wire.Message {
 	a.courier.EndRound()
 	a.Writes.ReportDue(len(a.steps.messages) > 0)
 	a.sendSteps()
-	return a.clusterLink.TakeOutput()
+	return a.trial.filter(a.clusterLink.TakeOutput())
 }
 
 // dispatch handles a message, or keeps it until it can be understood and is in order.
@@ -594,6 +599,7 @@ func (a *AI) MaySet(*repository.Object, *do.Field) bool { return true }
 func (a *AI) Close() {
 	open := !a.Scheduler.Closed.Load() && a.failure == nil
 	if open {
+		a.trial.end()
 		a.saveAll()
 		a.courier.Resign()
 	}

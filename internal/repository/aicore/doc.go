@@ -7,6 +7,7 @@
 //	creations      makes objects
 //	zoneView       opens zones; clients leave that to their agent
 //	role           makes this process the AI of a role, one process after the other
+//	trial          withholds what a game sends until it has started
 //	pool           finds a free seat among the roles of a pool, reports its load, and releases instances
 //	arrivals       gathers the instances that come from other seats
 //	takeovers      wait until objects that were given to this AI have entered

@@ -317,7 +317,9 @@ func (l *reloads) lastPage(partitions []do.Partition) {
 func (l *reloads) askPage(state do.Channel, page uint32) {
 	l.pages++
 	if w := l.a.role.wake; w != nil {
-		l.a.send(state, &wire.WakeAI{Context: w.Context, AI: w.AI, Turn: w.Turn, Page: page, Inherit: w.Inherit})
+		next := *w
+		next.Page = page
+		l.a.send(state, &next)
 	} else {
 		l.a.send(state, &wire.AskHeld{AI: l.a.channel, Page: page})
 	}

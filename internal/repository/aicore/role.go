@@ -25,17 +25,17 @@ func RoleChannel(name string) do.Channel {
 	return do.AI(do.NewID(0, int64(binary.BigEndian.Uint64(sum[:])), binary.BigEndian.Uint64(sum[8:])))
 }
 
-type nearnessKey struct{}
+type rankKey struct{}
 
-// WithNearness returns a context that carries AIConfig.Nearness from a daemon to the game in its process.
-func WithNearness(ctx context.Context, nearness func() string) context.Context {
-	return context.WithValue(ctx, nearnessKey{}, nearness)
+// WithRank returns a context that carries AIConfig.Rank from a daemon to the game in its process.
+func WithRank(ctx context.Context, rank func(release string) string) context.Context {
+	return context.WithValue(ctx, rankKey{}, rank)
 }
 
-// NearnessOf returns what WithNearness was given, or nil.
-func NearnessOf(ctx context.Context) func() string {
-	nearness, _ := ctx.Value(nearnessKey{}).(func() string)
-	return nearness
+// RankOf returns what WithRank was given, or nil.
+func RankOf(ctx context.Context) func(release string) string {
+	rank, _ := ctx.Value(rankKey{}).(func(string) string)
+	return rank
 }
 
 // role makes this process the AI of a role. Until it is its turn, the process is an AI of its own that runs nothing. Then it takes
@@ -62,7 +62,7 @@ type role struct {
 	early    map[do.ID][]wire.Message // by UberDOG: what comes before that which was kept for it
 }
 
-// roleQuestion is a request of role: TakeRole, WakeAI or RestAI.
+// roleQuestion is a request of role: TakeRole, WakeAI, BeginAI or RestAI.
 type roleQuestion struct{}
 
 // roleClaim is a TakeRole of the process that has the role.
@@ -125,8 +125,8 @@ func (r *role) join(again bool) {
 	r.ask(do.ObjectChannel(r.ai.ID), func(context uint32) wire.Body {
 		r.asked++
 		rank := r.a.Program().Rank
-		if near := r.a.ac.Nearness; near != nil && rank != "" {
-			rank += near() // all ranks have the same length
+		if r.a.ac.Rank != nil && rank != "" {
+			rank = r.a.ac.Rank(rank)
 		}
 		return &wire.TakeRole{Context: context, Role: r.ai, Again: again, Back: again, Joins: r.joins, Rank: rank}
 	})
@@ -174,7 +174,9 @@ func (r *role) take(turn uint64) {
 	r.a.announceLeaveHook(do.Control(do.RoleStateServer))
 	r.askStates(func(context uint32) wire.Body {
 		inherit := !r.loaded && r.a.Shards.Since(4)
-		return &wire.WakeAI{Context: context, AI: r.ai, Turn: turn, Page: r.a.firstPage(), Inherit: inherit}
+		return &wire.WakeAI{
+			Context: context, AI: r.ai, Turn: turn, Page: r.a.firstPage(), Inherit: inherit, Hold: r.a.trial.holds(),
+		}
 	})
 	r.a.announceHandBacks(do.Control(do.RoleStateServer))
 }
@@ -233,6 +235,7 @@ func (r *role) stateDone(from do.Channel, b *wire.StateDone) {
 			r.a.Scheduler.Release()
 		}
 		r.loaded = true
+		r.a.trial.end()
 		if r.leaving {
 			r.serveNoMore()
 		}
@@ -292,6 +295,7 @@ func (r *role) Begin() {
 		return
 	}
 	r.begun = true
+	a.trial.begin()
 	a.restorer.need, a.restorer.doubts = false, false // the game makes what is missing when it begins
 	early := a.earlyMessages
 	a.earlyMessages = nil
@@ -315,6 +319,7 @@ func (r *role) LeaveRole(now int64) {
 	if r.taken && r.a.failure == nil {
 		r.leaving = true
 		r.a.WindDown()
+		r.a.trial.end()
 		r.a.Writes.ReturnLoans()
 		r.askStates(func(context uint32) wire.Body { return &wire.RestAI{Context: context, AI: r.ai, Turn: r.turn} })
 	}

@@ -290,6 +290,8 @@ export type DaemonStatus = {
   database?: DatabaseStatus
   no_database?: string
   slow_database?: number
+  pools?: string[]
+  failed_starts?: FailedStart[]
 }
 
 export type DatabaseState = string
@@ -361,6 +363,14 @@ export type Eyes = {
   interests: Interest[]
   zones: OpenZone[]
   objects: Sighted[]
+}
+
+export type FailedStart = {
+  role: string
+  attempts: number
+  last: string
+  retries: boolean
+  error?: string
 }
 
 export type Fate = string
@@ -709,6 +719,17 @@ export type PlayerRecord = {
   next?: string
 }
 
+export type Pool = {
+  name: string
+  members: PoolMember[]
+}
+
+export type PoolMember = {
+  process: Process
+  instances: number
+  objects: number
+}
+
 export type Process = {
   id: string
   name: string
@@ -990,6 +1011,7 @@ export type Status = {
   shards?: ShardStatus[]
   processes: Process[]
   ai_roles: AIRole[]
+  pools?: Pool[]
   database: DatabaseStatus
   stalling?: Stalling[]
 }

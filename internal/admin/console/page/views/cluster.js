@@ -58,13 +58,19 @@ function overview(status) {
 export function AIsView({ status }) {
   const { data, error } = usePoll([], api.ais, 4000)
   const roles = status?.ai_roles ?? []
+  const pools = status?.pools ?? []
   return [
     bar('AIs'),
     trouble(error, data?.silent),
     html`<div class="scroll stack" key="ais">
+      ${status?.daemons.flatMap(d => (d.failed_starts ?? []).map(f =>
+        note('bad', `${f.role} failed to start on ${d.name} ${age(f.last)} ago. That daemon's log says why.`)))}
       ${roles.length > 0 && card('Roles', grid(['Role', 'Active', 'Waiting'], roles.map(r => [
         r.role, r.active ? r.active.name : tag('changing', 'warn'), r.waiting?.map(p => p.name).join(', '),
       ])))}
+      ${pools.map(pool => card(`Pool ${pool.name}`, grid(['Process', '#Instances', '#Objects'], pool.members.map(m => [
+        m.process.name, count(m.instances), count(m.objects),
+      ]), 'No process is active.')))}
       ${data?.ais.map(process)}
       ${data?.ais.length === 0 && html`<p class="empty">No AI process has joined.</p>`}
     </div>`,

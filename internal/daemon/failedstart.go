@@ -1,0 +1,110 @@
+package daemon
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository/aicore"
+	"github.com/otpd/otpd/internal/sys/sleep"
+	"github.com/otpd/otpd/wire"
+)
+
+// A daemon of a cluster may get a role at any time. If the game cannot start then, the daemon goes on without it.
+// Otherwise the role would end one daemon after the other.
+
+// keepRoleEvery is the time between two requests to keep the objects of a role that has failed.
+const keepRoleEvery = 250 * time.Millisecond
+
+// FailedStart is a role or a pool whose last start in a daemon has failed.
+type FailedStart struct {
+	Role     string    `json:"role"`
+	Attempts int       `json:"attempts"` // that have failed in a row
+	Last     time.Time `json:"last"`
+	Retries  bool      `json:"retries"` // the game is Restartable, so it asks for the role again
+	// Error is the first line of the game's error. It may contain secrets, so it is only shown to a request with the
+	// admin key, or from the daemon's own machine.
+	Error string `json:"error,omitempty"`
+}
+
+// pauseAfterFailure reports a failed start, and waits until the game may ask for its role again, or ctx ends.
+func (d *Daemon) pauseAfterFailure(ctx context.Context, a *runningAI, err error) {
+	pause, again := d.bids.failed(a)
+	failure := FailedStart{Role: a.name(), Attempts: 1, Last: time.Now().UTC(), Retries: again}
+	failure.Error, _, _ = strings.Cut(err.Error(), "\n")
+	if before := a.failure.Load(); before != nil {
+		failure.Attempts += before.Attempts
+	}
+	a.failure.Store(&failure)
+	a.failures.Add(1)
+
+	const text = "a role cannot start here, and is given back: fix the cause"
+	if !again {
+		d.log.Error(text+", and restart the daemon", "role", a.name(), "err", err)
+		<-ctx.Done()
+		return
+	}
+
+	d.log.Error(text, "role", a.name(), "attempts", failure.Attempts, "pause", pause, "err", err)
+	sleep.For(ctx, pause)
+}
+
+// keepFailedRoles keeps the objects of roles that have failed here from being deleted after their Grace.
+func (d *Daemon) keepFailedRoles(ctx context.Context) error {
+	part := d.director.Join("failed roles")
+	defer part.Leave()
+
+	for sleep.For(ctx, keepRoleEvery) {
+		for _, failure := range d.failedStarts() {
+			role := aicore.RoleChannel(failure.Role)
+			part.Route([]wire.Message{{To: []do.Channel{do.ObjectChannel(role.ID)}, Body: &wire.KeepRole{Role: role}}})
+		}
+	}
+	return nil
+}
+
+func (d *Daemon) failedStarts() (all []FailedStart) {
+	for _, a := range d.ais {
+		if failure := a.failure.Load(); failure != nil {
+			all = append(all, *failure)
+		}
+	}
+	return all
+}
+
+// dropFailedStandbys removes the daemons from the standbys of a role that will not ask for it again.
+func (s *Status) dropFailedStandbys() {
+	for _, d := range s.Daemons {
+		for i, r := range s.AIRoles {
+			if slices.ContainsFunc(d.FailedStarts, func(f FailedStart) bool { return f.Role == r.Role && !f.Retries }) {
+				s.AIRoles[i].Waiting = slices.DeleteFunc(r.Waiting, func(p Process) bool { return p.ID == d.ID })
+			}
+		}
+	}
+}
+
+func (s *Status) hideGameErrors() {
+	for _, d := range s.Daemons {
+		for i := range d.FailedStarts {
+			d.FailedStarts[i].Error = ""
+		}
+	}
+}
+
+func (h health) collectStarts(ch chan<- prometheus.Metric) {
+	for _, a := range h.d.ais {
+		role, failed := prometheus.Labels{"role": strings.ToValidUTF8(a.name(), "?")}, 0.0
+		if a.failure.Load() != nil {
+			failed = 1
+		}
+
+		last := describe("role_start_failed", "1 if the last start of this role or pool here has failed.", role)
+		total := describe("role_start_failures_total", "Failed starts of this role or pool in this daemon.", role)
+		ch <- prometheus.MustNewConstMetric(last, prometheus.GaugeValue, failed)
+		ch <- prometheus.MustNewConstMetric(total, prometheus.CounterValue, float64(a.failures.Load()))
+	}
+}

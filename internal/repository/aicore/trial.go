@@ -1,0 +1,63 @@
+package aicore
+
+import (
+	"context"
+
+	"github.com/otpd/otpd/wire"
+)
+
+type trialKey struct{}
+
+// WithTrial returns a context that carries AIConfig.Trial from a daemon to the game in its process.
+func WithTrial(ctx context.Context) context.Context { return context.WithValue(ctx, trialKey{}, true) }
+
+// OnTrial reports whether a context comes from WithTrial.
+func OnTrial(ctx context.Context) bool { return ctx.Value(trialKey{}) != nil }
+
+// trial lets a game fail in its Start without a trace. The States keep the role's calls and events until Start has
+// succeeded, and what Start has sent stays in this process until they have handed those over. If it left earlier, an
+// interest could bring an event that is also kept.
+type trial struct {
+	a        *AI
+	open     bool // the output is withheld
+	withheld []wire.Message
+}
+
+// holds reports whether the States are to keep the calls and events after they have sent the objects.
+func (t *trial) holds() bool { return t.a.ac.Trial && t.a.role.waitsForBegin() }
+
+// AwaitStart is called when the AI is ready, before the game gets it.
+func (a *AI) AwaitStart() { a.trial.open = a.trial.holds() }
+
+// begin asks for the kept messages. A game that has failed is closed by now, and its output is never sent.
+func (t *trial) begin() {
+	if r := &t.a.role; t.open && !t.a.Scheduler.Closed.Load() {
+		r.askStates(func(context uint32) wire.Body { return &wire.BeginAI{Context: context, AI: r.ai, Turn: r.turn} })
+	}
+}
+
+// end releases the output, if the game has started.
+func (t *trial) end() {
+	if t.a.role.begun {
+		t.open = false
+	}
+}
+
+// filter returns the messages that may be sent now, given those of a round.
+func (t *trial) filter(round []wire.Message) (out []wire.Message) {
+	if !t.open {
+		if len(t.withheld) > 0 {
+			round, t.withheld = append(t.withheld, round...), nil
+		}
+		return round
+	}
+
+	for _, m := range round {
+		if _, asks := m.Body.(*wire.BeginAI); asks {
+			out = append(out, m)
+		} else {
+			t.withheld = append(t.withheld, m)
+		}
+	}
+	return out
+}
