@@ -3,4 +3,7 @@
 // standby, and releases to the world when that has them.
 //
 // Daemons end in order, die, stand still and are started again, links are cut, and the database is away. oracle.go has what must hold.
+//
+// With [RunRoles], the daemons also spread the roles of a game, by placement.Spreader and placement.Bidder. They have
+// different releases, and starts fail: everywhere for a while, or on one machine for good. See gameoracle.go.
 package fleet

@@ -50,6 +50,8 @@ type fleet struct {
 	all      []*process // that ever ran
 	db       database
 	shards   []truth
+	game     *game         // nil: the daemons run none
+	until    time.Duration // the earliest end of the run
 
 	last     time.Duration // when the last trouble began
 	troubled time.Duration // until when the last cut or stop lasts
@@ -103,7 +105,7 @@ func run(seed uint64, counts *Counts, troubles func(*fleet)) error {
 		f.startAI(i)
 	}
 	troubles(f)
-	for f.problem == "" && f.now < max(playTime+restTime, f.banned+10*second) {
+	for f.problem == "" && f.now < max(playTime+restTime, f.banned+10*second, f.until) {
 		e := f.events.First()
 		f.events.Remove(e)
 		f.now = time.Duration(f.events.At(e))

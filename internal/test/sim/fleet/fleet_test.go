@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/internal/rig/tier"
 )
 
 var (
@@ -26,6 +28,21 @@ func TestSeeds(t *testing.T) {
 	t.Logf("%+v", counts)
 	for field, n := range reflect.ValueOf(counts).Fields() {
 		require.True(t, *seeds < 100 || n.Int() > 0, "no %s in %d seeds", field.Name, *seeds)
+	}
+}
+
+func TestSpreadRoles(t *testing.T) {
+	tier.Integration(t)
+	var counts RoleCounts
+	for s := *seed; s < *seed+uint64(*seeds+3)/4; s++ { // a run takes several times as long as one of TestSeeds
+		if err := RunRoles(s, &counts); err != nil {
+			t.Fatalf("%v\ngo test ./internal/test/sim/fleet -run TestSpreadRoles -seed %d -seeds 1", err, s)
+		}
+	}
+
+	t.Logf("%+v", counts)
+	for field, n := range reflect.ValueOf(counts).Fields() {
+		require.True(t, *seeds < 100 || n.Int() > 0, "no %s", field.Name)
 	}
 }
 

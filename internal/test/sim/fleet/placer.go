@@ -20,6 +20,7 @@ type placer struct {
 	standbys []*standby
 	copies   []int // as the other daemons were told
 	syncs    int
+	spread   *spreader // nil without a game
 
 	answered  time.Duration // when the database last answered a ping
 	doubts    bool          // as the other daemons were told
@@ -79,6 +80,7 @@ func (p *process) end() {
 		if p.told == 0 {
 			p.f.note("%s is told to end", p.name)
 			p.told = p.f.now
+			p.spread.drain()
 			p.place(placement.End{})
 		}
 	})

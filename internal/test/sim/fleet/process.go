@@ -73,6 +73,7 @@ func (f *fleet) boot(m *machine, after time.Duration, waited bool) {
 		p.beat()
 		p.ping()
 		p.every(placement.TickEvery, p.tick)
+		f.game.host(p)
 	})
 }
 
