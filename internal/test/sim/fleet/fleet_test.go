@@ -46,6 +46,20 @@ func TestSpreadRoles(t *testing.T) {
 	}
 }
 
+// A daemon is restarted while no role can start. Random troubles seldom leave the others alone for that long.
+func TestDaemonJoinsWhileNoRoleStarts(t *testing.T) {
+	for s := range uint64(4) {
+		require.NoError(t, run(s, new(Counts), func(f *fleet) {
+			f.game = newGame(f, new(RoleCounts))
+			f.game.releases, f.game.outage = 1, period{25 * second, playTime}
+			f.after(20*second, func() {
+				f.machines[0].noDB = period{f.now + second, f.game.outage.from} // so the next daemon starts no earlier
+				f.machines[0].daemon.end()
+			})
+		}))
+	}
+}
+
 // The leader and the others can both reach the database, so they race to declare each other dead. Random troubles seldom come to that.
 func TestLeaderIsCutOff(t *testing.T) {
 	for s := range uint64(16) {

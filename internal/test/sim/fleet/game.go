@@ -84,7 +84,7 @@ func RunRoles(seed uint64, counts *RoleCounts) error {
 }
 
 func newGame(f *fleet, counts *RoleCounts) *game {
-	g := &game{f: f, counts: counts, releases: 1 + f.rand.IntN(len(releases))}
+	g := &game{f: f, counts: counts, releases: []int{1, 2, 3, 3, 3, 4, 4}[f.rand.IntN(7)]}
 	for i := range 1 + f.rand.IntN(9) {
 		g.roles = append(g.roles, &role{
 			name: fmt.Sprint("map", i), class: []string{"Street", "Street", "Shop", "Lantern"}[f.rand.IntN(4)],
@@ -129,11 +129,16 @@ func (g *game) owner() *process {
 // postRemoves keeps telling the State which processes have ended.
 func (g *game) postRemoves() {
 	g.f.after(100*ms, g.postRemoves)
-	if g.owner() == nil {
+	owner := g.owner()
+	if owner == nil {
 		return
 	}
 
 	for _, t := range slices.Clone(g.turns) {
+		if h := t.of; !t.ended() && owner.hasDropped(h.p) {
+			h.stop()
+			h.p.later(second, h.join) // the verdict may be lost with the only daemon that knows it
+		}
 		if t.ended() {
 			g.turns = slices.DeleteFunc(g.turns, func(o *turn) bool { return o == t })
 			g.step(t, &wire.LeaveRole{Role: t.of.channel, Grace: -1})
@@ -141,7 +146,12 @@ func (g *game) postRemoves() {
 	}
 }
 
-func (t *turn) ended() bool { return t.over || t.of.p.gone || t.of.p.declared }
+func (t *turn) ended() bool { return t.over || t.of.p.gone }
+
+func (p *process) hasDropped(o *process) bool {
+	q := p.peer(o.id)
+	return o.declared && o != p && (q == nil || !q.living())
+}
 
 func (g *game) step(from *turn, b wire.Body) {
 	var out wire.Outbox
@@ -189,7 +199,7 @@ func (t *turn) ask() {
 	}
 	rank := p.spread.bidder.Rank(p.clock(), h.name, p.spread.release.Rank, near)
 
-	if owner := p.f.game.owner(); owner != nil && p.reaches(owner) {
+	if owner := p.f.game.owner(); owner != nil && p.reaches(owner) && !owner.hasDropped(p) {
 		if t.queued == 0 {
 			t.queued = p.f.now
 		}

@@ -34,9 +34,9 @@ func (g *game) judgeHolder(t *turn) {
 		g.counts.Unknowing++
 	}
 
+	// Until daemons have told each other their classes, the newest release wins, even if it is from another branch.
+	inOrder := h.class != "Lantern" || g.releases < len(releases)
 	for _, o := range g.turns {
-		// Until they have told each other their classes, the newest release wins, even if it is from another branch.
-		informed := h.p.spread.release.Rank < o.of.p.spread.release.Rank && g.releases < len(releases)
 		switch {
 		case o == t || o.of.role != h.role || o.ended():
 		case o.holds:
@@ -44,7 +44,7 @@ func (g *game) judgeHolder(t *turn) {
 		case o.queued == 0 || o.of.failures > 0:
 		case h.failures > 0 && f.now-h.failed < 20*second:
 			f.fail("%s gets %s, which has just failed there, although %s waits", h.p.name, h.name, o.of.p.name)
-		case o.of.knows() > h.knows() && informed:
+		case o.of.knows() > h.knows() && inOrder:
 			f.fail("%s gets %s, although %s knows more of it", h.p.name, h.name, o.of.p.name)
 		}
 	}
