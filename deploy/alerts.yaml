@@ -151,6 +151,13 @@ groups:
         annotations:
           summary: "The AI role {{ $labels.role }} has no standby any more."
           description: "Start a second process with this role."
+      - alert: OtpdRoleFailedToStart
+        expr: otpd_role_start_failed == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The AI role {{ $labels.role }} has failed to start on {{ $labels.instance }}."
+          description: "That daemon's log says why. Fix the cause, and restart the daemon if the alert stays."
       - alert: OtpdCallsUnknown
         expr: sum by (job) (rate(otpd_calls_unknown_total[5m])) / sum by (job) (rate(otpd_calls_total[5m])) > 0.01
         for: 5m

@@ -253,6 +253,19 @@ tests:
             exp_annotations:
               summary: "The AI role tavern has no standby any more."
               description: "Start a second process with this role."
+  - name: OtpdRoleFailedToStart
+    interval: 1m
+    input_series:
+      - {series: 'otpd_role_start_failed{job="otpd",instance="a",role="tavern"}', values: '0 1 1 1'}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: OtpdRoleFailedToStart}
+      - eval_time: 2m
+        alertname: OtpdRoleFailedToStart
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "otpd", instance: "a", role: "tavern"}
+            exp_annotations:
+              summary: "The AI role tavern has failed to start on a."
+              description: "That daemon's log says why. Fix the cause, and restart the daemon if the alert stays."
   - name: OtpdCallsUnknown
     interval: 1m
     input_series:
