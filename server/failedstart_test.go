@@ -69,6 +69,11 @@ func TestFailedStartsLoseNothing(t *testing.T) {
 			var down atomic.Bool
 			stray := do.WellKnown(99)
 			r.start = func(_ int, repo *ai.Repository) error {
+				for i := 0; r.starts.Load() == 1 && i < 2500; i++ { // more than a page
+					if err := repo.CreateAs(new(provinceAI), ai.Place{}); err != nil {
+						return err
+					}
+				}
 				if err := repo.Serve(capitalID, &provinceAI{treasure: &r.treasure}); err != nil || !down.Load() {
 					return err
 				}
@@ -98,8 +103,9 @@ func TestFailedStartsLoseNothing(t *testing.T) {
 					return err
 				}
 
-				province.Tribute.Send(1)
-				capital.Tribute.Send(10)
+				if err := errors.Join(province.Tribute.Send(1), capital.Tribute.Send(10)); err != nil {
+					return err
+				}
 				if _, err := province.Audit.Call(ctx, true); err != nil {
 					return err
 				}

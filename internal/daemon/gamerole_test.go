@@ -58,6 +58,7 @@ type tallyOptions struct {
 	name, db, data string
 	hangTimeout    time.Duration
 	newer, once    bool
+	startErr       error
 	restoring      func()
 	others         []HostedAI
 }
@@ -94,6 +95,10 @@ func tryTally(t *testing.T, o tallyOptions) (s *wholeServer, err error) {
 			return err
 		}
 		s.starts.Add(1)
+		if o.startErr != nil {
+			repo.Close()
+			return o.startErr
+		}
 		defer s.repo.Store(nil)
 		return repo.Run(ctx)
 	}
@@ -300,6 +305,20 @@ func TestRoleDoesNotFollowTheOwner(t *testing.T) {
 			require.EqualValues(t, 2, alpha.count(t))
 		})
 	}
+}
+
+func TestRoleStaysAwayFromAnOwnerWhereItHasFailed(t *testing.T) {
+	t.Parallel()
+	db := testpg.URL(t)
+	alpha := startTally(t, tallyOptions{name: "alpha", db: db})
+	alpha.count(t)
+	beta := startTally(t, tallyOptions{name: "beta", db: db, startErr: os.ErrNotExist})
+	alpha.moveWorld(t, beta)
+
+	eventually(t, "it fails", func() bool { return strings.Contains(beta.logged(), `ERROR msg="a role cannot start`) })
+	require.EqualValues(t, 2, alpha.count(t))
+	require.False(t, beta.cluster.askForRole(t.Context(), "tally"))
+	require.NoError(t, beta.Ready())
 }
 
 func TestDaemonOfAClusterReportsItsCrash(t *testing.T) {
