@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -15,6 +16,8 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/rig/tier"
 	"github.com/otpd/otpd/server"
+	"github.com/otpd/otpd/uberdog/auth"
+	"github.com/otpd/otpd/uberdog/auth/accounts"
 )
 
 // slowProvinceAI takes 3 s for an audit.
@@ -79,6 +82,71 @@ func TestWaitingHandlersFinishWithinTheDrain(t *testing.T) {
 			require.FileExists(t, filepath.Join(data, "world"))
 		})
 	}
+}
+
+// Smith is a player's object, whose orders take a second.
+type Smith struct {
+	do.Object
+	Paid, Delivered int32               `do:"required,db"`
+	Order           do.Call[bool, bool] `do:"airecv"`
+}
+
+type smithAI struct {
+	Smith
+	work func(context.Context) error
+}
+
+func (s *smithAI) OnOrder(ctx context.Context, _ bool) (bool, error) {
+	s.Paid++
+	if err := s.work(ctx); err != nil {
+		return false, err
+	}
+	s.Delivered++
+	return true, nil
+}
+
+// A single daemon ends its sessions before it stops its game, and their objects leave with them.
+func TestPurchaseFinishesBeforeAShutdownEndsTheSession(t *testing.T) {
+	tier.Integration(t)
+	t.Parallel()
+	var repo *ai.Repository
+	data, hired, paid := t.TempDir(), make(chan do.ID, 1), make(chan struct{})
+	work := func(ctx context.Context) error { close(paid); return repo.Sleep(ctx, time.Second) }
+	hire := func(ctx context.Context, _ auth.Identity) ([]ai.Place, error) {
+		id, err := repo.CreateStored(ctx, new(Smith), ai.Place{})
+		hired <- id
+		return []ai.Place{{ID: id, At: do.Location{Parent: quarryID}}}, err
+	}
+	g := quarryGame()
+	addClasses(&g, func(r *do.Registry) error { return r.Behave(func() *smithAI { return &smithAI{work: work} }) })
+	g.Start = func(r *ai.Repository) error {
+		repo = r
+		_, err := accounts.Serve(repo, accounts.Config{Guests: true, Objects: hire})
+		return err
+	}
+
+	first, err := server.Start(t.Context(), g, freePorts(data)...)
+	require.NoError(t, err)
+	enterQuarry(t, data)
+	require.NoError(t, repo.Do(func(ctx context.Context) error {
+		_, err := ai.Find[Smith](repo, <-hired).Order.Call(ctx, true)
+		return err
+	}))
+	<-paid
+	require.NoError(t, first.Stop())
+
+	second, err := server.Start(t.Context(), g, freePorts(data)...)
+	require.NoError(t, err)
+	var counts []int32
+	err = repo.DoWait(t.Context(), func(ctx context.Context) error {
+		rows, err := ai.Select[Smith](ctx, repo, ai.Order{}, nil, 0)
+		for _, row := range rows {
+			counts = append(counts, row.Object.Paid, row.Object.Delivered)
+		}
+		return err
+	})
+	require.NoError(t, errors.Join(err, second.Stop()))
+	require.Equal(t, []int32{1, 1}, counts)
 }
 
 func orderDrain(t *testing.T, s *server.Server, data, within string) {

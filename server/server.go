@@ -71,6 +71,7 @@ func (s *Server) JoinURL() string { return s.d.JoinURL() }
 
 // Stop ends sessions, game and daemon in order, and returns when everything is saved. It waits 15 s for a handler that blocks the game's loop,
 // then saves the world without that handler's changes, and returns an error. So a handler stops the server with go s.Stop().
+// Handlers that are waiting get up to 5 s to finish, within the setting drain; those of players before sessions end.
 // Changes that the database has not taken after 5 s go into the world file. If there is none, they are lost, which is an error, too.
 func (s *Server) Stop() error { return s.d.Stop() }
 

@@ -393,6 +393,7 @@ func (d *Daemon) stop(reason error) error {
 	if d.gateway != nil && reason == nil {
 		d.gateway.Drain()
 	}
+	d.awaitPlayersHandlers()
 	orderly := d.cluster != nil && reason == nil
 	if orderly {
 		d.cluster.placer.orderly.Store(true)

@@ -8,10 +8,12 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
+	"sync"
 	"syscall"
 	"time"
 
 	"github.com/otpd/otpd/internal/operator/when"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/messagedirector"
 )
 
@@ -107,17 +109,41 @@ func (d *Daemon) noteStop(reason error) {
 	}
 
 	deadline := d.director.Now()
-	if reason == nil {
+	if s := d.draining.Load(); reason == nil && s != nil {
+		deadline = s.until
+	} else if reason == nil {
 		deadline = deadline.Add(d.cfg.Drain)
 	}
 	d.stopBy.Store(&deadline)
 }
 
+// awaitPlayersHandlers lets the waiting handlers of players finish before a daemon that stops ends their sessions.
+func (d *Daemon) awaitPlayersHandlers() {
+	if !d.up.Load() || d.gameBlocked() != nil {
+		return
+	}
+	if d.draining.Load() != nil && d.left(new(draining)) == 0 { // all players have moved or left
+		return
+	}
+
+	left := d.leaveDeadline().Sub(d.director.Now())
+	ctx, cancel := context.WithTimeout(context.Background(), min(left, aicore.MoveTime))
+	defer cancel()
+	var games sync.WaitGroup
+	for _, a := range d.ais {
+		if a.metrics.Load() != nil {
+			games.Go(func() { a.mover.AwaitPlayersHandlers(ctx) })
+		}
+	}
+	games.Wait()
+
+	if ctx.Err() != nil { // a handler that is stuck does not get its time twice
+		d.stopBy.Store(new(d.director.Now()))
+	}
+}
+
 // leaveDeadline is the aicore.LeaveDeadline of the games here. Their handlers get what players have left of the drain.
 func (d *Daemon) leaveDeadline() time.Time {
-	if s := d.draining.Load(); s != nil {
-		return s.until
-	}
 	if deadline := d.stopBy.Load(); deadline != nil {
 		return *deadline
 	}

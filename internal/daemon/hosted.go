@@ -64,6 +64,7 @@ type HostedAI struct {
 // runningAI is a HostedAI in one daemon.
 type runningAI struct {
 	HostedAI
+	mover   aicore.Mover
 	metrics atomic.Pointer[ai.Measured]        // nil: it does not serve
 	yield   atomic.Pointer[context.CancelFunc] // has it give up its role; nil: it cannot now
 	stuck   error                              // Set by runGame, and read when that has returned.
@@ -72,7 +73,6 @@ type runningAI struct {
 	failures atomic.Uint64               // of all its starts
 
 	// For spread_roles.
-	mover     aicore.Mover
 	contested atomic.Bool   // the daemons know different classes
 	requests  atomic.Uint64 // how often it has asked for the role
 }
@@ -270,7 +270,7 @@ func (d *Daemon) nearOwner(ctx context.Context, a *runningAI, ready func()) erro
 func (d *Daemon) runTurn(ctx context.Context, a *runningAI, ready func()) (yielded bool, err error) {
 	var attracting sync.WaitGroup
 	defer attracting.Wait()
-	turn, yield := context.WithCancel(ctx)
+	turn, yield := context.WithCancel(aicore.WithMover(ctx, &a.mover))
 	defer yield()
 	defer a.yield.Store(nil)
 
@@ -285,9 +285,7 @@ func (d *Daemon) runTurn(ctx context.Context, a *runningAI, ready func()) (yield
 			}
 			return d.bids.rank(a, release, near)
 		})
-		if d.cfg.SpreadRoles {
-			turn = aicore.WithMover(turn, &a.mover)
-		} else {
+		if !d.cfg.SpreadRoles {
 			attracting.Go(func() { c.attractRole(turn, a.Role, asks) })
 		}
 	}
