@@ -137,7 +137,7 @@ func (d *Daemon) awaitPlayersHandlers() {
 	}
 	games.Wait()
 
-	if ctx.Err() != nil { // a handler that is stuck does not get its time twice
+	if end, _ := ctx.Deadline(); !time.Now().Before(end) { // a handler that is stuck does not get its time twice
 		d.stopBy.Store(new(d.director.Now()))
 	}
 }

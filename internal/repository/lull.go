@@ -58,6 +58,12 @@ func (s *State) AwaitLull(concerns func(*Handler) bool, then func(ok bool)) {
 	}, func(bool) { then(len(first) == 0) })
 }
 
+// AwaitMidway calls then when those handlers of some work that are waiting now have ended, or after LeaveTime.
+func (s *State) AwaitMidway(concerns func(*Handler) bool, then func(ok bool)) {
+	first := s.midway(concerns)
+	s.pollUntil(func() bool { return !s.Scheduler.Waits(func(a *Handler) bool { return first[a] }) }, then)
+}
+
 // windDown is the second step of a whole process. The zero value is that of one that is not leaving.
 type windDown struct {
 	until int64

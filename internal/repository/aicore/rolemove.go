@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync/atomic"
 
+	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
 )
 
@@ -41,21 +42,37 @@ func AttachMover(ctx context.Context, a *AI, loop *repository.Loop) {
 
 // Prepare waits for a lull. Unless it returns an error, the caller then stops the game.
 func (m *Mover) Prepare(ctx context.Context) error {
-	game := m.game.Load()
+	return m.await(ctx, func(a *AI, then func(bool)) {
+		a.AwaitLull(func(*repository.Handler) bool { return true }, then)
+	})
+}
+
+// AwaitPlayersHandlers waits until the handlers that are waiting for a player now have ended. They may still have to
+// change an object that leaves with the player's session.
+func (m *Mover) AwaitPlayersHandlers(ctx context.Context) {
+	_ = m.await(ctx, func(a *AI, then func(bool)) { a.AwaitMidway(servesPlayer, then) }) // the daemon stops in any case
+}
+
+// servesPlayer reports whether a handler is that of a call or event from a session, or to a player's object.
+func servesPlayer(h *repository.Handler) bool {
+	owned := h.Object != nil && h.Object.Owner.Kind == do.KindSession
+	return h.From.Channel.Kind == do.KindSession || (owned && !h.From.Channel.IsZero())
+}
+
+// await begins a wait on the game's loop, and returns its outcome.
+func (m *Mover) await(ctx context.Context, begin func(a *AI, then func(ok bool))) error {
+	game, outcome := m.game.Load(), make(chan bool, 1)
 	if game == nil {
 		return errNotRunning
 	}
 
-	lull := make(chan bool, 1)
-	posted := game.loop.Post(func() {
-		game.ai.AwaitLull(func(*repository.Handler) bool { return true }, func(ok bool) { lull <- ok })
-	})
+	posted := game.loop.Post(func() { begin(game.ai, func(ok bool) { outcome <- ok }) })
 	if !posted {
 		return errNotRunning
 	}
 
 	select {
-	case ok := <-lull:
+	case ok := <-outcome:
 		if !ok {
 			return errHandlerWaits
 		}
