@@ -158,7 +158,7 @@ func (rs *roles) order(from, heir *roleState, instances []*instance, out *wire.O
 			shards = appendNew(shards, instances[0].shards...)
 		}
 
-		if heir.seat.known != nil {
+		if heir.seat.tells {
 			b.Pass, b.States = rs.state.newContext(), uint32(len(shards))
 		}
 		rs.tellAll(b, out)

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/otpd/otpd/do"
@@ -28,7 +29,9 @@ const (
 type seat struct {
 	load    wire.PoolLoad
 	classes wire.PoolClasses
-	known   knowledge.Classes // nil: its process is of an earlier release, and does not say
+	known   knowledge.Classes // the same by name
+	tells   bool              // its process sends PoolClasses, which one of an earlier release does not
+	rank    string            // with which that has asked for the seat
 	picked  uint64            // instances that it was given since the last report
 	offered uint64            // how often it was named in place of the picked seat since then
 	since   int64             // time of the first report
@@ -61,6 +64,17 @@ func (st *seat) sizeOf(class uint32) uint32 {
 		return 0
 	}
 	return st.classes.Sizes[class]
+}
+
+// rankCountLength is the length of the count of declarations with which a rank begins.
+const rankCountLength = 8
+
+// learnFrom gives a seat that does not tell its classes those of one that does, if both have as many declarations.
+func (st *seat) learnFrom(other *seat) {
+	same := len(st.rank) > rankCountLength && strings.HasPrefix(other.rank, st.rank[:rankCountLength])
+	if same && other.tells && !st.tells {
+		st.classes.Sizes, st.known = other.classes.Sizes, other.known
+	}
 }
 
 // samePool reports whether two roles are seats of one pool.
@@ -185,6 +199,7 @@ func (rs *roles) reportedClasses(from do.Channel, b *wire.PoolClasses) {
 		return
 	}
 
+	x.seat.tells = true
 	x.seat.classes, x.seat.known = *b, make(knowledge.Classes, len(b.Sizes))
 	for number, size := range b.Sizes {
 		if k := rs.state.class(uint32(number)); k != nil {
@@ -211,6 +226,7 @@ func (rs *roles) reported(from do.Channel, b *wire.PoolLoad, out *wire.Outbox) {
 	}
 
 	for _, other := range rs.poolOf(from) {
+		st.learnFrom(&other.seat)
 		if other.vacant && other.process.IsZero() {
 			rs.findHeirs(other, out)
 		}

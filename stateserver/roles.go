@@ -132,7 +132,7 @@ func (rs *roles) give(x *roleState, to candidate, out *wire.Outbox) {
 	rs.ends.Remove(x)
 	if x.process != to.From {
 		x.process, x.turn = to.From, max(uint64(rs.state.now), x.turn+1, rs.state.turns[x.ai]+1)
-		x.seat = seat{}
+		x.seat = seat{rank: to.rank}
 	}
 	x.joins, x.vacant = to.joins, false
 	to.Done(rs.state.self, out).Version.Inc = do.Incarnation(x.turn)
