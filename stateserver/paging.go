@@ -38,7 +38,7 @@ type zone struct {
 	agenda.Entry
 	wire.ZoneState
 	order     uint32         // the number of the PageZone of its phase
-	waking    uint32         // the Turn of an OnZoneWake whose bundle has passed its check, and may yet be committed
+	waking    uint32         // the Turn of an OnZoneWake whose bundle is prepared, and may yet be committed
 	done      []do.Partition // of the States that have answered that
 	generated bool
 	outdated  bool // it may have got rows while it was being generated
@@ -272,8 +272,8 @@ func (p *paging) resume(state wire.ZoneState) {
 	if state.Phase != wire.ZoneSweeping { // which is only in byID, since the parent may be created again
 		z = p.add(state.At, state.Whole)
 	}
-	z.outdated = state.Outdated
-	state.Outdated = false // an AI of an earlier release could not decode it
+	z.outdated, z.waking = state.Outdated, state.Waking
+	state.Outdated, state.Waking = false, 0 // an AI of an earlier release could not decode them
 	z.ZoneState, z.heldUntil, p.byID[state.DO] = state, p.now+2*wire.HoldEvery, z
 	switch {
 	case z.Phase == wire.ZoneSweeping:
@@ -460,11 +460,24 @@ func (p *paging) checkHook(op *wire.Op) *wire.Failed {
 	if z == nil || z.Turn == 0 || z.Turn != op.Had {
 		return refused(wire.CodeGone, "the zone does not wait for this hook any more")
 	}
-
-	if z.Phase == wire.ZoneAwake {
-		z.waking = z.Turn
-	}
 	return nil
+}
+
+// setPrepared notes that a bundle is prepared, or is so no longer. That matters if it is the bundle of an OnZoneWake.
+func (p *paging) setPrepared(b *wire.Bundle, prepared bool) {
+	for i := range b.Ops {
+		op := &b.Ops[i]
+		if op.Kind != wire.OpZone || p.byID[op.DO] == nil {
+			continue
+		}
+
+		z := p.byID[op.DO]
+		z.waking = 0
+		if prepared && z.Phase == wire.ZoneAwake {
+			z.waking = op.Had
+		}
+		p.note(z.DO)
+	}
 }
 
 // generatedMark returns the row that says that a zone has been generated, if a step says so.
@@ -604,7 +617,7 @@ func (p *paging) tick(out *wire.Outbox) {
 func (p *paging) appendOpen(img *wire.Image) {
 	if z := p.byID[img.Entry.DO]; z != nil {
 		state := z.ZoneState
-		state.Outdated = z.outdated
+		state.Outdated, state.Waking = z.outdated, z.waking
 		img.Open = append(img.Open, wire.Message{To: []do.Channel{p.self}, Body: &state})
 		for _, m := range z.parked {
 			img.Open = append(img.Open, wire.Message{To: []do.Channel{do.ObjectChannel(z.DO)}, From: m.From, Body: m.Body})

@@ -161,6 +161,7 @@ func (ps *participant) hold(m *wire.Message, p *part, out *wire.Outbox) {
 	}
 	p.Held, p.Writes = true, ps.writes(&p.Bundle)
 	ps.block(p, &d)
+	ps.bundles.state.paging.setPrepared(&p.Bundle, true)
 	if receipt.Is(p.Tx) { // a missing receipt proves nothing if the database has gone back
 		ps.rows.checkVersions(p.ids)
 	}
@@ -360,6 +361,7 @@ func (ps *participant) release(p *part) {
 	delete(ps.questions, p.question)
 	ps.due.Remove(p)
 	if p.block != nil {
+		ps.bundles.state.paging.setPrepared(&p.Bundle, false)
 		ps.moves.release(p.block)
 		ps.waits.unblock(p.block)
 		return

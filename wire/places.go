@@ -92,7 +92,8 @@ type ZoneState struct {
 	Turn   uint32 // the AI runs the hook of the phase, and answers with an OpZone; 0: there is nothing to do
 	Hooked bool   // OnZoneWake has run, and OnZoneSleep has not
 
-	Outdated bool // only in an image: it has to be read again when it has been generated
+	Outdated bool   // only in an image: it has to be read again when it has been generated
+	Waking   uint32 // only in an image: the Turn of an OnZoneWake that is being committed; since BusProtocol 6
 }
 
 func (*ZoneState) Type() Type       { return 5501 }
@@ -106,8 +107,11 @@ func (m *ZoneState) code(c *coder) {
 	enum(c, "phase", &m.Phase, ZoneAsleep, ZoneSweeping)
 	num(c, "turn", &m.Turn)
 	c.bool("hooked", &m.Hooked)
-	if c.optional(!m.Outdated) {
+	if c.optional(!m.Outdated && m.Waking == 0) {
 		c.bool("outdated", &m.Outdated)
+	}
+	if c.optional(m.Waking == 0) {
+		num(c, "waking", &m.Waking)
 	}
 }
 
