@@ -87,10 +87,6 @@ func partOf(o *object, u *wire.Update, r fields.Relation) *wire.Update {
 
 // recordForGroups records a message to all clients, or to a channel that sessions have opened.
 func (h *handovers) recordForGroups(m *wire.Message) {
-	if b, ok := m.Body.(*wire.Eject); ok && b.Reason == wire.ReasonShutdown && m.From.IsZero() {
-		return // only this agent ends
-	}
-
 	for _, t := range h.recorders {
 		if t.inGroupOf(m) {
 			t.record(m.From, m.Body)

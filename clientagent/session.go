@@ -158,6 +158,13 @@ func (t *session) eject(reason wire.Reason, text string) {
 	t.endWith(closing{set: true, reason: reason, text: text})
 }
 
+// shutDown ends the session with its agent. A connection without a Hello may be for a session of another agent, and its
+// client would take a ClientEject for the end of that. So it is only closed, and the client asks elsewhere.
+func (t *session) shutDown(text string) {
+	elsewhere := t.state == wire.StateNew && (t.env.inCluster() || t.seeks.ask != nil)
+	t.endWith(closing{set: true, silent: elsewhere, reason: wire.ReasonShutdown, text: text})
+}
+
 // drop ends the session at the end of this Step without telling the client (rule 97).
 func (t *session) drop() { t.endWith(closing{set: true, silent: true}) }
 

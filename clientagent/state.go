@@ -235,6 +235,9 @@ func (s *State) step(m *wire.Message) error {
 	case *wire.SetClientID:
 		return s.sessions.each(m, func(t *session) { s.setClientID(t, b.Account) })
 	case *wire.Eject:
+		if b.Reason == wire.ReasonShutdown && m.From.IsZero() { // only this agent ends
+			return s.sessions.each(m, func(t *session) { t.shutDown(b.Text) })
+		}
 		s.handovers.recordForGroups(m)
 		return s.sessions.each(m, func(t *session) { t.eject(b.Reason, b.Text) })
 	case *wire.Drop:
