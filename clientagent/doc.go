@@ -53,6 +53,7 @@
 //	ancestors.go       objects below a hidden one
 //	watched.go         fields that only those see who have opened the object
 //	heldevents.go      events that wait for the entry of a revealed object
+//	secrecy.go         rights that are checked again: before a reveal, and after a handover
 //	fog.go             the latest values of hidden objects
 //	fogsmall.go        the same as differences
 //

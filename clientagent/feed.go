@@ -412,7 +412,7 @@ func (fo *fanout) update(m *wire.Message, u *wire.Update) {
 	}
 	o := fo.objects.byID[u.DO]
 	if len(fo.handovers.gaps) > 0 && !u.Latest && o != nil && o.owner != nil && o.owner.t.gap != nil {
-		o.owner.keepForOwner(m, u)
+		fo.keepForOwner(o.owner, m, u)
 	}
 	if o == nil || u.Version.Compare(o.version) <= 0 {
 		return
@@ -445,8 +445,12 @@ func (fo *fanout) update(m *wire.Message, u *wire.Update) {
 		fo.updateLatest(o, u, writer)
 		return
 	}
-	fo.handovers.recordUpdate(m, o, u)
-	fo.handovers.noteTold(o, u)
+	fo.recordUpdate(m, o, u)
+	fo.noteTold(o, u)
+	if o.precedesReveal(u) {
+		fo.deliverBeforeReveal(o, u, writer)
+		return
+	}
 	if p := o.patch(u.Fields); p.changed != 0 {
 		fo.deliverPatched(o, u, p, writer)
 		return

@@ -68,10 +68,10 @@ func (g *gap) noteShown(o *object) {
 }
 
 // noteTold notes an update that is being delivered.
-func (h *handovers) noteTold(o *object, u *wire.Update) {
-	for _, t := range h.gaps {
+func (fo *fanout) noteTold(o *object, u *wire.Update) {
+	for _, t := range fo.handovers.gaps {
 		if k := t.known.get(o.alias); k != nil && k.holds() && !k.deferred() {
-			t.gap.tell(partOf(o, u, k.relation()))
+			t.gap.tell(partOf(o, u, fo.zones.relationFor(k, u)))
 		}
 	}
 }
@@ -86,7 +86,7 @@ func (g *gap) tell(u *wire.Update) fields.Map {
 }
 
 // keepForOwner saves an update for an owner with a gap, even if the agent has heard of later ones for other sessions.
-func (k *knownObject) keepForOwner(m *wire.Message, u *wire.Update) {
+func (fo *fanout) keepForOwner(k *knownObject, m *wire.Message, u *wire.Update) {
 	t, o, g := k.t, k.o, k.t.gap
 	had := g.known[o.id].Direct
 	if published(m) {
@@ -96,7 +96,7 @@ func (k *knownObject) keepForOwner(m *wire.Message, u *wire.Update) {
 		return
 	}
 
-	r := k.relation()
+	r := fo.zones.relationFor(k, u)
 	if !slices.Contains(m.To, t.channel) { // it may have another owner by now
 		r &^= fields.Owns
 	}

@@ -31,8 +31,9 @@ type object struct {
 	version  do.Version
 	direct   do.Version // the last that an owner has heard of and that did not go to the location
 	location do.Location
-	entered  bool // its State said that it has arrived at its location
-	hidden   bool // see hidden.go
+	entered  bool          // its State said that it has arrived at its location
+	hidden   bool          // see hidden.go
+	secrecy  *wire.Secrecy // of the last event that had one; may be nil
 
 	viewers []*knownObject // sessions that see it
 	// watchers are the sessions of viewers, with the same indexes. Updates go to every session, and there are too many

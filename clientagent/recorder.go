@@ -64,13 +64,13 @@ func (k *knownObject) recordEntry(e *wire.Entry) {
 }
 
 // recordUpdate records what viewers hear of an update. An owner's part waits for the next agent anyway.
-func (h *handovers) recordUpdate(m *wire.Message, o *object, u *wire.Update) {
-	for _, t := range h.recorders {
+func (fo *fanout) recordUpdate(m *wire.Message, o *object, u *wire.Update) {
+	for _, t := range fo.handovers.recorders {
 		k := t.known.get(o.alias)
 		if k == nil || k.view < 0 || m.From == t.channel {
 			continue
 		}
-		if part := partOf(o, u, k.relation()&^fields.Owns); part.Fields.Len() > 0 {
+		if part := partOf(o, u, fo.zones.relationFor(k, u)&^fields.Owns); part.Fields.Len() > 0 {
 			t.record(do.Channel{}, part)
 		}
 	}

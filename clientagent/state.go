@@ -185,6 +185,8 @@ func (s *State) step(m *wire.Message) error {
 		s.fanout.directed(m, b.DO, b.Fields)
 	case *wire.HoldEvent:
 		s.watching.holdEvent(m, b)
+	case *wire.Secrecy:
+		s.objects.noteSecrecy(b)
 	case *wire.EnterLocation:
 		s.views.enterLocation(&b.Entry)
 	case *wire.ChangingLocation:

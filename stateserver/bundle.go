@@ -137,6 +137,7 @@ func (bs *bundles) doStep(op *wire.Op, o *object, onward bool, from do.Channel, 
 			c, _, _ = s.sets.check(o.class, set)
 		}
 		o.holdEvent(op, out)
+		s.tellSecrecy(o, op, out)
 		s.sets.apply(o, set, c, from, o != written, out)
 		return o.row()
 	case wire.OpUnset:

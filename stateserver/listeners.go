@@ -25,6 +25,18 @@ func (o *object) holdEvent(op *wire.Op, out *wire.Outbox) {
 	}
 }
 
+// tellSecrecy passes the Secrecy of a step's event on to the agents, ahead of its Update. With one shard they hear of
+// everything in its order anyway.
+func (s *State) tellSecrecy(o *object, op *wire.Op, out *wire.Outbox) {
+	if len(op.Secrecy) == 0 || len(s.cfg.Partitions) == s.partitions {
+		return
+	}
+
+	b := op.Secrecy[0]
+	b.DO, b.Version = o.id, o.version()
+	out.SendTo(do.Control(do.RoleClientAgent), o.channel(), &b)
+}
+
 // isVisibleTo checks what an AI has assumed of the object. Another writer may have hidden or moved it meanwhile.
 func (o *object) isVisibleTo(l *wire.Listener) bool {
 	hidden, party := o.class.Marked(fields.Hidden), o.class.Marked(fields.PartyID)

@@ -28,6 +28,7 @@ type Op struct {
 	Mark     do.ID       // OpZone: the id of the mark, if that is not DO; since BusProtocol 4
 
 	Listeners []Listener // OpSet of one event: each gets a HoldEvent; since BusProtocol 5
+	Secrecy   []Secrecy  // OpSet of one event: at most one, for the agents; since BusProtocol 6
 }
 
 func (m *Op) code(c *coder) {
@@ -42,7 +43,8 @@ func (m *Op) code(c *coder) {
 	c.channel("ai", &m.AI)
 	c.channel("owner", &m.Owner)
 
-	ends := m.Mark.IsZero() && len(m.Listeners) == 0
+	plain := len(m.Listeners)+len(m.Secrecy) == 0
+	ends := m.Mark.IsZero() && plain
 	if c.optional(!m.Within && !m.Final && ends) {
 		c.bool("within", &m.Within)
 	}
@@ -52,8 +54,11 @@ func (m *Op) code(c *coder) {
 	if c.optional(ends) {
 		c.id("mark", &m.Mark)
 	}
-	if c.optional(len(m.Listeners) == 0) {
+	if c.optional(plain) {
 		list(c, "listeners", &m.Listeners, 6, nest[*Listener])
+	}
+	if c.optional(len(m.Secrecy) == 0) {
+		list(c, "secrecy", &m.Secrecy, 5, nest[*Secrecy])
 	}
 }
 

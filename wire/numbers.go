@@ -290,6 +290,7 @@ var messages = specs[Type, Body]{
 	of[HandedBack](),
 	of[ReleaseTrees](),
 	of[PassTrees](),
+	of[Secrecy](),
 	of[BeginAI](),
 	of[KeepRole](),
 	of[AddChannels](),

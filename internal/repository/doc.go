@@ -69,6 +69,7 @@
 //	reveals.go       what was revealed a moment ago
 //	listeners.go     for whom agents keep an event
 //	eventorder.go    events among the changes that hide or reveal
+//	secrecy.go       events that a later reveal must not overtake
 //
 // What a handler does, and how that is sent:
 //

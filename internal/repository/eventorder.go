@@ -20,6 +20,8 @@ func (s *State) orderEvents(ops []Op) {
 		return
 	}
 
+	noteLaterReveals(ops)
+
 	hiddenAt := map[*Object]int{}
 	for i := range ops {
 		if ops[i].hidesObject() {
@@ -82,7 +84,7 @@ func moveAheadOfChanges(ops []Op, hiders []*Object) {
 // mustFollow reports whether the event could reach other clients if it came before an op.
 func (h *hearing) mustFollow(p Op) bool {
 	// Any object may be above an ancestor that is not here.
-	related := slices.Contains(h.lineage, p.Object) || (!h.above.IsZero() && !h.above.IsWellKnown())
+	related := slices.Contains(h.lineage, p.Object) || h.lacksAncestor()
 
 	switch p.Kind {
 	case OpCreate:

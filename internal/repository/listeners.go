@@ -32,6 +32,10 @@ type hearing struct {
 	secret    bool      // the event is watched, or one of them hides
 	listeners []wire.Listener
 
+	covers        []wire.Cover // of lineage, if the event may be secret
+	later         []wire.Right // that the handler grants afterwards
+	revealedLater bool         // by these, or by a change of an ancestor
+
 	savedOnly bool   // the unsaved lists of other objects were not looked at
 	site      string // in dev mode, the result of atGameLine if advice may need it
 }
@@ -56,6 +60,11 @@ func (s *State) hearingOf(o *Object, event *do.Field) *hearing {
 		h.above = x.At.Parent
 	}
 	h.secret = event.Keywords.Has(fields.Watched) || slices.ContainsFunc(h.lineage, (*Object).hidesNow)
+	if h.mayBeSecret() {
+		for _, x := range h.lineage {
+			h.covers = append(h.covers, wire.Cover{DO: x.ID, Hidden: x.hidesNow(), Party: x.partyNow()})
+		}
+	}
 
 	if a := s.running(); a != nil {
 		h.findUnsaved(a)

@@ -32,7 +32,8 @@ func (a *AI) SendWrite(w *repository.Write) {
 	}
 	a.unstored.note(a, w)
 	a.courier.Watch(w)
-	alone := w.Reply == nil && len(w.After)+len(w.Expect) == 0 && len(w.Ops) == 1 && len(w.Ops[0].Listeners()) == 0
+	alone := w.Reply == nil && len(w.After)+len(w.Expect) == 0 && len(w.Ops) == 1 &&
+		len(w.Ops[0].Listeners())+len(w.Ops[0].Secrecy()) == 0
 	if alone && hasPlainMessage(w, &w.Ops[0]) && !a.CreatesEntries(&w.Ops[0]) {
 		a.writeOne(w, &w.Ops[0])
 		return
@@ -57,7 +58,7 @@ func (a *AI) SendWrite(w *repository.Write) {
 			continue
 		case repository.OpSet, repository.OpEvent:
 			step.Kind, step.Fields, step.Had = wire.OpSet, p.Fields, had(p, p.Fields)
-			step.Listeners = p.Listeners()
+			step.Listeners, step.Secrecy = p.Listeners(), p.Secrecy()
 		case repository.OpUnset:
 			step.Kind, step.Fields = wire.OpUnset, nothing(p.Numbers)
 			step.Had = had(p, step.Fields)

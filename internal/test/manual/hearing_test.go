@@ -62,6 +62,7 @@ type ambush struct {
 
 	rogue, dagger, guard *LurkerAI
 	rogueClient          *client.Repository
+	guardClient          *client.Repository
 	heard, overheard     []string // by the guard, and by the bystander
 
 	script func(*ambush) // what act does, once
@@ -74,7 +75,7 @@ func newAmbush(t *testing.T, options ...otpdtest.Option) *ambush {
 		return repo.CreateWait(ctx, &Moor{Cells: moorCells}, ai.Place{ID: do.WellKnown(1)})
 	})
 
-	s.guard, _ = s.join("guard", &s.heard)
+	s.guard, s.guardClient = s.join("guard", &s.heard)
 	s.rogue, s.rogueClient = s.join("rogue", new([]string))
 	s.join("bystander", &s.overheard)
 	s.dagger = &LurkerAI{scene: s}
@@ -197,7 +198,7 @@ func TestAnEventReachesThoseWhoSeeItsObject(t *testing.T) {
 		{"hide", "list show leap shout walk", "4", "4", false},
 		{"", "creak open creak", "3", "", false},
 		{"hide", "open creak list creak", "4", "", false},
-		{"hide", "list creak show creak open", "", "", true},
+		{"hide", "list creak show creak open", "", "", false},
 		{"hide", "clink show clink", "3", "3", false},
 		{"hide flee", "clink list clink", "3", "", false},
 		{"hide sheath", "list show clink", "", "", false},
@@ -230,6 +231,39 @@ func TestAnEventReachesThoseWhoSeeItsObject(t *testing.T) {
 				})
 			}
 		}
+	}
+}
+
+// The seeds put the objects into different shards, whose messages reach the agent in different orders.
+func TestNoEventFromBeforeAReveal(t *testing.T) {
+	for _, c := range []struct{ before, script, guard string }{
+		{"hide", "leap walk shout list", ""},
+		{"hide", "show creak open", ""},
+		{"hide found", "leap walk shout join", ""},
+		{"hide sheath", "draw clink show", ""},
+		{"hide sheath", "draw clink list", ""},
+		{"hide", "clink show", ""},
+		{"hide", "clink list", ""},
+		{"hide join", "clink found", ""},
+		{"hide", "list leap walk shout", "4"},
+		{"hide found join", "shout clink list", "1 2"},
+		{"hide list", "clink show", "1"},
+		{"hide found list open", "creak join", "1"},
+	} {
+		t.Run(c.before+", "+c.script, func(t *testing.T) {
+			for seed := range uint64(8) {
+				s := newAmbush(t, otpdtest.Shards(5), otpdtest.Seed(seed+1))
+				_, err := s.guardClient.AddInterest(s.rogue.ID(), 1)
+				s.must(err)
+				s.Advance(time.Second)
+				s.inHandler(ambushScript(c.before))
+				s.Advance(2 * time.Second)
+
+				s.inHandler(ambushScript(c.script))
+				require.ElementsMatch(t, strings.Fields(c.guard), s.heard, "seed %d", seed+1)
+				require.Empty(t, s.overheard, "seed %d", seed+1)
+			}
+		})
 	}
 }
 
