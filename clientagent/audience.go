@@ -31,8 +31,10 @@ func (k *knownObject) relation() (r fields.Relation) {
 }
 
 // shown returns the fields of an entry for the client. They have a header even if they are empty.
-func (k *knownObject) shown(e *wire.Entry) fields.Map {
-	class, r := k.o.class, k.relation()
+func (k *knownObject) shown(e *wire.Entry) fields.Map { return shownTo(k.o.class, k.relation(), e) }
+
+// shownTo is shown for any relation. class may be nil.
+func shownTo(class *do.Class, r fields.Relation, e *wire.Entry) fields.Map {
 	switch {
 	case len(e.Fields) == 0:
 		return fields.EmptyMap()

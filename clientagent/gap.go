@@ -18,6 +18,7 @@ type gap struct {
 
 	known map[do.ID]wire.KnownImage // what the client knows at that place, with the aliases of this agent
 	shown map[do.ID]uint32          // the aliases under which objects were first shown behind it
+	since map[do.ID]do.Version      // of the first event of each object behind it
 	told  map[change]bool           // what is in the stream
 
 	// Updates that waited for the session can be overtaken by those to a location. So the owner gets none at once
@@ -41,7 +42,7 @@ func (s *State) openGap(t *session, i *wire.SessionImage, from do.Channel) {
 	g := &gap{
 		from: from, at: t.conn.unread.Len() + len(t.conn.out.Stream),
 		known: map[do.ID]wire.KnownImage{}, shown: map[do.ID]uint32{}, told: map[change]bool{},
-		deferred: map[do.ID]bool{},
+		since: map[do.ID]do.Version{}, deferred: map[do.ID]bool{},
 	}
 	for _, x := range i.Known {
 		x.Alias = s.objects.byID[x.DO].alias
@@ -70,8 +71,14 @@ func (g *gap) noteShown(o *object) {
 // noteTold notes an update that is being delivered.
 func (fo *fanout) noteTold(o *object, u *wire.Update) {
 	for _, t := range fo.handovers.gaps {
-		if k := t.known.get(o.alias); k != nil && k.holds() && !k.deferred() {
-			t.gap.tell(partOf(o, u, fo.zones.relationFor(k, u)))
+		k := t.known.get(o.alias)
+		if k == nil || !k.holds() || k.deferred() {
+			continue
+		}
+
+		told := t.gap.tell(partOf(o.class, u, fo.zones.relationFor(k, u)))
+		if t.gap.since[o.id].IsZero() && eventsOf(o.class, told) > 0 {
+			t.gap.since[o.id] = u.Version
 		}
 	}
 }
@@ -100,7 +107,7 @@ func (fo *fanout) keepForOwner(k *knownObject, m *wire.Message, u *wire.Update) 
 	if !slices.Contains(m.To, t.channel) { // it may have another owner by now
 		r &^= fields.Owns
 	}
-	part := partOf(o, u, r)
+	part := partOf(o.class, u, r)
 	switch {
 	case k.deferred():
 		g.own = append(g.own, part)
@@ -133,6 +140,7 @@ func (s *State) closeGap(t *session) {
 		return
 	}
 
+	g.missed = slices.DeleteFunc(s.permitted(t, g), g.overtakes)
 	g.mergeOwn()
 	frames, n := s.missedFrames(t, g)
 	t.insertFrames(g.at, frames, n)
@@ -142,9 +150,48 @@ func (s *State) closeGap(t *session) {
 	s.admitSeekers(t)
 }
 
+// permitted returns the record without what the session has no right to any more. The old agent has not heard of
+// changes to the session's lists, or to the owners of its objects.
+func (s *State) permitted(t *session, g *gap) (record []wire.Message) {
+	classes := map[do.ID]*do.Class{}
+	for id, x := range g.known {
+		classes[id] = s.schema.class(x.Class)
+	}
+
+	r := fields.Views // for the next message
+	for _, m := range g.missed {
+		switch b := m.Body.(type) {
+		case *wire.Secrecy:
+			r = s.zones.restrict(t, fields.Views, b)
+			continue
+		case *wire.EnterLocation:
+			e := b.Entry
+			classes[e.DO] = s.schema.class(e.Class)
+			if class := classes[e.DO]; class != nil && r.Any(fields.Views) {
+				e.Fields = shownTo(class, r, &e)
+				record = append(record, wire.Message{Body: &wire.EnterLocation{Entry: e}})
+			}
+		case *wire.Update:
+			if class := classes[b.DO]; class != nil {
+				record = append(record, wire.Message{Body: partOf(class, b, r)})
+			}
+		default:
+			record = append(record, m)
+		}
+		r = fields.Views
+	}
+	return record
+}
+
+// overtakes reports whether a recorded update would come ahead of an older event. Such an update is in the stream
+// already, or its object had left the view here.
+func (g *gap) overtakes(m wire.Message) bool {
+	u, ok := m.Body.(*wire.Update)
+	return ok && !g.since[u.DO].IsZero() && u.Version.Compare(g.since[u.DO]) > 0
+}
+
 // mergeOwn adds the owner's updates to the record, each in front of the later ones of its object.
 func (g *gap) mergeOwn() {
-	g.missed = slices.Clone(g.missed)
 	for _, u := range g.own {
 		i := slices.IndexFunc(g.missed, func(m wire.Message) bool {
 			next, ok := m.Body.(*wire.Update)

@@ -9,7 +9,7 @@ import (
 )
 
 // recorder is the old agent's part of a handover. The session has left the tables, so no order reaches it, and it says
-// nothing. But it keeps its view, so the usual rules decide what it may see.
+// nothing. But it keeps its view, so the usual rules decide what it may see by the rights that it had.
 type recorder struct {
 	until  int64
 	missed []wire.Message // entries and updates as the client may see them, and messages to its groups
@@ -54,12 +54,20 @@ func (t *session) record(from do.Channel, b wire.Body) {
 	t.recorder.missed = append(t.recorder.missed, wire.Message{To: []do.Channel{t.channel}, From: from, Body: b})
 }
 
+// recordSeen records an entry or an update, behind what the next agent needs in order to check the session's rights.
+func (zs *zones) recordSeen(k *knownObject, b wire.Body) {
+	if zs.schema.secrets || (k.o.class != nil && k.o.class.Marks().Has(fields.PartyID)) {
+		k.t.record(do.Channel{}, zs.secrecyOf(k.o))
+	}
+	k.t.record(do.Channel{}, b)
+}
+
 // recordEntry records that an object is shown.
-func (k *knownObject) recordEntry(e *wire.Entry) {
+func (vs *views) recordEntry(k *knownObject, e *wire.Entry) {
 	if !k.owned {
 		entry := *e
 		entry.Fields = slices.Clone(k.shown(e))
-		k.t.record(do.Channel{}, &wire.EnterLocation{Entry: entry})
+		vs.zones.recordSeen(k, &wire.EnterLocation{Entry: entry})
 	}
 }
 
@@ -70,16 +78,16 @@ func (fo *fanout) recordUpdate(m *wire.Message, o *object, u *wire.Update) {
 		if k == nil || k.view < 0 || m.From == t.channel {
 			continue
 		}
-		if part := partOf(o, u, fo.zones.relationFor(k, u)&^fields.Owns); part.Fields.Len() > 0 {
-			t.record(do.Channel{}, part)
+		if part := partOf(o.class, u, fo.zones.relationFor(k, u)&^fields.Owns); part.Fields.Len() > 0 {
+			fo.zones.recordSeen(k, part)
 		}
 	}
 }
 
 // partOf returns a copy of an update with the fields that a relation is told, except for latest ones.
-func partOf(o *object, u *wire.Update, r fields.Relation) *wire.Update {
+func partOf(class *do.Class, u *wire.Update, r fields.Relation) *wire.Update {
 	told := u.Fields.Filter(func(n fields.Number) bool {
-		f := o.class.Field(n)
+		f := class.Field(n)
 		return f != nil && f.Keywords.ToldTo(r) && !f.Keywords.Has(fields.Latest)
 	})
 	return &wire.Update{DO: u.DO, Version: u.Version, Fields: slices.Clone(told)}

@@ -99,7 +99,7 @@ func (vs *views) present(k *knownObject, e *wire.Entry, loaded bool) {
 	k.sentEntry(e, fields.Views)
 	k.forgetHiddenBases() // the client may have ignored the object so far
 	if k.t.recorder != nil {
-		k.recordEntry(e)
+		vs.recordEntry(k, e)
 	} else if k.t.gap != nil && !k.silent {
 		k.t.gap.noteShown(k.o)
 	}
