@@ -26,6 +26,9 @@ const handoverTime = int64(15 * time.Second)
 // afterSync calls f when this agent has had all that any node has sent until now, and all nodes know its subscriptions.
 func (h *handovers) afterSync(f func()) { h.waits = append(h.waits, f) }
 
+// SyncWaits returns how many steps of handovers wait for a round trip to all nodes, which AgentSynced reports.
+func (s *State) SyncWaits() int { return len(s.handovers.waits) }
+
 func (h *handovers) synced(n int) {
 	due := h.waits[:min(n, len(h.waits))]
 	h.waits = slices.Clone(h.waits[len(due):])
@@ -131,7 +134,7 @@ func (a *Agent) sync(ctx context.Context, timeout time.Duration) error {
 
 // serveWaits is the shell's part of afterSync. The State's messages must have been routed.
 func (a *Agent) serveWaits(ctx context.Context) {
-	waits := len(a.state.handovers.waits)
+	waits := a.state.SyncWaits()
 	if waits == 0 || a.syncing {
 		return
 	}

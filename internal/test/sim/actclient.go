@@ -34,6 +34,10 @@ func (c *player) actClient() {
 			}
 			return
 		}
+		if c.w.opts.Handovers && len(c.handles) > 1 && c.w.chance(60) { // an avatar that keeps moving is not followed
+			c.talk()
+			return
+		}
 		if c.w.opts.Dungeons {
 			c.tryDungeons()
 			return

@@ -208,6 +208,9 @@ func (a *process) settle() {
 	if a.w.opts.Bypass { // loans need time
 		pause += a.w.within(250 * ms)
 	}
+	if a.w.opts.Handovers { // so do invitations
+		pause += 75 * ms
+	}
 	a.later(pause, a.alive, a.actAI)
 	a.startTicks()
 }
@@ -283,7 +286,7 @@ func (a *process) login(ctx context.Context, session do.Channel, mode uint32) (d
 			return do.ID{}, err
 		}
 	}
-	if mode%2 == 0 {
+	if mode%2 == 0 && (!a.w.opts.Handovers || mode%8 == 0) { // few such sessions last until they are invited
 		a.w.tied[tie{session, id}] = true
 		_, err := a.request(ctx, "tie", session, &wire.AddSessionObject{DO: id})
 		if err == nil {
@@ -313,6 +316,9 @@ func (c *player) come() {
 	}
 	config := clientcore.ClientConfig{Datagrams: c.w.chance(80), Returns: c.w.chance(85)}
 	config.Small = c.w.opts.Crowds && c.w.chance(80)
+	if c.w.opts.Handovers {
+		config.Visit = c.visit
+	}
 	if c.w.playing && c.w.chance(50) {
 		config.Login = c.login
 	}
@@ -323,7 +329,11 @@ func (c *player) come() {
 	c.line = c.open(a)
 	c.run(func() { c.client.Start(c.w.now) })
 	me := c.client
-	c.later(40*ms, func() bool { return c.client == me }, c.actClient)
+	pause := 40 * ms
+	if c.w.opts.Handovers {
+		pause *= 3
+	}
+	c.later(pause, func() bool { return c.client == me }, c.actClient)
 }
 
 // afterInput hangs up if the session has ended and the client does not want another one.

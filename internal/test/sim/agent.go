@@ -22,9 +22,11 @@ type agent struct {
 	lines map[do.ID]*line // only looked up
 	heard heardOf
 
+	moves   bool // it hands over sessions that another agent has claimed, or that follow their avatars
+	syncing bool // a round trip for its State's waits is under way
+
 	// In a town.
 	cables      map[do.ID]*cable // only looked up
-	moves       bool             // sessions that another agent has claimed
 	unreachable int64            // until when no player reaches it
 }
 
@@ -34,10 +36,11 @@ type conn struct {
 	agent    *agent
 	who      *player
 	session  do.ID
-	over     bool // the agent has ended it
-	away     bool // there is no connection to the client now
-	moved    bool // to another agent
-	attacked bool // attack sent frames that the client's repository does not know of
+	line     *line // the last on which an agent has let the client in
+	over     bool  // the agent has ended it
+	away     bool  // there is no connection to the client now
+	moved    bool  // to another agent
+	attacked bool  // attack sent frames that the client's repository does not know of
 
 	view    view    // what the client was told
 	written written // what the agent wrote, including frames under way
@@ -50,8 +53,13 @@ const repaired = 2500 * ms
 // astray reports whether the agent may have used outdated information since a certain time, because messages reached it late or wait
 // for the agent that gets its sessions, or because its view was not repaired yet after the death of a State.
 func (a *agent) astray(since int64) bool {
-	return a.late > since-arriving || a.w.statesLost > since-repaired ||
+	return a.disturbed(since) ||
 		slices.ContainsFunc(a.w.net.transits, func(t *transit) bool { return t.old == a.participant })
+}
+
+// disturbed is astray without the moves of sessions.
+func (a *agent) disturbed(since int64) bool {
+	return a.late > since-arriving || a.w.statesLost > since-repaired
 }
 
 // step passes a message to the agent and sends the results.
@@ -77,8 +85,13 @@ func (a *agent) tick() {
 
 // flush sends messages to the cluster, and bytes to clients.
 func (a *agent) flush() {
+	if a.w.opts.Handovers {
+		a.noteArrivals()
+	}
 	a.w.net.route(a.participant, a.out.Messages)
 	a.out.Reset()
+	a.serveWaits()
+
 	write := func(o *clientagent.Out) {
 		if l := a.lines[o.Session]; l != nil {
 			l.write(o)
@@ -96,6 +109,7 @@ func (a *agent) flush() {
 func (c *player) begin(l *line) *conn {
 	n := &conn{w: c.w, agent: l.agent, who: c, session: l.id, rights: rights{permits: map[do.ID][]permit{}, grants: map[do.ID]bool{}}}
 	n.view, n.written = newView(n), newWritten(n)
+	n.line = l
 	c.leaveSession()
 	c.conn, l.agent.conns[l.id] = n, n
 	c.entering, c.sight = false, newSight()

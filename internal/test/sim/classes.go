@@ -305,7 +305,7 @@ func (w *world) registry(ticked bool) (*do.Registry, error) {
 			return nil, fmt.Errorf("sim: register dungeons: %w", err)
 		}
 	}
-	if w.opts.Secrets {
+	if w.opts.Secrets || w.opts.Handovers {
 		if err := errors.Join(
 			behave[spyHere](w, r, do.SideAI), behave[spyHere](w, r, do.SideClient),
 			behave[lensHere](w, r, do.SideAI), behave[lensHere](w, r, do.SideClient),

@@ -20,6 +20,7 @@ type handover struct {
 	daemons int   // that had died when it began
 	until   int64 // in a town: until when it waits for sessions that cannot move yet
 	spared  bool  // there is no more trouble
+	invited bool  // the sessions follow their avatars
 }
 
 // addr is where clients reach the agent at a place.
@@ -83,15 +84,18 @@ func (h *handover) send(next *agent, channels []do.Channel, done func()) {
 	t := w.net.departFrom(h.old.participant, channels)
 	h.when(func() bool { return w.net.departed(t) }, func() {
 		h.trouble(next)
+		h.old.step(wire.Message{Body: &wire.SendSessions{}})
 		for _, c := range channels {
-			if n := h.old.conns[c.ID]; n != nil {
+			if n := h.old.conns[c.ID]; n != nil && h.invited {
+				n.away = true
+				n.written.trip = &trip{began: began, from: h.old, to: next}
+			} else if n != nil {
 				n.written.departs(began)
 			}
 		}
-		h.old.step(wire.Message{Body: &wire.SendSessions{}})
 		h.when(w.net.sync(h.old.participant), func() {
 			h.old.step(wire.Message{Body: &wire.SendSessions{}})
-			if w.town != nil {
+			if w.hasHeirs() {
 				h.trouble(next)
 			}
 			h.when(func() bool { return !h.old.state.HandsOver() }, done)
@@ -105,19 +109,32 @@ func (a *agent) noteClaim(m wire.Message) {
 		return
 	}
 	w := a.w
-	h := &handover{w: w, old: a, daemons: w.count.DaemonsDied, spared: !w.town.rough}
+	h := &handover{w: w, old: a, daemons: w.count.DaemonsDied, spared: w.town != nil && !w.town.rough}
 	h.when(func() bool { return !a.moves && !a.ends }, func() {
-		i := slices.IndexFunc(w.agents, func(b *agent) bool { return b.id == m.From.ID })
-		if i < 0 {
-			return
-		}
-		a.step(wire.Message{Body: &wire.MoveSessions{To: m.From, Addr: addr(i)}})
-		if channels := a.state.Departing(); len(channels) > 0 {
-			a.moves = true
+		began := h.sendTo(m.From)
+		if began && w.town != nil {
 			w.town.met.Claims++
-			h.send(w.agents[i], channels, func() { a.moves = false })
 		}
 	})
+}
+
+// sendTo begins to move the sessions that are due to go to an agent, and reports whether there are any.
+func (h *handover) sendTo(to do.Channel) bool {
+	a := h.old
+	i := slices.IndexFunc(h.w.agents, func(b *agent) bool { return b.id == to.ID })
+	if i < 0 {
+		return false
+	}
+
+	a.step(wire.Message{Body: &wire.MoveSessions{To: to, Addr: addr(i), Invited: h.invited}})
+	channels := a.state.Departing()
+	if len(channels) == 0 {
+		return false
+	}
+
+	a.moves = true
+	h.send(h.w.agents[i], channels, func() { a.moves = false })
+	return true
 }
 
 // when goes on once something is true, unless the old agent has died before.
@@ -137,7 +154,11 @@ func (h *handover) trouble(next *agent) {
 	}
 	h.spared = w.town != nil && !w.town.rough
 	a := pick(w, []*agent{h.old, next})
-	w.after(w.within(8*ms), func() {
+	delay := 8 * ms
+	if h.invited {
+		delay = 100 * ms // until the record has come
+	}
+	w.after(w.within(delay), func() {
 		switch {
 		case a.gone:
 		case w.chance(deadly):
@@ -166,25 +187,47 @@ func (h *handover) end() {
 
 // takes notes the sessions that reach an agent.
 func (a *agent) takes(m wire.Message) {
+	if b, ok := m.Body.(*wire.Handover); ok {
+		a.w.count.Recorded += len(b.Missed)
+	}
+
 	b, ok := m.Body.(*wire.TakeSessions)
-	if !ok {
+	if !ok || a.w.hasHeirs() { // then it may refuse them, so noteArrivals decides
 		return
 	}
 	for i := range b.Sessions {
 		for _, c := range a.w.clients {
 			if n := c.conn; n != nil && n.session == b.Sessions[i].Session {
-				a.w.count.SessionsMoved++
-				delete(n.agent.conns, n.session)
-				n.agent, n.moved, a.conns[n.session] = a, true, n
+				n.arriveAt(a)
 			}
 		}
 	}
 }
 
+func (c *conn) arriveAt(a *agent) {
+	if c.agent == a {
+		return
+	}
+
+	a.w.count.SessionsMoved++
+	delete(c.agent.conns, c.session)
+	c.agent, c.moved, a.conns[c.session] = a, true, c
+	c.away = true
+}
+
 // departs forgets the events that a session need not hear, because they are sent or repeated after it has begun to move.
 func (v *written) departs(began int64) {
 	v.c.away = true
+	if v.trip != nil { // its handover is cut short
+		began = v.trip.began - arriving
+	}
+	v.forgetDue(began)
+}
+
+// forgetDue forgets the events from some time on, until the session is shown their objects again.
+func (v *written) forgetDue(began int64) {
 	clear(v.since)
+	v.listens = false
 	v.due = slices.DeleteFunc(v.due, func(d due) bool { return max(d.at, d.from.pause.promoted) >= began })
 }
 

@@ -57,6 +57,12 @@ func (l *ledger) arrived(to *participant, m wire.Message) {
 	if context := m.Body.Facts().Asked(); context != 0 {
 		l.asked(to, asker, context)
 	}
+
+	if b, ok := m.Body.(*wire.TakeSessions); ok && l.w.hasHeirs() { // the wills of a dead sender take its place
+		q := question{asker, b.Context}
+		i := slices.IndexFunc(l.w.everyAgent, func(a *agent) bool { return a.id == asker.ID })
+		l.owes[q] = append(l.owes[q], l.w.everyAgent[i].participant)
+	}
 }
 
 // asked notes the participant that must answer.
@@ -106,7 +112,7 @@ func (l *ledger) answers(m wire.Message, n int) {
 			l.book(m.To[0], set.Context, n)
 		}
 	case *wire.Done:
-		if b.Of == takeRole {
+		if b.Of == takeRole || b.Of == new(wire.TakeSessions).Type() { // the latter confirms an answer
 			return
 		}
 	case *wire.Failed:

@@ -70,11 +70,14 @@ func (c *player) open(a *agent) *line {
 
 // write carries what the agent wrote.
 func (l *line) write(o *clientagent.Out) {
-	if c := l.agent.conns[o.Of]; o.GoesOn && c != nil {
+	if c := l.agent.conns[o.Of]; o.GoesOn && c != nil && c.line == l {
 		c.away = true
 	}
 	l.w.leaks.search(l.conn, o.Stream)
 	l.w.leaks.search(l.conn, o.Datagrams)
+	if kind, _ := wire.PeekFrame(o.Stream); kind == wire.FrameClientAdopted {
+		l.adopted()
+	}
 	if len(o.Stream) > 0 {
 		l.conn.written.stream(l, o.Stream)
 		l.deliver(bytes.Clone(o.Stream))
@@ -95,6 +98,14 @@ func (l *line) write(o *clientagent.Out) {
 			l.end(errClosed)
 		}
 	})
+}
+
+// adopted ends the client of a session whose streams have died with their agent. Only towns play on after that.
+func (l *line) adopted() {
+	l.conn.over = true
+	if l.who.line == l {
+		l.who.quit()
+	}
 }
 
 // arrival is when bytes that are written to the client now arrive, behind all earlier ones.

@@ -269,6 +269,9 @@ func (sv *servers) buildAgent(i int) error {
 	if w.town != nil {
 		cfg = clientagent.Config{Instance: id, Address: addr(i), Daemon: nodeOf(len(w.net.all)), Linger: time.Duration(linger)}
 	}
+	if w.opts.Handovers {
+		cfg.Daemon = nodeOf(len(w.net.all))
+	}
 	if w.opts.Crowds {
 		cfg.Budget, cfg.FindBudgets = i%2*wire.MinBudget, true
 	}
@@ -291,8 +294,10 @@ func (sv *servers) buildAgent(i int) error {
 		judge := a.passesOn(m)
 		a.step(m)
 		judge()
+		a.noteClaim(m)
+		a.noteVisit(m)
 	})
-	if w.town != nil {
+	if w.hasHeirs() {
 		a.estate, a.cables = &estate{epochs: map[do.Channel]uint64{}}, map[do.ID]*cable{}
 	}
 	sv.agents[i], sv.everyAgent = a, append(sv.everyAgent, a)

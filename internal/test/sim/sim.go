@@ -14,7 +14,8 @@ import (
 
 // Options say what a run is. The zero value of each means its default.
 type Options struct {
-	// Steps is how many messages and frames are handled before the actors stop; default 2,500, and 6,000 with Bypass.
+	// Steps is how many messages and frames are handled before the actors stop; default 2,500, 6,000 with Bypass,
+	// and 10,000 with Handovers.
 	Steps int
 	// Tail is how many lines of the trace a failure shows; default 60.
 	Tail int
@@ -42,6 +43,8 @@ type Options struct {
 	Bypass bool
 	// ReportEvery is the setting report_every, for Bypass.
 	ReportEvery time.Duration
+	// Handovers is a cluster in which sessions follow their avatars from agent to agent.
+	Handovers bool
 }
 
 // Flags adds the options to a command line.
@@ -61,6 +64,7 @@ func (o *Options) Flags(set *flag.FlagSet) {
 	set.BoolVar(&o.Crowds, "crowds", false, "small values, detail by distance and budgets")
 	set.BoolVar(&o.Bypass, "bypass", false, "steps and inputs bypass the States")
 	set.DurationVar(&o.ReportEvery, "report-every", 0, "with -bypass: the `time` between reports, up to 1s")
+	set.BoolVar(&o.Handovers, "handovers", false, "sessions follow their avatars")
 	set.IntVar(&o.Shards, "shards", 0, "a cluster with this `number` of States, 1 to 3; 0: the seed decides")
 	set.IntVar(&o.Rough, "rough", 1, "how many `times` as often as else links are cut and processes end")
 }
@@ -80,6 +84,10 @@ type Report struct {
 
 // Run simulates one cluster. An error wraps ErrInvariant and has the problems; the report is there in any case.
 func Run(seed uint64, opts Options) (Report, error) {
+	if opts.Handovers {
+		opts.Steps = cmp.Or(opts.Steps, 10000)
+		opts.Shards = cmp.Or(opts.Shards, 1+int(seed%3))
+	}
 	if opts.Bypass {
 		opts.Steps = cmp.Or(opts.Steps, 6000)
 	}
@@ -191,6 +199,9 @@ type Counters struct {
 	AgentsDied           int `count:"agents that died"`
 	AgentsEnded          int `count:"agents that ended in order"`
 	SessionsMoved        int `count:"sessions that moved"`
+	HandedOver           int `count:"sessions that followed their avatars,rare"`
+	Recorded             int `count:"messages recorded for them,rare"`
+	News                 int `count:"announcements to all clients,rare"`
 	SentOn               int `count:"clients sent on to their session"`
 	MoversDied           int `count:"agents that died while sessions moved,rare"`
 	StatesDied           int `count:"States that died"`

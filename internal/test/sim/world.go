@@ -168,12 +168,18 @@ func (w *world) build() error {
 	}
 	w.every(25*ms, w.servers.tick)
 	w.every(25*ms, w.tickRepositories)
+
+	rarer := int64(1)
+	if w.opts.Handovers {
+		rarer = 3 // or few sessions would live long enough
+		w.every(700*ms, w.placeAIs)
+	}
 	if !w.single {
-		w.every(500*ms, w.moveSome)
+		w.every(rarer*500*ms, w.moveSome)
 	}
 	if !w.opts.Calm {
-		w.every(450*ms/int64(w.opts.Rough), w.disturb)
-		w.every(150*ms/int64(w.opts.Rough), w.breakLine)
+		w.every(rarer*450*ms/int64(w.opts.Rough), w.disturb)
+		w.every(rarer*150*ms/int64(w.opts.Rough), w.breakLine)
 	}
 	return nil
 }
@@ -294,6 +300,7 @@ func (w *world) counters() Counters {
 		c.Pauses += int(s.Pauses)
 		c.Beats += int(s.BeatFlushes)
 		c.OverBudget += int(s.OverBudget)
+		c.HandedOver += int(s.Followed)
 		c.Returns += int(s.Returns)
 		for _, e := range s.Ejects {
 			c.Ejects += int(e.Count)

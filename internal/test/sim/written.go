@@ -12,27 +12,32 @@ import (
 // written tracks one session as the agent sees it, by the frames that the agent has written. The client may not have read all of
 // them yet.
 type written struct {
-	c       *conn
-	told    []uint32 // a checksum of each frame
-	late    bool     // the frames waited for the client, and may be outdated
-	aliases map[uint32]do.ID
-	owned   map[do.ID]bool
-	seen    map[do.ID]bool
-	had     map[do.ID]bool        // everything that it ever saw, owned or was told of
-	autos   map[uint16]added      // what is open by itself, by handle
-	led     map[uint16]added      // what AIs opened
-	open    map[uint16]uint32     // of each handle, the context of what opened it as it is
-	over    map[uint32]bool       // by context: an interest is not open any more, or was not opened
-	heading map[do.ID]do.Location // where the last move that was passed on led
-	since   map[do.ID]int64       // of what it sees, when it entered
-	said    map[do.ID]string      // the last event that it was told
-	due     []due
+	c        *conn
+	told     []uint32 // a checksum of each frame
+	late     bool     // the frames waited for the client, and may be outdated
+	aliases  map[uint32]do.ID
+	owned    map[do.ID]bool
+	seen     map[do.ID]bool
+	had      map[do.ID]bool        // everything that it ever saw, owned or was told of
+	autos    map[uint16]added      // what is open by itself, by handle
+	led      map[uint16]added      // what AIs opened
+	replaced map[uint16]added      // what these handles had before
+	open     map[uint16]uint32     // of each handle, the context of what opened it as it is
+	over     map[uint32]bool       // by context: an interest is not open any more, or was not opened
+	heading  map[do.ID]do.Location // where the last move that was passed on led
+	since    map[do.ID]int64       // of what it sees, when it entered
+	said     map[do.ID]string      // the last event that it was told
+	due      []due
+	trip     *trip // until its client has returned
+	news     int   // the last that it was told
+	listens  bool  // it must be told the next
 }
 
 func newWritten(c *conn) written {
 	return written{
 		c: c, aliases: map[uint32]do.ID{}, owned: map[do.ID]bool{}, seen: map[do.ID]bool{}, had: map[do.ID]bool{}, autos: map[uint16]added{}, led: map[uint16]added{},
 		open: map[uint16]uint32{}, over: map[uint32]bool{}, heading: map[do.ID]do.Location{}, since: map[do.ID]int64{}, said: map[do.ID]string{},
+		replaced: map[uint16]added{},
 	}
 }
 
@@ -55,6 +60,8 @@ func (v *written) stream(l *line, b []byte) {
 				return // the session is over
 			}
 			next, l.returning, v.late, v.c.away = l.from, false, true, false
+			v.c.line = l
+			v.excuseBrokenTrip()
 			continue
 		}
 		if next++; next <= len(v.told) {
@@ -109,6 +116,7 @@ func (v *written) frame(f wire.Frame) {
 	case *wire.ClientUpdate:
 		set := fields.MapOf(fields.Pair{Number: f.Field, Value: f.Value})
 		v.tells(f.Alias, set)
+		v.tellsNews(f.Value)
 		v.c.w.countPatches(set)
 	case *wire.ClientUpdates:
 		v.tells(f.Alias, f.Fields)
@@ -159,6 +167,17 @@ func (v *written) covered(holds func(*added) bool) bool {
 	return false
 }
 
+// coveredBesides reports whether the session covers a location without the interest that has some context.
+func (v *written) coveredBesides(context uint32, l do.Location) bool {
+	for other, a := range v.c.view.adds { // in any order
+		listed := a.parent == l.Parent && slices.Contains(a.zones, l.Zone)
+		if other != context && !a.removed && !v.over[other] && (listed || v.c.w.told.maySee(a.follow, l)) {
+			return true
+		}
+	}
+	return v.opens(l)
+}
+
 // opens reports whether a location is open by itself.
 func (v *written) opens(l do.Location) bool {
 	for _, list := range []map[uint16]added{v.autos, v.led} {
@@ -198,6 +217,7 @@ func (v *written) closes(handle uint16) {
 
 // opened checks that a zone that opens automatically is below an object in view, which says so or did a moment ago.
 func (v *written) opened(f *wire.ClientInterestOpened) {
+	v.replaced[f.Handle] = v.led[f.Handle]
 	if v.closes(f.Handle); f.Closed {
 		return
 	}
@@ -220,17 +240,19 @@ func (v *written) opened(f *wire.ClientInterestOpened) {
 // done looks at an interest that was opened or refused.
 func (v *written) done(f *wire.ClientInterestDone) {
 	if a, ok := v.led[f.Handle]; ok && f.Context == 0 && f.Code == wire.CodeOK {
+		v.led[f.Handle] = v.replaced[f.Handle] // what the handle has covered before
 		v.complete(f.Context, &a)
+		v.led[f.Handle] = a
 	}
 	a, ok := v.c.view.adds[f.Context]
 	if !ok {
 		return
 	}
+	if f.Code == wire.CodeOK && !a.removed {
+		v.complete(f.Context, &a) // while what the handle had before still counts as covered
+	}
 	if v.holds(f, &a); a.removed {
 		return
-	}
-	if f.Code == wire.CodeOK {
-		v.complete(f.Context, &a)
 	}
 	switch {
 	case !a.follow.id.IsZero():
@@ -254,9 +276,10 @@ func (v *written) complete(context uint32, a *added) {
 		return
 	}
 
-	// While a shard has no owner, its last words are not on their way. Not even an interest that is opened meanwhile
-	// waits for them, if the client covers the zone already.
-	before := w.told.heardUpTo() + heard - arriving
+	// While a shard has no owner, its last words are not on their way. An interest that is opened meanwhile waits for
+	// them, unless the client covers the zone already.
+	arrived := w.told.heardUpTo() + heard - arriving
+	before := max(a.at-arriving, arrived)
 	if above := w.told.at(w.told.at(a.follow.id).Parent); a.follow.outer > 0 && !above.IsZero() {
 		w.count.OuterOpened++
 	}
@@ -265,6 +288,10 @@ func (v *written) complete(context uint32, a *added) {
 		if !ok || p.since >= before || v.seen[id] || v.owned[id] || w.told.died[p.at.Parent] > p.since {
 			continue
 		}
+		if p.since >= arrived && v.coveredBesides(context, p.at) {
+			continue
+		}
+
 		covered, moved := a.covers(w, p.at)
 		if covered && moved < before || !a.follow.id.IsZero() && sees(&v.c.agent.heard, a.follow.id, a.follow.outer, p.at) {
 			w.problem("%s is told that interest %d is open, and does not see %s", v.c.who.name, context, w.nameOf(id))
