@@ -161,7 +161,7 @@ func (t *session) eject(reason wire.Reason, text string) {
 // shutDown ends the session with its agent. A connection without a Hello may be for a session of another agent, and its
 // client would take a ClientEject for the end of that. So it is only closed, and the client asks elsewhere.
 func (t *session) shutDown(text string) {
-	elsewhere := t.state == wire.StateNew && (t.env.inCluster() || t.seeks.ask != nil)
+	elsewhere := t.state == wire.StateNew && t.env.inCluster()
 	t.endWith(closing{set: true, silent: elsewhere, reason: wire.ReasonShutdown, text: text})
 }
 
