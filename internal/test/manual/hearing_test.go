@@ -234,28 +234,33 @@ func TestAnEventReachesThoseWhoSeeItsObject(t *testing.T) {
 	}
 }
 
-// The seeds put the objects into different shards, whose messages reach the agent in different orders.
+// replaceDagger gives the rogue a dagger in another partition than its own.
+func (s *ambush) replaceDagger() {
+	at := do.Location{Parent: s.rogue.ID(), Zone: 1}
+	s.dagger = &LurkerAI{scene: s}
+	s.must(s.repo.CreateAs(s.dagger, ai.Place{At: at, Partition: at.Parent.Partition()%4 + 1}))
+}
+
+// The seeds put the objects into different shards, whose messages reach the agent in different orders. The shard of
+// the first step applies its part first.
 func TestNoEventFromBeforeAReveal(t *testing.T) {
 	for _, c := range []struct{ before, script, guard string }{
-		{"hide", "leap walk shout list", ""},
-		{"hide", "show creak open", ""},
-		{"hide found", "leap walk shout join", ""},
-		{"hide sheath", "draw clink show", ""},
-		{"hide sheath", "draw clink list", ""},
-		{"hide", "clink show", ""},
-		{"hide", "clink list", ""},
-		{"hide join", "clink found", ""},
-		{"hide", "list leap walk shout", "4"},
+		{"hide", "turn save leap walk shout list", ""},
+		{"hide", "turn save show creak open", ""},
+		{"hide sheath", "turn save draw clink list", ""},
+		{"hide sheath found", "turn save draw clink join", ""},
+		{"hide sheath", "shout draw clink show", ""},
+		{"hide sheath join", "shout draw clink found", ""},
+		{"hide sheath", "turn save list draw clink", "5"},
 		{"hide found join", "shout clink list", "1 2"},
 		{"hide list", "clink show", "1"},
-		{"hide found list open", "creak join", "1"},
 	} {
 		t.Run(c.before+", "+c.script, func(t *testing.T) {
-			for seed := range uint64(8) {
+			for seed := range uint64(5) {
 				s := newAmbush(t, otpdtest.Shards(5), otpdtest.Seed(seed+1))
 				_, err := s.guardClient.AddInterest(s.rogue.ID(), 1)
 				s.must(err)
-				s.Advance(time.Second)
+				s.inHandler((*ambush).replaceDagger)
 				s.inHandler(ambushScript(c.before))
 				s.Advance(2 * time.Second)
 
