@@ -218,6 +218,7 @@ func (c *conn) arriveAt(a *agent) {
 // departs forgets the events that a session need not hear, because they are sent or repeated after it has begun to move.
 func (v *written) departs(began int64) {
 	v.c.away = true
+	v.oldNews = v.c.w.count.News
 	if v.trip != nil { // its handover is cut short
 		began = v.trip.began - arriving
 	}

@@ -46,10 +46,10 @@ func (v *written) tellsNews(value []byte) {
 		return
 	}
 
-	if n <= v.news {
+	if n <= v.news && n > v.oldNews {
 		v.c.w.problem("%s is told news %d after news %d", v.c.who.name, n, v.news)
 	}
-	v.news = n
+	v.news = max(v.news, n)
 	v.listens = true
 	v.heard(crierID, string(value))
 }

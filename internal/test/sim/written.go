@@ -30,6 +30,7 @@ type written struct {
 	due      []due
 	trip     *trip // until its client has returned
 	news     int   // the last that it was told
+	oldNews  int   // the last before a move that was no handover: the next agent may hear it only afterwards
 	listens  bool  // it must be told the next
 }
 
