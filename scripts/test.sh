@@ -323,6 +323,7 @@ stage_release() {
 stage_sim() {
 	go_test -run 'TestSeeds|TestPayments|TestHandlersGiveWay|TestTowns|TestForests' -count=1 -v -timeout 0 \
 		./internal/test/sim -seed "$SEED" -seeds "$SEEDS" -towns $((SEEDS / 3)) -forests $((SEEDS / 10))
+	go_test -run TestMines -count=1 -v -timeout 0 ./internal/test/sim -seed "$SEED" -mines $((SEEDS / 10))
 	go_test -run 'TestSecrets|TestHandovers' -count=1 -v -timeout 0 ./internal/test/sim -seed "$SEED" -seeds "$SEEDS"
 	go run ./internal/test/sim/cmd/simulate -crowds -seed $((SEED ? SEED : RANDOM << 15 | RANDOM)) -seeds $((SEEDS / 3))
 	go run ./internal/test/sim/cmd/simulate -bypass -seed $((SEED ? SEED : RANDOM << 15 | RANDOM)) -seeds $((SEEDS / 3))
