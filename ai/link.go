@@ -261,7 +261,7 @@ func (r *Repository) Metrics() []Metric {
 		},
 		{
 			Name:    "otpd_ai_steps_total",
-			Help:    "Plain steps: times that an input or a tick changed only one latest, broadcast field of an object.",
+			Help:    "Plain steps: inputs and ticks that changed only one latest, broadcast field of an object.",
 			Counter: true,
 			Value:   float64(r.core.StepCounts.All.Load()),
 		},

@@ -101,10 +101,12 @@ func TestHowLongAProcessTakesToStop(t *testing.T) {
 		work  func(repo *ai.Repository)
 		takes time.Duration
 	}{
-		"nothing waits":          {func(*ai.Repository) {}, 0},
-		"a task sleeps":          {func(r *ai.Repository) { _ = r.Do(sleep(r, 3*time.Second)) }, 2 * time.Second},
-		"it could not finish":    {func(r *ai.Repository) { _ = r.Do(sleep(r, time.Hour)) }, 0},
-		"a timer's runs overlap": {func(r *ai.Repository) { r.Every(time.Second, sleep(r, 2*time.Second)) }, 2 * time.Second},
+		"nothing waits":       {func(*ai.Repository) {}, 0},
+		"a task sleeps":       {func(r *ai.Repository) { _ = r.Do(sleep(r, 3*time.Second)) }, 2 * time.Second},
+		"it could not finish": {func(r *ai.Repository) { _ = r.Do(sleep(r, time.Hour)) }, 0},
+		"a timer's runs overlap": {func(r *ai.Repository) {
+			r.Every(time.Second, sleep(r, 2*time.Second))
+		}, 2 * time.Second},
 		"a task never ends": {func(r *ai.Repository) {
 			_ = r.Do(func(ctx context.Context) (err error) {
 				for err == nil {

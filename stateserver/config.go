@@ -160,7 +160,7 @@ type env struct {
 	reading  *zoneReads              // see touch
 	observer Observer                // nil: none
 	channels []do.Channel            // slab of recipients for messages to several audiences
-	relieve  func()                  // sends what is in the outbox, in the middle of a Step that sends very much; nil: that waits for its end
+	relieve  func()                  // sends the outbox in the middle of a Step that sends very much; may be nil
 }
 
 // newContext is for a question of this State. It is never 0, which means that there is no question.

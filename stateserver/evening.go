@@ -12,8 +12,8 @@ import (
 // Instances with OnRunHere also pass between living processes, until their loads are about even. The State asks a
 // process to release an instance, and orders the pass when that has happened.
 //
-// A move never leaves the heir with more load than the seat that it relieves, so moves come to an end. Loads also change
-// by themselves, and so an instance is kept from going back to a process that it has left.
+// A move never leaves the heir with more load than the seat that it relieves, so moves come to an end. Loads also
+// change by themselves, and so an instance is kept from going back to a process that it has left.
 
 const (
 	// unevenTime is how long a seat has too much load before it is relieved. Processes often start or stop together.

@@ -76,7 +76,9 @@ func (rs *roles) heirsOf(x *roleState) []*roleState {
 	heirs := seatsThat(pool, rs.reports)
 
 	unheard := slices.ContainsFunc(pool, func(y *roleState) bool { return rs.works(y) && y.seat.since == 0 })
-	waited := slices.ContainsFunc(heirs, func(y *roleState) bool { return rs.state.now-y.seat.since >= reportsComplete })
+	waited := slices.ContainsFunc(heirs, func(y *roleState) bool {
+		return rs.state.now-y.seat.since >= reportsComplete
+	})
 	if unheard && !waited {
 		return nil
 	}

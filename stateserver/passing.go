@@ -9,8 +9,8 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// passings carries out the orders to give instances to another seat of their pool. AI and owner change at once. The heir
-// then fetches the entries in pages, as the next process of a role does, and gets the calls and events after the last.
+// passings carries out the orders to give instances to another seat of their pool. AI and owner change at once. The
+// heir then fetches the entries in pages, as the next process of a role does. Calls and events follow the last page.
 type passings struct {
 	state  *State
 	byHeir map[do.Channel]*pass

@@ -17,13 +17,15 @@ func TestHeirFetchesPages(t *testing.T) {
 	require.NoError(t, err)
 	cfg := Config{Instance: do.WellKnown(1), Partitions: []do.Partition{1}, Epoch: 1, Schema: schema}
 	chunk, top, last := schema.Class("Chunk"), do.NewID(1, 1, 1), do.NewID(1, 4, 1)
-	blocks := fields.Pair{Number: chunk.FieldByName("Blocks").Number, Value: fields.AppendBin(nil, make([]byte, pageBytes))}
+	blocks := fields.MapOf(fields.Pair{
+		Number: chunk.FieldByName("Blocks").Number, Value: fields.AppendBin(nil, make([]byte, pageBytes)),
+	})
 
 	for failover, entries := range map[bool]int{false: 4, true: 5} {
 		s := started(t, cfg)
-		step(t, s, &wire.Create{DO: top, AI: ticker, Owner: ticker, Fields: fields.MapOf(blocks)})
+		step(t, s, &wire.Create{DO: top, AI: ticker, Owner: ticker, Fields: blocks})
 		for n := range int64(3) {
-			step(t, s, &wire.Create{DO: do.NewID(1, 2+n, 1), Location: do.Location{Parent: top}, Fields: fields.MapOf(blocks)})
+			step(t, s, &wire.Create{DO: do.NewID(1, 2+n, 1), Location: do.Location{Parent: top}, Fields: blocks})
 		}
 
 		page := step(t, s, &wire.PassTrees{AI: ticker, Heir: tester, Tops: []do.ID{top}, Pass: 7, States: 1})

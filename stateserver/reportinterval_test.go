@@ -22,7 +22,8 @@ func TestLoanHasTheIntervalOfReportsOnlyForAnAIThatCanReadIt(t *testing.T) {
 		want     uint16
 	}{{0, true, 100}, {time.Second / 2, true, 500}, {time.Hour, true, 1000}, {time.Second, false, 0}} {
 		s := started(t, Config{
-			Instance: do.WellKnown(1), Partitions: []do.Partition{1}, Epoch: 1, Schema: schema, ReportInterval: c.interval,
+			Instance: do.WellKnown(1), Partitions: []do.Partition{1}, Epoch: 1, Schema: schema,
+			ReportInterval: c.interval,
 		})
 		at := do.Location{Parent: do.NewID(1, 1, 1), Zone: 1}
 		step(t, s, &wire.Create{DO: at.Parent, Fields: fields.EmptyMap()})

@@ -98,7 +98,8 @@ func (w *world) populate(l *land, players int) {
 
 		body, _ := w.walk(x)
 		w.send(l.role, x.id, &wire.Activate{
-			DO: x.id, Class: wire.AnyClass, Location: w.anyCell(l), Owner: x.session, Fields: fields.Merge(body, w.gold()),
+			DO: x.id, Class: wire.AnyClass, Location: w.anyCell(l), Owner: x.session,
+			Fields: fields.Merge(body, w.gold()),
 		})
 	}
 }

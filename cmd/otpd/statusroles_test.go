@@ -124,7 +124,8 @@ func TestStatusShowsPoolsAndFailedStarts(t *testing.T) {
 	db := testpg.URL(t)
 	whole := func(name string, game gameserver.Game) *gameserver.Server {
 		s, err := gameserver.Start(t.Context(), game, "--data="+t.TempDir(), "--cluster", "--db="+db, "--migrate=auto",
-			"--bus-token=secret", "--listen=127.0.0.1:0", "--bus=127.0.0.1:0", "--admin=127.0.0.1:0", "--node-name="+name)
+			"--bus-token=secret", "--listen=127.0.0.1:0", "--bus=127.0.0.1:0", "--admin=127.0.0.1:0",
+			"--node-name="+name)
 		require.NoError(t, err)
 		t.Cleanup(func() { require.NoError(t, s.Stop()) })
 		return s

@@ -127,7 +127,8 @@ func TestConnectionsOfABurstAreClosedAgain(t *testing.T) {
 	b := opened(t, address+"&pool_health_check_period=1s")
 	fill(t, b, leastConns)
 
-	const query = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'otpd'"
+	const query = "SELECT count(*) FROM pg_stat_activity " +
+		"WHERE datname = current_database() AND application_name = 'otpd'"
 	require.EqualValues(t, leastConns, count(t, address, query))
 	require.Eventually(t, func() bool {
 		return b.Probe(t.Context()) == nil && count(t, address, query) <= 2

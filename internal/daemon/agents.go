@@ -51,7 +51,8 @@ func (d *Daemon) refreshAgents(ctx context.Context) {
 		return
 	}
 	a.agents = nil
-	for _, one := range d.daemonsStatus(context.WithoutCancel(ctx)).Daemons { // the result is shared, so one request must not cut it short
+	// The result is shared, so one request must not cut it short.
+	for _, one := range d.daemonsStatus(context.WithoutCancel(ctx)).Daemons {
 		if one.State == StateReady {
 			a.agents = append(a.agents, one.Agents...)
 		}

@@ -107,7 +107,9 @@ func newGame(f *fleet, counts *RoleCounts) *game {
 	}
 
 	var err error
-	g.state, err = stateserver.New(stateserver.Config{Instance: do.WellKnown(1), Partitions: []do.Partition{0}, Epoch: 1})
+	g.state, err = stateserver.New(stateserver.Config{
+		Instance: do.WellKnown(1), Partitions: []do.Partition{0}, Epoch: 1,
+	})
 	if err != nil {
 		f.fail("%v", err)
 	}
