@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"time"
 
@@ -190,6 +191,87 @@ func TestEventsAndCallsKeepTheirOrderWhenTheAIChanges(t *testing.T) {
 		}
 
 		w.Advance(time.Second)
+		v.has(0)
+	})
+}
+
+func TestStopDoesNotWaitForTicksThatNeverPause(t *testing.T) {
+	withHook(t, func(t *testing.T, w *underworld) {
+		w.join("a")
+		w.open(1)
+		w.join("b")
+		w.in("a", func(_ context.Context, repo *ai.Repository) error {
+			ai.TickEach(repo, 10*time.Millisecond, func(_ context.Context, d *Dungeon, _ time.Duration) error {
+				d.Age++
+				return nil
+			})
+			return nil
+		})
+		w.SetLink("a", otpdtest.Link{RoundTrip: 40 * time.Millisecond})
+		w.Advance(time.Second)
+
+		w.stop("a")
+		w.Advance(400 * time.Millisecond)
+		require.Equal(t, map[string]int{"b": 1}, w.shares("Dungeon"))
+	})
+}
+
+func TestProcessesThatStopTogetherAnswerEachOther(t *testing.T) {
+	withHook(t, func(t *testing.T, w *underworld) {
+		w.join("a", "b")
+		both := []*visitor{w.visit(), w.visit()}
+		require.NotEqual(t, both[0].host(), both[1].host())
+		w.join("c")
+
+		var outcomes []error
+		for i, v := range both {
+			repo := w.running[v.host()].repo
+			require.NoError(t, repo.DoThen(context.Background(), func(ctx context.Context) error {
+				other, err := ai.Remote[Raider](ctx, repo, both[1-i].me.ID())
+				require.NoError(t, err)
+				require.NoError(t, repo.Sleep(ctx, time.Second))
+				_, err = other.Ask.Call(ctx, 0)
+				return err
+			}, func(err error) { outcomes = append(outcomes, err) }))
+		}
+		w.Settle()
+
+		w.stop("a")
+		w.stop("b")
+		w.Advance(2 * time.Second)
+		require.Equal(t, []error{nil, nil}, outcomes)
+	})
+}
+
+// While the process waits for a lull, the instance gets objects in all shards, and its player goes to another one.
+func TestInstanceMovesAsItIsByThen(t *testing.T) {
+	withHook(t, func(t *testing.T, w *underworld) {
+		w.next.more = func(r *do.Registry) error { return r.Class(Portal{}) }
+		w.join("a")
+		v := w.visit()
+		moving := v.me.Location().Parent
+		w.open(2)
+		w.join("b")
+		w.in("a", func(_ context.Context, repo *ai.Repository) error {
+			return repo.Do(func(ctx context.Context) error {
+				ai.Find[Dungeon](repo, moving)
+				return repo.Sleep(ctx, 5*time.Second)
+			})
+		})
+		w.Advance(4500 * time.Millisecond)
+
+		w.in("a", func(_ context.Context, repo *ai.Repository) error {
+			for p := range do.Partition(4) {
+				place := ai.Place{At: do.Location{Parent: moving}, Partition: p + 1}
+				require.NoError(t, repo.CreateAs(&Portal{}, place))
+			}
+			others := slices.DeleteFunc(ai.FindAll[Dungeon](repo), func(d *Dungeon) bool { return d.ID() == moving })
+			return ai.Find[Raider](repo, v.me.ID()).Move(do.Location{Parent: others[0].ID(), Zone: 1})
+		})
+		w.Advance(600 * time.Millisecond)
+
+		require.Equal(t, map[string]int{"b": 4}, w.shares("Portal"))
+		v.talk()
 		v.has(0)
 	})
 }

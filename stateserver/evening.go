@@ -115,7 +115,7 @@ func (rs *roles) relieve(x *roleState, instances []*instance, out *wire.Outbox) 
 		loads[x] -= min(loads[x], uint64(in.objects))
 		loads[heir] += uint64(in.objects)
 		e.releases[in.id()] = &release{instance: in, heir: heir, at: now}
-		out.SendTo(x.ai, rs.state.self, &wire.ReleaseTrees{Tops: in.tops})
+		out.SendTo(x.ai, rs.state.self, &wire.ReleaseTrees{Tops: in.rootIDs()})
 		asked++
 	}
 
@@ -138,7 +138,8 @@ func (rs *roles) betterSeat(x *roleState, in *instance, seats []*roleState, load
 	for _, y := range eligible {
 		total += loads[y]
 		_, wasThere := y.seat.left[in.id()]
-		suits := y != x && !wasThere && y.seat.knowsRootsOf(in) && (stranded || y.seat.hasHookFor(in))
+		canRun := y.seat.tells && y.seat.knowsRootsOf(in) && (stranded || y.seat.hasHookFor(in))
+		suits := y != x && !wasThere && canRun
 		if suits && (best == nil || loads[y] < loads[best]) {
 			best = y
 		}
@@ -181,5 +182,6 @@ func (rs *roles) released(from do.Channel, b *wire.ReleaseTrees, out *wire.Outbo
 	x.seat.left[r.id()] = rs.state.now
 	x.seat.remove(r.instance)
 	r.heir.seat.add(r.instance)
-	rs.order(x, r.heir, []*instance{r.instance}, out)
+	pass := &wire.PassTrees{AI: x.ai, Heir: r.heir.ai, Tops: b.Tops, Pass: rs.state.newContext(), States: b.States}
+	rs.tellAll(pass, out)
 }

@@ -104,9 +104,13 @@ func (ml *mail) count(k *keptMessage, sign int) {
 }
 
 // take removes the messages of an object for one recipient, and returns those that have not ended.
-func (ml *mail) take(o *object, to do.Channel) (taken []keptMessage) {
+func (ml *mail) take(o *object, to do.Channel) []keptMessage {
+	return ml.takeIf(o, func(k keptMessage) bool { return k.to == to })
+}
+
+func (ml *mail) takeIf(o *object, wanted func(keptMessage) bool) (taken []keptMessage) {
 	rest := slices.DeleteFunc(ml.byID[o.id], func(k keptMessage) bool {
-		if k.to != to {
+		if !wanted(k) {
 			return false
 		}
 
@@ -144,15 +148,26 @@ func (ml *mail) deliver(o *object, out *wire.Outbox) {
 
 // deliverAll sends an AI all messages that no longer have to wait, in the order of their arrival.
 func (ml *mail) deliverAll(ai do.Channel, out *wire.Outbox) {
+	ml.deliverIf(ai, func(o *object, _ keptMessage) bool { return !ml.keeps(o, ai) }, out)
+}
+
+// deliverOfLeavers sends an AI that is leaving what other such AIs have sent. Otherwise each could wait for the other.
+func (ml *mail) deliverOfLeavers(ai do.Channel, out *wire.Outbox) {
+	s := ml.state
+	ml.deliverIf(ai, func(o *object, k keptMessage) bool {
+		return s.isLeaving(k.from) && s.handBacks.byID[o.id] == nil
+	}, out)
+}
+
+func (ml *mail) deliverIf(ai do.Channel, due func(*object, keptMessage) bool, out *wire.Outbox) {
 	if ml.loads[ai].count == 0 {
 		return
 	}
 
 	var all []keptMessage
 	for _, id := range sortedIDs(ml.byID) {
-		if o := ml.state.objects[id]; !ml.keeps(o, ai) {
-			all = append(all, ml.take(o, ai)...)
-		}
+		o := ml.state.objects[id]
+		all = append(all, ml.takeIf(o, func(k keptMessage) bool { return k.to == ai && due(o, k) })...)
 	}
 	slices.SortStableFunc(all, func(a, b keptMessage) int { return cmp.Compare(a.turn, b.turn) })
 	sendKept(all, out)

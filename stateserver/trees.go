@@ -143,6 +143,13 @@ type instance struct {
 
 func (in *instance) id() do.ID { return in.tops[0] }
 
+func (in *instance) rootIDs() (ids []do.ID) {
+	for _, t := range in.roots {
+		ids = append(ids, t.Top)
+	}
+	return ids
+}
+
 // listedTree is a tree in a survey.
 type listedTree struct {
 	*wire.Tree

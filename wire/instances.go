@@ -145,13 +145,18 @@ func (m *Trees) code(c *coder) {
 //	the seat's state server → AI
 //	AI → the seat's state server
 type ReleaseTrees struct {
-	Tops []do.ID
+	Tops   []do.ID // of the trees that are below no other one. The answer adds those below them, as they are by then
+	States uint32  // in the answer: as in PassTrees
 }
 
 func (*ReleaseTrees) Type() Type       { return 5903 }
 func (m *ReleaseTrees) String() string { return text(m) }
 func (m *ReleaseTrees) Facts() Facts   { return Facts{} }
-func (m *ReleaseTrees) code(c *coder)  { list(c, "tops", &m.Tops, 1, plainID) }
+
+func (m *ReleaseTrees) code(c *coder) {
+	list(c, "tops", &m.Tops, 1, plainID)
+	num(c, "states", &m.States)
+}
 
 // PassTrees gives some instances of a seat to Heir, with the calls and events that were kept for them.
 //

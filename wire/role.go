@@ -62,6 +62,7 @@ func (m *LeaveRole) code(c *coder) {
 }
 
 // RestAI has the States keep the calls and events that are for an AI, until WakeAI. Each answers with StateDone.
+// If a process repeats it, that first gets what was kept from other leaving processes, since BusProtocol 6.
 //
 //	AI process that is about to go; the role's state server → control stateserver
 type RestAI struct {

@@ -14,6 +14,9 @@ import (
 const (
 	// LeaveTime is how long each of the first two steps may take.
 	LeaveTime = 5 * time.Second
+	// settleTime is how long a process that leaves looks for a moment at which all its writes are answered. With ticks
+	// and inputs, there may be none.
+	settleTime = 300 * time.Millisecond
 	// leaveLook is the time between two looks at the waiting handlers.
 	leaveLook = 10 * time.Millisecond
 )
@@ -66,21 +69,46 @@ func (s *State) AwaitMidway(concerns func(*Handler) bool, then func(ok bool)) {
 
 // windDown is the second step of a whole process. The zero value is that of one that is not leaving.
 type windDown struct {
-	until int64
+	began int64
 	last  uint64 // the number of the last handler from before
 }
 
 // WindDown is called when the States begin to keep new calls and events. Timers whose runs wait start no more of them.
-func (s *State) WindDown() { s.windDown = windDown{until: later(s.now, LeaveTime), last: s.handlers} }
+func (s *State) WindDown() {
+	s.windDown = windDown{began: s.now, last: s.handlers}
+	s.Timers.After(settleTime, func() {}) // so that the loop asks WoundDown again
+}
 
-// WoundDown reports whether no handler is left that is worth waiting for.
+// WoundDown reports whether nothing is left that is worth waiting for.
 func (s *State) WoundDown() bool {
-	return !s.Scheduler.Waits(func(a *Handler) bool {
-		if w := a.co.waiter; w != nil && w.notBefore > s.windDown.until {
+	if s.HandlersWait() || len(s.undecided) > 0 {
+		return false
+	}
+	if s.now < later(s.windDown.began, settleTime) {
+		return s.Doubts == 0 && s.Writes.AllAnswered()
+	}
+
+	for _, r := range s.Requests.Open {
+		if w, ok := r.(*Write); ok && !w.Settled && w.by != nil && w.by.mustFinish() {
 			return false
 		}
+	}
+	return true
+}
 
-		// Background work may go on without end, so a new piece counts only once it has changed something.
-		return a.From != (Caller{}) || (a.isMidway() && (a.number <= s.windDown.last || a.wrote))
+// HandlersWait reports whether a process that winds down has a waiting handler that can and should finish.
+func (s *State) HandlersWait() bool {
+	return s.Scheduler.Waits(func(a *Handler) bool {
+		w := a.co.waiter
+		return a.mustFinish() && (w == nil || w.notBefore <= later(s.windDown.began, LeaveTime))
 	})
+}
+
+// mustFinish reports whether a process that winds down waits for the handler. Other work than calls and events may go
+// on without end, so a new piece of it counts only once it has saved something and waited.
+func (a *Handler) mustFinish() bool {
+	if a.received != 0 || a.Call != nil || (a.Object != nil && a.Object.UberDOG && a.Field != nil) {
+		return true
+	}
+	return a.isMidway() && (a.number <= a.s.windDown.last || a.wrote)
 }

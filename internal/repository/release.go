@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/wire"
 )
 
 // release gives up one instance of a pool, while the process goes on with the others. It takes the steps of lull.go.
@@ -18,7 +19,7 @@ type release struct {
 }
 
 // Release stops running some objects and their descendants, and calls released when all their changes are applied.
-func (s *State) Release(tops []do.ID, released func()) {
+func (s *State) Release(tops []do.ID, released func(*wire.ReleaseTrees)) {
 	if slices.ContainsFunc(tops, func(id do.ID) bool { return s.releases[id] != nil }) {
 		return
 	}
@@ -48,7 +49,7 @@ func (r *release) next(step func()) func(ok bool) {
 	}
 }
 
-func (r *release) letGo(released func()) {
+func (r *release) letGo(released func(*wire.ReleaseTrees)) {
 	for _, id := range r.tops {
 		r.freeze(r.s.Objects[id])
 	}
@@ -60,8 +61,12 @@ func (r *release) letGo(released func()) {
 			return
 		}
 
-		released()
-		r.s.pollUntil(r.hasLeft, func(bool) { r.end() })
+		r.thawMoved()
+		released(r.trees())
+		r.s.pollUntil(func() bool {
+			r.thawMoved()
+			return r.hasLeft()
+		}, func(bool) { r.end() })
 	})
 }
 
@@ -114,6 +119,39 @@ func (r *release) isSettled() bool {
 	})
 }
 
+// trees returns the parts that the instance has in each shard.
+func (r *release) trees() *wire.ReleaseTrees {
+	tops, shardOf := slices.Clone(r.tops), r.s.Shards.Of
+	for _, t := range r.transits {
+		if t.isClosed() && r.s.releases[t.o.ID] != r && shardOf(t.o.ID) != shardOf(t.parent) {
+			tops = append(tops, t.o.ID)
+		}
+	}
+
+	shards := map[do.Partition]bool{}
+	for _, id := range tops {
+		shards[shardOf(id)] = true
+	}
+	return &wire.ReleaseTrees{Tops: tops, States: uint32(len(shards))}
+}
+
+// thawMoved ends the transits of objects that have been moved out of the instance meanwhile.
+func (r *release) thawMoved() {
+	thawed := map[do.ID]bool{}
+	for _, t := range r.transits { // parents come first
+		moved := t.o.At.Parent != t.parent || thawed[t.parent]
+		if t.isClosed() && moved && t.o.release() != r {
+			thawed[t.o.ID] = true
+			t.thaw()
+		}
+	}
+}
+
+func (t *transit) thaw() {
+	t.end()
+	t.o.checkTransit()
+}
+
 func (r *release) hasLeft() bool {
 	return !slices.ContainsFunc(r.transits, func(t *transit) bool { return t.isClosed() })
 }
@@ -129,8 +167,7 @@ func (r *release) end() {
 
 	for _, t := range r.transits {
 		if t.isClosed() {
-			t.end()
-			t.o.checkTransit()
+			t.thaw()
 		}
 	}
 }

@@ -134,7 +134,7 @@ func (s *State) gameTimer(after, every int64, run func() *Handler) *Timer {
 		if every == 0 {
 			s.StopTimer(t)
 		}
-		if g.busy > 0 || (g.waits && s.windDown.until != 0) {
+		if g.busy > 0 || (g.waits && s.windDown.began != 0) {
 			return
 		}
 		a := run()

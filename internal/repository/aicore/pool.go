@@ -88,6 +88,6 @@ func (p *pool) classes() *wire.PoolClasses {
 func (p *pool) release(b *wire.ReleaseTrees) {
 	a := p.a
 	a.Timers.After(0, func() { // the handlers of earlier messages may not have run yet
-		a.Release(b.Tops, func() { a.send(do.ObjectChannel(a.channel.ID), b) })
+		a.Release(b.Tops, func(answer *wire.ReleaseTrees) { a.send(do.ObjectChannel(a.channel.ID), answer) })
 	})
 }

@@ -28,7 +28,7 @@ func TestAnswerToTheFirstRequestForARoleStillCounts(t *testing.T) {
 	x.a.bus = wire.BusProtocol
 	x.a.ac.Program.Rank = "7"
 	for _, nearness := range []string{"1", "2"} {
-		x.a.ac.Nearness = func() string { return nearness }
+		x.a.ac.Rank = func(release string) string { return release + nearness }
 		x.tick(coretest.Second)
 		require.Equal(t, "7"+nearness, body[*wire.TakeRole](x, x.sent()).Rank)
 	}

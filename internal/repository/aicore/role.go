@@ -321,8 +321,22 @@ func (r *role) LeaveRole(now int64) {
 		r.a.WindDown()
 		r.a.trial.end()
 		r.a.Writes.ReturnLoans()
-		r.askStates(func(context uint32) wire.Body { return &wire.RestAI{Context: context, AI: r.ai, Turn: r.turn} })
+		r.rest()
+		r.a.Timers.Add(r.a.Now()+restAgain, restAgain, func() {
+			if r.silent && r.a.HandlersWait() {
+				r.rest()
+			}
+		})
 	}
+}
+
+// restAgain is how often RestAI is repeated while handlers wait. That fetches the calls of other processes which are
+// leaving, too, and whose handlers may be what these wait for.
+const restAgain = int64(250 * time.Millisecond)
+
+func (r *role) rest() {
+	r.silent = false
+	r.askStates(func(context uint32) wire.Body { return &wire.RestAI{Context: context, AI: r.ai, Turn: r.turn} })
 }
 
 // Left reports whether nothing comes any more after LeaveRole, and all that came is done and answered.
@@ -331,5 +345,5 @@ func (r *role) Left() bool {
 	if !r.leaving || a.failure != nil {
 		return true
 	}
-	return r.silent && a.Doubts == 0 && a.Writes.AllAnswered() && a.WoundDown()
+	return r.silent && a.WoundDown()
 }
