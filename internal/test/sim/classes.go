@@ -305,7 +305,12 @@ func (w *world) registry(ticked bool) (*do.Registry, error) {
 			return nil, fmt.Errorf("sim: register dungeons: %w", err)
 		}
 	}
-	if w.opts.Secrets || w.opts.Handovers {
+	if w.opts.Handovers {
+		if err := r.Class(Crier{}); err != nil {
+			return nil, err
+		}
+	}
+	if w.opts.Secrets {
 		if err := errors.Join(
 			behave[spyHere](w, r, do.SideAI), behave[spyHere](w, r, do.SideClient),
 			behave[lensHere](w, r, do.SideAI), behave[lensHere](w, r, do.SideClient),

@@ -11,7 +11,13 @@ import (
 // During handovers the tool announces numbered news to all clients. Both agents of a handover hear those, and yet each
 // session must get each once, and in order.
 
-// crierID is the object whose events the news are. It does not exist.
+// Crier is the class whose events the news are.
+type Crier struct {
+	do.Object
+	News do.Event[string] `do:"broadcast"`
+}
+
+// crierID is named in all news. There is no such object.
 var crierID = do.NewID(1, epoch/ms, 1)
 
 const newsFormat = "news %d"
@@ -30,8 +36,8 @@ func (w *world) sendNews() {
 		}
 	}
 
-	class := w.schema.Class("Spy")
-	event := fields.MapOf(fields.Pair{Number: class.FieldByName("Cough").Number, Value: news})
+	class := w.schema.Class("Crier")
+	event := fields.MapOf(fields.Pair{Number: class.FieldByName("News").Number, Value: news})
 	w.net.route(w.tool.part, []wire.Message{{
 		To: []do.Channel{do.AllClients()}, From: toolChannel,
 		Body: &wire.Announce{DO: crierID, Class: class.Number(), Fields: event},
