@@ -127,10 +127,26 @@ type trip struct {
 	from, to *agent
 }
 
-// excuseBrokenTrip forgets the events that a client has missed because an agent of its handover has ended.
-func (v *written) excuseBrokenTrip() {
-	if t := v.trip; t != nil && (t.from.gone || t.to.gone || v.c.agent != t.to) {
+// endTrip is called when the client returns. If an agent of its handover has ended, it may have missed events.
+func (v *written) endTrip() {
+	switch t, w := v.trip, v.c.w; {
+	case t == nil:
+	case t.from.gone || t.to.gone || v.c.agent != t.to:
 		v.forgetDue(t.began - arriving)
+	case w.opts.Calm:
+		returned := w.now
+		w.after(arriving, func() { v.judgeTrip(returned) })
 	}
 	v.trip = nil
+}
+
+// judgeTrip looks for events that a handover has lost. By the end of the run, most of their objects have left the view.
+func (v *written) judgeTrip(returned int64) {
+	c := v.c
+	for _, d := range v.due {
+		if d.at < returned && c.who.conn == c && !c.over && !c.away {
+			c.w.problem("%s has missed in a handover that %s said %s",
+				c.who.name, c.w.nameOf(d.id), text(c.w.say(), []byte(d.said)))
+		}
+	}
 }

@@ -62,7 +62,7 @@ func (v *written) stream(l *line, b []byte) {
 			}
 			next, l.returning, v.late, v.c.away = l.from, false, true, false
 			v.c.line = l
-			v.excuseBrokenTrip()
+			v.endTrip()
 			continue
 		}
 		if next++; next <= len(v.told) {
