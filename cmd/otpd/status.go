@@ -240,16 +240,26 @@ func printProcesses(out io.Writer, s *daemon.Status) {
 func printFailedStarts(out io.Writer, s *daemon.Status) {
 	for _, d := range s.Daemons {
 		for _, f := range d.FailedStarts {
-			next := "restart that daemon"
-			if f.Retries {
-				next = fmt.Sprint("attempts: ", f.Attempts)
+			what := "AI role " + f.Role
+			if slices.Contains(d.Pools, f.Role) {
+				what = "AI pool " + f.Role
 			}
-
-			fmt.Fprintln(out, printable.Line(fmt.Sprintf("AI role %s failed to start on %s at %s (%s): %s",
-				f.Role, strings.TrimSpace(d.Name+" "+d.Bus), f.Last.Local().Format(time.DateTime), next,
-				cmp.Or(f.Error, "its log says why"))))
+			fmt.Fprintln(out, printable.Line(what+describeStart(f, strings.TrimSpace(d.Name+" "+d.Bus))))
 		}
 	}
+}
+
+func describeStart(f daemon.FailedStart, where string) string {
+	at := f.Last.Local().Format(time.DateTime)
+	if f.Pending {
+		return fmt.Sprintf(" is still starting on %s since %s, and serves nobody there", where, at)
+	}
+
+	next := "restart that daemon"
+	if f.Retries {
+		next = fmt.Sprint("attempts: ", f.Attempts)
+	}
+	return fmt.Sprintf(" failed to start on %s at %s (%s): %s", where, at, next, cmp.Or(f.Error, "its log says why"))
 }
 
 // printStalling prints the processes that hold up players although they are alive.

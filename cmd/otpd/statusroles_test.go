@@ -166,6 +166,7 @@ AI pool caves: caves-1, instances: 1, objects: 2
 AI pool mines: no process is active
 `)
 		require.Regexp(t, `AI role tavern failed to start on beta .*\(restart that daemon\): .*hunter2`, text.String())
+		require.Contains(t, text.String(), "AI pool mines failed to start on beta")
 	}, patience, 50*time.Millisecond)
 
 	proxied, err := http.NewRequest(http.MethodGet, url, nil)
@@ -178,4 +179,37 @@ AI pool mines: no process is active
 	require.NoError(t, err)
 	require.Contains(t, string(body), "failed_starts")
 	require.NotContains(t, string(body), "hunter2")
+}
+
+func TestStatusShowsAStartThatHangs(t *testing.T) {
+	t.Parallel()
+	tier.Integration(t)
+	blocked, release := context.WithCancel(t.Context())
+	defer release()
+	game := gameserver.Game{
+		Name: "tavern", Classes: func(r *do.Registry) error { return r.Class(Square{}) },
+		Start: func(*ai.Repository) error { <-blocked.Done(); return nil },
+	}
+
+	s, err := gameserver.Start(t.Context(), game, "--data="+t.TempDir(), "--cluster", "--db="+testpg.URL(t),
+		"--migrate=auto", "--bus-token=secret", "--listen=127.0.0.1:0", "--bus=127.0.0.1:0", "--admin=127.0.0.1:0")
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, s.Stop()) })
+
+	shows := func(hangs bool) {
+		require.EventuallyWithT(t, func(t *assert.CollectT) {
+			var status daemon.Status
+			var text strings.Builder
+			_, body := page("http://" + s.AdminAddr() + "/status")
+			require.NoError(t, json.Unmarshal([]byte(body), &status))
+			require.NoError(t, printStatus(&text, &status))
+			require.Equal(t, hangs, strings.Contains(text.String(), "AI role tavern is still starting on"))
+
+			_, metrics := page("http://" + s.AdminAddr() + "/metrics")
+			require.Equal(t, hangs, strings.Contains(metrics, `otpd_role_start_failed{role="tavern"} 1`))
+		}, patience+10*time.Second, 200*time.Millisecond)
+	}
+	shows(true)
+	release()
+	shows(false)
 }

@@ -20,12 +20,17 @@ import (
 // keepRoleEvery is the time between two requests to keep the objects of a role that has failed.
 const keepRoleEvery = 250 * time.Millisecond
 
-// FailedStart is a role or a pool whose last start in a daemon has failed.
+// slowStart is after how long a Start counts as hanging. The role stays, because some games do take that long.
+const slowStart = 10 * time.Second
+
+// FailedStart is a role or a pool whose last start in a daemon has failed, or hangs.
 type FailedStart struct {
 	Role     string    `json:"role"`
 	Attempts int       `json:"attempts"` // that have failed in a row
 	Last     time.Time `json:"last"`
 	Retries  bool      `json:"retries"` // the game is Restartable, so it asks for the role again
+	// Pending says that Start was called at Last, and has not returned yet.
+	Pending bool `json:"pending,omitempty"`
 	// Error is the first line of the game's error. It may contain secrets, so it is only shown to a request with the
 	// admin key, or from the daemon's own machine.
 	Error string `json:"error,omitempty"`
@@ -53,13 +58,21 @@ func (d *Daemon) pauseAfterFailure(ctx context.Context, a *runningAI, err error)
 	sleep.For(ctx, pause)
 }
 
-// keepFailedRoles keeps the objects of roles that have failed here from being deleted after their Grace.
+// keepFailedRoles keeps the objects of roles that have failed here from being deleted after their Grace. It also
+// warns of starts that hang.
 func (d *Daemon) keepFailedRoles(ctx context.Context) error {
 	part := d.director.Join("failed roles")
 	defer part.Leave()
 
+	warned := map[string]time.Time{}
 	for sleep.For(ctx, keepRoleEvery) {
 		for _, failure := range d.failedStarts() {
+			if failure.Pending && warned[failure.Role].Before(failure.Last) {
+				warned[failure.Role] = time.Now()
+				d.log.Warn("a role's Start has not returned yet: /debug/pprof/goroutine?debug=2 shows where it is",
+					"role", failure.Role, "after", slowStart)
+			}
+
 			role := aicore.RoleChannel(failure.Role)
 			part.Route([]wire.Message{{To: []do.Channel{do.ObjectChannel(role.ID)}, Body: &wire.KeepRole{Role: role}}})
 		}
@@ -67,9 +80,17 @@ func (d *Daemon) keepFailedRoles(ctx context.Context) error {
 	return nil
 }
 
+// failedStart returns what is wrong with the last start of a game, or nil.
+func (d *Daemon) failedStart(a *runningAI) *FailedStart {
+	if took := a.mover.Starting(d.director.Now()); took >= slowStart {
+		return &FailedStart{Role: a.name(), Last: time.Now().Add(-took).UTC(), Retries: a.Restartable, Pending: true}
+	}
+	return a.failure.Load()
+}
+
 func (d *Daemon) failedStarts() (all []FailedStart) {
 	for _, a := range d.ais {
-		if failure := a.failure.Load(); failure != nil {
+		if failure := d.failedStart(a); failure != nil {
 			all = append(all, *failure)
 		}
 	}
@@ -98,11 +119,11 @@ func (s *Status) hideGameErrors() {
 func (h health) collectStarts(ch chan<- prometheus.Metric) {
 	for _, a := range h.d.ais {
 		role, failed := prometheus.Labels{"role": strings.ToValidUTF8(a.name(), "?")}, 0.0
-		if a.failure.Load() != nil {
+		if h.d.failedStart(a) != nil {
 			failed = 1
 		}
 
-		last := describe("role_start_failed", "1 if the last start of this role or pool here has failed.", role)
+		last := describe("role_start_failed", "1 if the last start of this role or pool here failed or hangs.", role)
 		total := describe("role_start_failures_total", "Failed starts of this role or pool in this daemon.", role)
 		ch <- prometheus.MustNewConstMetric(last, prometheus.GaugeValue, failed)
 		ch <- prometheus.MustNewConstMetric(total, prometheus.CounterValue, float64(a.failures.Load()))

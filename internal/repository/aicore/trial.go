@@ -2,6 +2,8 @@ package aicore
 
 import (
 	"context"
+	"sync/atomic"
+	"time"
 
 	"github.com/otpd/otpd/wire"
 )
@@ -21,16 +23,36 @@ type trial struct {
 	a        *AI
 	open     bool // the output is withheld
 	withheld []wire.Message
+	since    atomic.Int64 // when the game's Start was called; 0: it is not running. Any goroutine may read it
 }
 
 // holds reports whether the States are to keep the calls and events after they have sent the objects.
 func (t *trial) holds() bool { return t.a.ac.Trial && t.a.role.waitsForBegin() }
 
 // AwaitStart is called when the AI is ready, before the game gets it.
-func (a *AI) AwaitStart() { a.trial.open = a.trial.holds() }
+func (a *AI) AwaitStart() {
+	a.trial.open = a.trial.holds()
+	if a.trial.open {
+		a.trial.since.Store(a.Now())
+	}
+}
+
+// Starting returns for how long the game has been in its Start, or 0.
+func (m *Mover) Starting(now time.Time) time.Duration {
+	game := m.game.Load()
+	if game == nil || game.ai.Scheduler.Closed.Load() {
+		return 0
+	}
+
+	if since := game.ai.trial.since.Load(); since != 0 {
+		return now.Sub(time.Unix(0, since))
+	}
+	return 0
+}
 
 // begin asks for the kept messages. A game that has failed is closed by now, and its output is never sent.
 func (t *trial) begin() {
+	t.since.Store(0)
 	if r := &t.a.role; t.open && !t.a.Scheduler.Closed.Load() {
 		r.askStates(func(context uint32) wire.Body { return &wire.BeginAI{Context: context, AI: r.ai, Turn: r.turn} })
 	}

@@ -370,6 +370,7 @@ export type FailedStart = {
   attempts: number
   last: string
   retries: boolean
+  pending?: boolean
   error?: string
 }
 

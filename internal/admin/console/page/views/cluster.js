@@ -64,7 +64,7 @@ export function AIsView({ status }) {
     trouble(error, data?.silent),
     html`<div class="scroll stack" key="ais">
       ${status?.daemons.flatMap(d => (d.failed_starts ?? []).map(f =>
-        note('bad', `${f.role} failed to start on ${d.name} ${age(f.last)} ago. That daemon's log says why.`)))}
+        note('bad', `${f.role} has not started on ${d.name} (${age(f.last)} ago). That daemon's log says more.`)))}
       ${roles.length > 0 && card('Roles', grid(['Role', 'Active', 'Waiting'], roles.map(r => [
         r.role, r.active ? r.active.name : tag('changing', 'warn'), r.waiting?.map(p => p.name).join(', '),
       ])))}
