@@ -68,7 +68,7 @@ func (s *State) passEvents(b *wire.PassEvents, out *wire.Outbox) {
 
 	events := &wire.SendFields{DO: o.id, Fields: b.Fields}
 	if s.mail.keeps(o, o.ai) {
-		s.mail.insert(o, keptMessage{to: o.ai, from: b.Caller, body: events})
+		s.mail.keepReturned(o, keptMessage{to: o.ai, from: b.Caller, body: events})
 	} else {
 		out.SendTo(o.ai, b.Caller, events)
 	}

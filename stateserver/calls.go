@@ -35,9 +35,11 @@ type call struct {
 	owner    bool            // the owner was asked, not the AI
 	ai       do.Channel      // the AI that was asked
 	moved    bool            // the object has been given another AI since
-	kept     bool            // not sent yet, because it waits in the mail
+	turn     keptTurn        // while it waits in the mail; 0: it has been sent
 	deadline int64
 }
+
+func (c *call) isKept() bool { return c.turn != 0 }
 
 // forward passes a call on to the object's AI or owner. A repeated call is ignored while the first one is open.
 func (cs *calls) forward(m *wire.Message, b *wire.Call, out *wire.Outbox) error {
@@ -97,7 +99,7 @@ func (cs *calls) ask(c *call, from do.Channel, out *wire.Outbox) {
 	case !cs.mail.keeps(c.object, to), c.key.caller == to && cs.isLeaving(to): // or its handler could never finish
 		out.SendTo(to, from, k.body)
 	case returned:
-		cs.mail.insert(c.object, k)
+		cs.mail.keepReturned(c.object, k)
 	default:
 		cs.mail.keep(c.object, k)
 	}
@@ -222,7 +224,10 @@ func (cs *calls) end(c *call, code wire.Code, out *wire.Outbox) {
 }
 
 func (cs *calls) forget(c *call) {
-	c.kept = false
+	if c.isKept() {
+		cs.mail.dropCall(c)
+	}
+
 	cs.note(c.object.id)
 	delete(cs.open, c.key)
 	cs.deadlines.Remove(c)
@@ -257,7 +262,7 @@ func (cs *calls) endOf(o *object, some func(*call) bool, out *wire.Outbox) {
 // only replaced still answers the calls that it has started.
 func (cs *calls) aiDied(ai do.Channel, out *wire.Outbox) {
 	for _, c := range cs.deadlines.All() {
-		if !c.kept && (!c.owner && c.ai == ai || c.owner && c.object.owner() == ai) {
+		if !c.isKept() && ((!c.owner && c.ai == ai) || (c.owner && c.object.owner() == ai)) {
 			cs.end(c, wire.CodeUnknown, out)
 		}
 	}
@@ -267,7 +272,7 @@ func (cs *calls) aiDied(ai do.Channel, out *wire.Outbox) {
 func (cs *calls) expire(out *wire.Outbox) {
 	for cs.deadlines.Due(cs.now) {
 		c, code := cs.deadlines.First(), wire.CodeUnknown
-		if c.kept {
+		if c.isKept() {
 			code = wire.CodeTimeout
 		}
 		cs.end(c, code, out)

@@ -149,6 +149,7 @@ type env struct {
 	refusals refusals
 	causes   causes
 	mail     mail
+	kept     keptImages
 	resting  map[do.Channel]*rest    // the AIs between two processes
 	turns    map[do.Channel]uint64   // turns of the newest processes of roles that have asked for their objects
 	backlogs map[do.Channel]*backlog // by AI

@@ -90,6 +90,7 @@
 //	ai.go           its AI and its owner
 //	roles.go        the process of each role
 //	mail.go         the calls and events that wait while an object changes hands
+//	keptimages.go   an image for each of these, and for those of UberDOGs
 //	handback.go     waiting for those that its last AI returns
 //	backlog.go      sending an AI its objects page by page
 //	rolestart.go    keeping the objects and messages of a role that fails to start

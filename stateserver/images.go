@@ -100,6 +100,7 @@ func (im *Images) known() []do.ID {
 	ids = s.departures.appendKnown(ids)
 	ids = s.handBacks.appendKnown(ids)
 	ids = s.passes.appendKnown(ids)
+	ids = s.kept.appendKnown(ids)
 	ids = im.appendRoleIDs(ids)
 	ids = append(ids, s.refusals.order...)
 	ids = append(ids, s.participant.committed.ring...)
@@ -229,7 +230,7 @@ func (im *Images) row(w *rowWriter) wire.RowImage {
 	return r
 }
 
-// What is known of AIs and UberDOGs is in the images of their ids. What is kept for an AI is with its objects.
+// What is known of AIs and UberDOGs is in the images of their ids. What is kept for them has images of its own.
 
 // appendRoleIDs adds the ids about which appendOpenRole knows something.
 func (im *Images) appendRoleIDs(ids []do.ID) []do.ID {
@@ -287,9 +288,6 @@ func (im *Images) appendOpenRole(img *wire.Image) {
 			serve.Context = 1
 		}
 		add(s.self, serve)
-		for _, m := range d.kept {
-			add(s.self, &wire.Unserved{UberDOG: id, Message: m})
-		}
 	}
 }
 
@@ -319,12 +317,5 @@ func (s *State) goOnWithRole(m *wire.Message) {
 			d.role = rs.of(b.Role)
 		}
 		rs.uberdogs[b.UberDOG] = d
-	case *wire.Unserved:
-		d := rs.uberdogs[b.UberDOG]
-		d.kept = append(d.kept, b.Message)
-		d.weight += new(wire.Scale).Weigh(b)
-		if d.served {
-			rs.again = s.now + passOnAfter
-		}
 	}
 }

@@ -245,12 +245,12 @@ func (im *Images) appendOpen(img *wire.Image, o *object) {
 	}
 	if o != nil && o.extra != nil {
 		for _, c := range o.extra.calls {
-			if !c.kept {
+			if !c.isKept() {
 				img.Open = append(img.Open, c.message())
 			}
 		}
 	}
-	s.mail.appendOpen(img)
+	s.kept.appendOpen(img)
 	for _, a := range s.moves.expected[id].coming {
 		img.Open = append(img.Open, wire.Message{To: []do.Channel{do.ObjectChannel(id)}, From: a.by, Body: &wire.Probe{
 			Asker: a.by, Mover: a.id, At: id, Arrival: true, Leaf: true, Class: a.class, // without a context: it has its answer
@@ -380,16 +380,18 @@ func (im *Images) goOnWithOpen(out *wire.Outbox) {
 	var later []waiting
 	var coordinated []*wire.OpenTransaction
 	for _, id := range sortedIDs(open) {
+		if turn, isKept := keptTurnOf(id); isKept {
+			im.state.goOnWithKept(turn, &open[id][0])
+			continue
+		}
+
 		for i, m := range open[id] {
 			prepare, _ := m.Body.(*wire.Prepare)
 			t, _ := m.Body.(*wire.OpenTransaction)
 			_, children := m.Body.(*wire.ChildrenHere)
-			turn, hasTurn := turnOf(turns[id], i)
 			switch {
 			case t != nil:
 				coordinated = append(coordinated, t)
-			case hasTurn && isMail(&m):
-				im.state.mail.goOnWith(im.state.objects[id], &m, turn)
 			case !slices.Contains(m.To, do.ObjectChannel(id)):
 				im.goOnWith(id, &m, out)
 			case prepare != nil && prepare.Held:
@@ -399,7 +401,7 @@ func (im *Images) goOnWithOpen(out *wire.Outbox) {
 			case children:
 				im.state.remotes.childrenReported(&m, m.Body.(*wire.ChildrenHere), out)
 			default:
-				later = append(later, waiting{Message: m, turn: turn})
+				later = append(later, waiting{Message: m, turn: turnOf(turns[id], i)})
 			}
 		}
 	}
@@ -418,13 +420,13 @@ func (im *Images) goOnWithOpen(out *wire.Outbox) {
 	}
 }
 
-// turnOf returns the turn of the message with an index, if it has one.
-func turnOf(turns []wire.Turn, index int) (turn uint64, ok bool) {
+// turnOf returns the turn of the waiting message with an index, or 0.
+func turnOf(turns []wire.Turn, index int) uint64 {
 	at, ok := slices.BinarySearchFunc(turns, index, func(t wire.Turn, i int) int { return int(t.Message) - i })
 	if !ok {
-		return 0, false
+		return 0
 	}
-	return turns[at].Turn, true
+	return turns[at].Turn
 }
 
 // goOnWith takes over what was sent about an object.
@@ -434,7 +436,7 @@ func (im *Images) goOnWith(id do.ID, m *wire.Message, out *wire.Outbox) {
 	switch b := m.Body.(type) {
 	case *wire.Done:
 		im.answers.add(&commit{request: request{From: m.To[0], Context: b.Context, Of: b.Of, DO: b.DO}, version: b.Version, others: b.Others}, s.rows.all[id])
-	case *wire.RestAI, *wire.WakeAI, *wire.TakeRole, *wire.LeaveRole, *wire.ServeUberDOG, *wire.Unserved:
+	case *wire.RestAI, *wire.WakeAI, *wire.TakeRole, *wire.LeaveRole, *wire.ServeUberDOG:
 		s.goOnWithRole(m)
 	case *wire.Tick, *wire.FindPlayers:
 		s.autoDeletes.goOnWith(id, b)

@@ -22,13 +22,18 @@ func newTicking(t testing.TB, avatars int) *logged {
 	l := newLoggedOf(t, "testdata/inputs.dc", avatars)
 	l.tick(t, "Bag", strconv.Quote(strings.Repeat("x", 2000)))
 	l.flush()
+	l.fillStandby()
+	return l
+}
+
+// fillStandby attaches a standby, and returns when that may be promoted.
+func (l *logged) fillStandby() {
 	l.standby = NewLogReader(standbyName, Config{Partitions: []do.Partition{1}, NoDatabase: true})
 	for l.attach(); !l.standby.Complete(); l.flush() {
 		l.now += heartbeat
 		l.BeginRound()
 		l.Settle()
 	}
-	return l
 }
 
 // tick sets a field of all avatars.

@@ -22,7 +22,6 @@ type mail struct {
 
 	byID  map[do.ID][]keptMessage // in the order of their turns. No list is empty, and each object is in memory
 	loads map[do.Channel]mailLoad // by recipient
-	turns uint64
 	scale wire.Scale
 }
 
@@ -30,11 +29,11 @@ type mail struct {
 type keptMessage struct {
 	to, from do.Channel
 	body     wire.Body
-	call     *call  // nil: an event. A call that has ended is no longer marked as kept
-	turn     uint64 // in the order of arrival; 0: an AI has returned it, so it is older than the others
+	call     *call // nil: an event
+	turn     keptTurn
 }
 
-func (k *keptMessage) ended() bool { return k.call != nil && !k.call.kept }
+func (k keptMessage) compareTurn(turn keptTurn) int { return cmp.Compare(k.turn, turn) }
 
 type mailLoad struct{ count, weight int }
 
@@ -72,24 +71,56 @@ func (ml *mail) keeps(o *object, to do.Channel) bool {
 
 // keep adds a new message behind the others of its object.
 func (ml *mail) keep(o *object, k keptMessage) {
-	ml.turns++
-	k.turn = ml.turns
+	k.turn = ml.state.kept.newTurn()
+	ml.insert(o, k)
+}
+
+// keepReturned adds a message that an AI has returned, ahead of those that no AI has had yet.
+func (ml *mail) keepReturned(o *object, k keptMessage) {
+	k.turn = ml.state.kept.returnedTurn()
 	ml.insert(o, k)
 }
 
 // insert adds a message at the place of its turn.
 func (ml *mail) insert(o *object, k keptMessage) {
 	list := ml.byID[o.id]
-	at, _ := slices.BinarySearchFunc(list, k.turn+1, func(x keptMessage, turn uint64) int {
-		return cmp.Compare(x.turn, turn)
-	})
+	at, _ := slices.BinarySearchFunc(list, k.turn, keptMessage.compareTurn)
 	ml.byID[o.id] = slices.Insert(list, at, k)
-
-	if k.call != nil {
-		k.call.kept = true
-	}
 	ml.count(&k, 1)
-	ml.state.note(o.id)
+
+	m := wire.Message{To: []do.Channel{k.to}, From: k.from, Body: k.body}
+	if k.call != nil {
+		k.call.turn = k.turn
+		m.Body = k.call.message().Body
+		ml.state.note(o.id) // its image has the calls that were sent
+	}
+	ml.state.kept.add(k.turn, m)
+}
+
+// release undoes insert, except for the list of the object.
+func (ml *mail) release(o *object, k *keptMessage) {
+	ml.count(k, -1)
+	ml.state.kept.remove(k.turn)
+	if k.call != nil {
+		k.call.turn = 0
+		ml.state.note(o.id)
+	}
+}
+
+// dropCall removes a call that has ended while it was kept.
+func (ml *mail) dropCall(c *call) {
+	list := ml.byID[c.object.id]
+	at, _ := slices.BinarySearchFunc(list, c.turn, keptMessage.compareTurn)
+	ml.release(c.object, &list[at])
+	ml.setList(c.object, slices.Delete(list, at, at+1))
+}
+
+func (ml *mail) setList(o *object, list []keptMessage) {
+	if len(list) == 0 {
+		delete(ml.byID, o.id)
+	} else {
+		ml.byID[o.id] = list
+	}
 }
 
 func (ml *mail) count(k *keptMessage, sign int) {
@@ -103,7 +134,7 @@ func (ml *mail) count(k *keptMessage, sign int) {
 	}
 }
 
-// take removes the messages of an object for one recipient, and returns those that have not ended.
+// take removes the messages of an object for one recipient, and returns them.
 func (ml *mail) take(o *object, to do.Channel) []keptMessage {
 	return ml.takeIf(o, func(k keptMessage) bool { return k.to == to })
 }
@@ -114,27 +145,17 @@ func (ml *mail) takeIf(o *object, wanted func(keptMessage) bool) (taken []keptMe
 			return false
 		}
 
-		ml.count(&k, -1)
-		ml.state.note(o.id)
-		if !k.ended() {
-			taken = append(taken, k)
-		}
+		ml.release(o, &k)
+		taken = append(taken, k)
 		return true
 	})
 
-	if len(rest) == 0 {
-		delete(ml.byID, o.id)
-	} else {
-		ml.byID[o.id] = rest
-	}
+	ml.setList(o, rest)
 	return taken
 }
 
 func sendKept(list []keptMessage, out *wire.Outbox) {
 	for _, k := range list {
-		if k.call != nil {
-			k.call.kept = false
-		}
 		out.SendTo(k.to, k.from, k.body)
 	}
 }
@@ -169,7 +190,7 @@ func (ml *mail) deliverIf(ai do.Channel, due func(*object, keptMessage) bool, ou
 		o := ml.state.objects[id]
 		all = append(all, ml.takeIf(o, func(k keptMessage) bool { return k.to == ai && due(o, k) })...)
 	}
-	slices.SortStableFunc(all, func(a, b keptMessage) int { return cmp.Compare(a.turn, b.turn) })
+	slices.SortFunc(all, func(a, b keptMessage) int { return a.compareTurn(b.turn) })
 	sendKept(all, out)
 }
 
@@ -254,33 +275,13 @@ func (ml *mail) keepEvents(o *object, set fields.Map, to []do.Channel, from do.C
 	return others
 }
 
-// appendOpen adds the messages of an object to its image. They look as if they had been sent, but each has a turn.
-func (ml *mail) appendOpen(img *wire.Image) {
-	for _, k := range ml.byID[img.Entry.DO] {
-		if k.ended() {
-			continue
-		}
-
-		m := wire.Message{To: []do.Channel{k.to}, From: k.from, Body: k.body}
-		if k.call != nil {
-			m.Body = k.call.message().Body
-		}
-		img.Turns = append(img.Turns, wire.Turn{Message: uint32(len(img.Open)), Turn: k.turn})
-		img.Open = append(img.Open, m)
-	}
-}
-
-// isMail tells such a message from one that waits in a line, and is addressed to the State or to an object.
-func isMail(m *wire.Message) bool { return len(m.To) == 1 && m.To[0].Kind == do.KindAI }
-
-// goOnWith takes over what appendOpen has added.
-func (ml *mail) goOnWith(o *object, m *wire.Message, turn uint64) {
+// goOnWith takes over the image of a message.
+func (ml *mail) goOnWith(turn keptTurn, m *wire.Message) {
+	o := ml.state.objects[m.Body.Facts().DO]
 	k := keptMessage{to: m.To[0], from: m.From, body: m.Body, turn: turn}
 	if _, isEvent := m.Body.(*wire.SendFields); !isEvent {
 		k.call = ml.state.calls.goOnWith(o, m)
 		k.body = k.call.question()
 	}
-
-	ml.turns = max(ml.turns, turn)
 	ml.insert(o, k)
 }

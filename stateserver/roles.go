@@ -323,6 +323,7 @@ type uberdog struct {
 	role   *roleState
 	served bool
 	kept   []wire.Message
+	turns  []keptTurn // of kept
 	weight int
 }
 
@@ -339,10 +340,9 @@ func (rs *roles) serve(m *wire.Message, b *wire.ServeUberDOG, out *wire.Outbox) 
 	}
 	rs.state.note(b.UberDOG)
 	d.role, d.served = rs.all[b.Role], true
-	for _, k := range d.kept {
+	for _, k := range rs.takeUnserved(d) {
 		out.SendTo(m.From, rs.state.self, &wire.Unserved{UberDOG: b.UberDOG, Message: k})
 	}
-	d.kept, d.weight = nil, 0
 	rs.state.done(requestOf(m), nil, out)
 }
 
@@ -363,12 +363,30 @@ func (rs *roles) unserved(b *wire.Unserved, out *wire.Outbox) {
 		rs.refuse(&b.Message, out)
 		return
 	}
-	rs.state.note(b.UberDOG)
+	rs.keepUnserved(rs.state.kept.newTurn(), b)
+}
+
+func (rs *roles) keepUnserved(turn keptTurn, b *wire.Unserved) {
+	s, d := rs.state, rs.uberdogs[b.UberDOG]
 	d.kept = append(d.kept, b.Message)
+	d.turns = append(d.turns, turn)
 	d.weight += new(wire.Scale).Weigh(b)
+	s.kept.add(turn, wire.Message{To: []do.Channel{s.self}, From: s.self, Body: new(*b)})
+
 	if d.served && rs.again == 0 {
-		rs.again = rs.state.now + passOnAfter
+		rs.again = s.now + passOnAfter
 	}
+}
+
+// takeUnserved removes the messages that are kept for an UberDOG, and returns them.
+func (rs *roles) takeUnserved(d *uberdog) []wire.Message {
+	for _, turn := range d.turns {
+		rs.state.kept.remove(turn)
+	}
+
+	kept := d.kept
+	d.kept, d.turns, d.weight = nil, nil, 0
+	return kept
 }
 
 // refuse answers a call that cannot be delivered.
@@ -386,11 +404,9 @@ func (rs *roles) passOn(out *wire.Outbox) {
 	rs.again = 0
 	for _, id := range slices.SortedFunc(maps.Keys(rs.uberdogs), do.ID.Compare) {
 		if d := rs.uberdogs[id]; d.served {
-			rs.state.note(id)
-			for _, m := range d.kept {
+			for _, m := range rs.takeUnserved(d) {
 				out.Send(m.To, m.From, m.Body)
 			}
-			d.kept, d.weight = nil, 0
 		}
 	}
 }
@@ -401,8 +417,8 @@ func (rs *roles) forget(x *roleState, out *wire.Outbox) {
 		if d := rs.uberdogs[id]; d.role == x {
 			rs.state.note(id)
 			delete(rs.uberdogs, id)
-			for i := range d.kept {
-				rs.refuse(&d.kept[i], out)
+			for _, m := range rs.takeUnserved(d) {
+				rs.refuse(&m, out)
 			}
 		}
 	}

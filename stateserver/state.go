@@ -92,6 +92,7 @@ func New(cfg Config) (*State, error) {
 	s.resting = make(map[do.Channel]*rest)
 	s.turns = make(map[do.Channel]uint64)
 	s.mail = mail{state: s, byID: make(map[do.ID][]keptMessage), loads: make(map[do.Channel]mailLoad)}
+	s.kept = keptImages{env: &s.env, byID: make(map[do.ID]wire.Message)}
 	s.handBacks = handBacks{state: s, able: make(map[do.Channel]bool), byID: make(map[do.ID]*handBack)}
 	s.passes = passings{state: s, byHeir: make(map[do.Channel]*pass)}
 	s.backlogs = make(map[do.Channel]*backlog)
