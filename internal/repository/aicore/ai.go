@@ -247,6 +247,7 @@ func (a *AI) settleLocal() {
 func (a *AI) Step(m wire.Message, now int64) {
 	a.Advance(now)
 	a.arrivals.receive(m)
+	a.pool.resumeIfCertain()
 	a.Scheduler.Drain()
 	a.settleLocal()
 	a.restorer.begin(a)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/rules/knowledge"
 	"github.com/otpd/otpd/wire"
 )
@@ -21,7 +22,11 @@ var errNoPools = errors.New("repository: this daemon is too old for pools: upgra
 
 // pool makes this process one of several that run at once. Each has a role of its own, its seat: the first free one,
 // counting from the role that has the pool's name.
-type pool struct{ a *AI }
+type pool struct {
+	a *AI
+
+	returning *repository.Timer // see awaitLosses; nil: it does not wait
+}
 
 // tryNextSeat asks for the seat after the one that was refused.
 func (p *pool) tryNextSeat() {
@@ -34,6 +39,29 @@ func (p *pool) tryNextSeat() {
 	binary.BigEndian.PutUint16(number, binary.BigEndian.Uint16(number)+1)
 	a.leaveOrders()
 	r.join(false)
+}
+
+// awaitLosses is called when a process that was cut off has its seat and its objects again. Those that have not come
+// may run in an heir by now, so handlers stay paused until their States have said so.
+func (p *pool) awaitLosses() {
+	p.returning = p.a.Timers.After(passingPatience, p.resume)
+}
+
+// resumeIfCertain is called after each message.
+func (p *pool) resumeIfCertain() {
+	if p.returning != nil && p.a.LinksLost == 0 {
+		p.resume()
+	}
+}
+
+func (p *pool) resume() {
+	p.stopWaiting()
+	p.a.Scheduler.Release()
+}
+
+func (p *pool) stopWaiting() {
+	p.a.Timers.Stop(p.returning)
+	p.returning = nil
 }
 
 // begin starts the reports, if this process belongs to a pool.

@@ -139,6 +139,7 @@ func (r *role) rejoin() bool {
 	r.taken = false
 	if r.loaded {
 		a.Scheduler.Paused = true
+		a.pool.stopWaiting()
 		a.control(&wire.AddChannels{Channels: []do.Channel{r.process}})
 		a.leaveOrders()
 		r.join(true)
@@ -232,7 +233,7 @@ func (r *role) stateDone(from do.Channel, b *wire.StateDone) {
 	if len(r.answered) > int(r.a.partitions) { // there is partition 0, too
 		r.end()
 		if r.loaded && r.a.ac.Pool && !r.leaving {
-			r.a.Scheduler.Release()
+			r.a.pool.awaitLosses()
 		}
 		r.loaded = true
 		r.a.trial.end()
@@ -331,7 +332,7 @@ func (r *role) LeaveRole(now int64) {
 }
 
 // restAgain is how often RestAI is repeated while handlers wait. That fetches the calls of other processes which are
-// leaving, too, and whose handlers may be what these wait for.
+// leaving, too, and whose handlers may be what these wait for. In a pool, it also lets other instances go ahead.
 const restAgain = int64(250 * time.Millisecond)
 
 func (r *role) rest() {
