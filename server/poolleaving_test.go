@@ -91,6 +91,32 @@ func TestProcessThatStopsLetsItsHandlersFinish(t *testing.T) {
 	})
 }
 
+func TestOtherInstancesLeaveWhileAHandlerHoldsUpAStop(t *testing.T) {
+	withHook(t, func(t *testing.T, w *underworld) {
+		w.join("a")
+		buyer, bystanders := w.visit(), []*visitor{w.visit(), w.visit()}
+		w.join("b", "c")
+
+		buyer.forge(4 * time.Second)
+		w.stop("a")
+		for range 5 {
+			for _, v := range append(bystanders, buyer) {
+				v.talk()
+			}
+			w.Advance(100 * time.Millisecond)
+		}
+
+		require.Equal(t, map[string]int{"b": 1, "c": 1}, w.shares("Dungeon"))
+		for _, v := range bystanders {
+			v.has(0)
+		}
+
+		w.Advance(4 * time.Second)
+		buyer.has(1)
+		w.has(2, 1)
+	})
+}
+
 func TestHowLongAProcessTakesToStop(t *testing.T) {
 	sleep := func(repo *ai.Repository, d time.Duration) func(context.Context) error {
 		return func(ctx context.Context) error {
@@ -111,7 +137,7 @@ func TestHowLongAProcessTakesToStop(t *testing.T) {
 		"a task never ends": {func(r *ai.Repository) {
 			_ = r.Do(func(ctx context.Context) (err error) {
 				for err == nil {
-					err = r.Sleep(ctx, 100*time.Millisecond)
+					err = sleep(r, 100*time.Millisecond)(ctx)
 				}
 				return err
 			})

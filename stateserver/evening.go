@@ -14,6 +14,8 @@ import (
 //
 // A move never leaves the heir with more load than the seat that it relieves, so moves come to an end. Loads also
 // change by themselves, and so an instance is kept from going back to a process that it has left.
+//
+// A process whose stop is held up by a handler releases its instances in the same way, whatever the loads are.
 
 const (
 	// unevenTime is how long a seat has too much load before it is relieved. Processes often start or stop together.
@@ -24,7 +26,7 @@ const (
 	retryTime = int64(30 * time.Second)
 	// noReturnTime is how long an instance stays away from a process that it has left.
 	noReturnTime = int64(time.Hour)
-	// maxReleases is how many instances a process is asked to release at a time.
+	// maxReleases is how many instances a process that stays is asked to release at a time.
 	maxReleases = 64
 )
 
@@ -66,6 +68,14 @@ func (rs *roles) evenOut(x *roleState, out *wire.Outbox) {
 	}
 }
 
+// evacuate surveys the seat of a process that is leaving, and still waits for handlers. Otherwise the players of all its
+// instances would wait for those, too.
+func (rs *roles) evacuate(ai do.Channel, out *wire.Outbox) {
+	if x := rs.all[ai]; x != nil && len(x.seat.classes.Hooked) > 0 {
+		rs.findHeirs(x, out)
+	}
+}
+
 // newest returns when the last of some seats has begun to report.
 func newest(seats []*roleState) (since int64) {
 	for _, x := range seats {
@@ -95,7 +105,8 @@ func (rs *roles) plannedLoads(seats []*roleState) map[*roleState]uint64 {
 // relieve asks the process of a seat to release the instances that are better off elsewhere.
 func (rs *roles) relieve(x *roleState, instances []*instance, out *wire.Outbox) {
 	e, now, seats := &x.seat.evening, rs.state.now, rs.heirsOf(x)
-	if !slices.Contains(seats, x) {
+	leaves := rs.state.isLeaving(x.ai)
+	if !leaves && !slices.Contains(seats, x) {
 		return
 	}
 	if e.releases == nil {
@@ -104,7 +115,7 @@ func (rs *roles) relieve(x *roleState, instances []*instance, out *wire.Outbox) 
 
 	loads, asked := rs.plannedLoads(seats), 0
 	for _, in := range largestFirst(instances) {
-		if asked == maxReleases || e.releases[in.id()] != nil {
+		if (asked == maxReleases && !leaves) || e.releases[in.id()] != nil {
 			continue
 		}
 		heir := rs.betterSeat(x, in, seats, loads)
@@ -134,17 +145,18 @@ func (rs *roles) betterSeat(x *roleState, in *instance, seats []*roleState, load
 
 	var best *roleState
 	var total uint64
+	leaves := rs.state.isLeaving(x.ai)
 	eligible := rs.knowing(seats, in.classes)
 	for _, y := range eligible {
 		total += loads[y]
 		_, wasThere := y.seat.left[in.id()]
 		canRun := y.seat.tells && y.seat.knowsRootsOf(in) && (stranded || y.seat.hasHookFor(in))
-		suits := y != x && !wasThere && canRun
+		suits := y != x && (!wasThere || leaves) && canRun
 		if suits && (best == nil || loads[y] < loads[best]) {
 			best = y
 		}
 	}
-	if best == nil || stranded {
+	if best == nil || stranded || leaves {
 		return best
 	}
 

@@ -91,7 +91,7 @@ func (rs *roles) vacated(x *roleState, out *wire.Outbox) {
 	rs.findHeirs(x, out)
 }
 
-// findHeirs surveys a vacant role if it has heirs. A role outside of a pool has none.
+// findHeirs surveys a role that is losing its process, if it has heirs. A role outside of a pool has none.
 func (rs *roles) findHeirs(x *roleState, out *wire.Outbox) {
 	if rs.state.now >= x.seat.surveyAt && len(rs.heirsOf(x)) > 0 {
 		rs.beginSurvey(x, out)

@@ -217,6 +217,7 @@ func (s *State) restAI(m *wire.Message, b *wire.RestAI, out *wire.Outbox) {
 	s.roles.unserve(b.AI)
 	if !b.Gone && s.isLeaving(b.AI) && s.handBacks.able[b.AI] {
 		s.mail.deliverOfLeavers(b.AI, out)
+		s.roles.evacuate(b.AI, out)
 	}
 	if r := s.rest(b.AI); b.Gone {
 		r.gone = true
