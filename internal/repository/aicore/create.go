@@ -44,6 +44,7 @@ func (cs *creations) Create(target any, p Place) error {
 	if err != nil {
 		return fmt.Errorf("repository: create: %w", err)
 	}
+	a.checkInstance(p, class)
 	p = a.substitutes.suit(p, class.Number())
 	id := cmp.Or(p.ID, a.InsertedAs(in.Object()))
 	if id.IsZero() {

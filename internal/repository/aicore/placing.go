@@ -56,6 +56,14 @@ func (a *AI) visitors() (classes []uint32) {
 	return classes
 }
 
+// checkInstance gives advice if an object will not stay in the pool that it is created for.
+func (a *AI) checkInstance(p Place, class *do.Class) {
+	if _, picked := a.substitutes[p.AI]; picked && class.ComesWithZone() && !p.At.IsZero() {
+		a.AdviseSince("0.7.0", fmt.Sprintf("a persistent %s with a parent is loaded with that parent, and run by its "+
+			"game: leave At empty in the Place from PlaceIn, so that it stays in the pool", class.Name()))
+	}
+}
+
 // suit returns a place with the seat that knows a class.
 func (all substitutes) suit(p Place, class uint32) Place {
 	for _, other := range all[p.AI] {
