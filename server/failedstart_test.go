@@ -166,6 +166,24 @@ func TestRoleThatCannotStartReturnsAndAnotherMoves(t *testing.T) {
 	require.EqualValues(t, 2, r.created.Load())
 }
 
+func TestDaemonWithAStartThatHangsGetsNoFurtherRole(t *testing.T) {
+	r := newEmpire(t, 5)
+	first := r.join()
+	r.runs(5)
+
+	r.alter = func(_ int, g *server.Game) {
+		g.Start = func(*ai.Repository) error { <-t.Context().Done(); return nil }
+	}
+	second := r.join()
+	shows(t, second, "/status", `"pending":true`)
+	r.alter = nil
+	r.join()
+
+	time.Sleep(3 * time.Second) // until all games have asked for their roles again
+	require.NoError(t, first.Stop())
+	r.runs(0, 0, 4)
+}
+
 func addClasses(g *server.Game, more func(*do.Registry) error) {
 	before := g.Classes
 	g.Classes = func(classes *do.Registry) error { return errors.Join(before(classes), more(classes)) }

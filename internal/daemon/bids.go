@@ -59,6 +59,12 @@ func (b *bids) abandon(role string) {
 	b.core.Abandon(role)
 }
 
+func (b *bids) setHangs(hangs bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.core.Hangs = hangs
+}
+
 func (b *bids) started(a *runningAI) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -59,14 +59,17 @@ func (d *Daemon) pauseAfterFailure(ctx context.Context, a *runningAI, err error)
 }
 
 // keepFailedRoles keeps the objects of roles that have failed here from being deleted after their Grace. It also
-// warns of starts that hang.
+// warns of starts that hang, and keeps further roles away meanwhile.
 func (d *Daemon) keepFailedRoles(ctx context.Context) error {
 	part := d.director.Join("failed roles")
 	defer part.Leave()
 
 	warned := map[string]time.Time{}
 	for sleep.For(ctx, keepRoleEvery) {
-		for _, failure := range d.failedStarts() {
+		failures := d.failedStarts()
+		d.bids.setHangs(slices.ContainsFunc(failures, func(f FailedStart) bool { return f.Pending }))
+
+		for _, failure := range failures {
 			if failure.Pending && warned[failure.Role].Before(failure.Last) {
 				warned[failure.Role] = time.Now()
 				d.log.Warn("a role's Start has not returned yet: /debug/pprof/goroutine?debug=2 shows where it is",

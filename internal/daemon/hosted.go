@@ -208,6 +208,9 @@ func (d *Daemon) runGame(ctx context.Context, a *runningAI, ready func()) error 
 		return err
 	case <-time.After(gameStopTime):
 		a.stuck = errGameStuck
+		if a.mover.Starting(d.director.Now()) > 0 {
+			a.stuck = fmt.Errorf("the role %q has not stopped, because its Start has not returned", a.name())
+		}
 		return nil
 	}
 }

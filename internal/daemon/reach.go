@@ -309,7 +309,8 @@ func logReach(log *slog.Logger, r placement.Reach, names map[do.ID]string, own e
 	case len(r.Reached) == 0:
 		log.Warn("cluster: no daemon reaches the database", attrs...)
 	default:
-		log.Warn("cluster: some daemons cannot reach the database: check the network and pg_hba.conf for their machines", attrs...)
+		log.Warn("cluster: some daemons cannot reach the database: check the network and pg_hba.conf for their "+
+			"machines, and max_connections", attrs...)
 	}
 }
 

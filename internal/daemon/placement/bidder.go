@@ -38,6 +38,9 @@ type Bidder struct {
 	bids map[string]*bid
 	wary rest
 	down bool // a role that has failed here is not running anywhere else, either
+
+	// Hangs is set while the start of a game here takes too long. Any other role might get stuck in the same way.
+	Hangs bool
 }
 
 // bid is what a Bidder knows of one role.
@@ -113,7 +116,7 @@ func (b *Bidder) Rank(now time.Duration, role, release string, near Nearness) st
 // Takes reports whether a game here can be expected to start.
 func (b *Bidder) Takes(now time.Duration, role string) bool {
 	x := b.of(role)
-	return !x.final && x.strikes < maxStrikes && now >= x.suspectUntil
+	return !b.Hangs && !x.final && x.strikes < maxStrikes && now >= x.suspectUntil
 }
 
 // Wary reports whether running roles should stay away from this daemon. What has kept one role from starting may do the
