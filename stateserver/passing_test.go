@@ -116,6 +116,44 @@ func TestHeirIsNotWhoeverReportsFirst(t *testing.T) {
 	require.Equal(t, seatAt(2), p.objects[id].ai)
 }
 
+func TestFailedStartKeepsNoSeatOfAPoolThatWorks(t *testing.T) {
+	p := newSeats(t, 2)
+	p.report(1, 0)
+	p.end(0)
+
+	p.give(tester, do.ID{}, &wire.KeepRole{Role: seatAt(0)})
+	require.Equal(t, seatAt(0), theOne[*wire.DeleteAIObjects](t, p.pass(31)).AI)
+}
+
+// The new process may be of another release.
+func TestReleasedInstanceStaysIfItsHeirWasReplaced(t *testing.T) {
+	for replaced, host := range map[bool]byte{false: 1, true: 0} {
+		p := newSeats(t, 2)
+		avatar := p.schema.Class("Avatar").Number()
+		report := func(n byte, objects uint32) []wire.Body {
+			sizes := slices.Repeat([]uint32{1}, int(avatar)+1)
+			p.give(seatAt(n), do.ID{}, &wire.PoolClasses{Sizes: sizes, Hooked: []uint32{avatar}, Movable: true})
+			return p.give(seatAt(n), do.ID{}, &wire.PoolLoad{Objects: objects})
+		}
+		id := p.create(0, 1, do.ID{})
+
+		report(1, 0)
+		report(0, 10)
+		p.pass(2)
+		asked := theOne[*wire.ReleaseTrees](t, report(0, 10)[1:]) // behind the survey
+
+		if replaced {
+			p.end(1)
+			p.pass(1)
+			theOne[*wire.Done](t, p.take(1, processAt(2)))
+			p.give(seatAt(1), do.ID{}, &wire.WakeAI{AI: seatAt(1), Turn: uint64(p.now)})
+			report(1, 0)
+		}
+		p.give(seatAt(0), do.ID{}, &wire.ReleaseTrees{Tops: asked.Tops, States: 1})
+		require.Equal(t, seatAt(host), p.objects[id].ai)
+	}
+}
+
 func TestLateObjectJoinsItsInstance(t *testing.T) {
 	p := newSeats(t, 3)
 	p.report(1, 5)
