@@ -26,6 +26,7 @@ type Sentry struct {
 type barracks struct {
 	repo    *ai.Repository
 	stop    func()
+	dawdles time.Duration // in OnRunHere
 	alerted int
 	patrols int
 	ticks   int
@@ -36,7 +37,10 @@ type SentryAI struct {
 	*barracks
 }
 
-func (s *SentryAI) OnRunHere() {
+func (s *SentryAI) OnRunHere(ctx context.Context) {
+	if s.dawdles > 0 {
+		_ = s.repo.Sleep(ctx, s.dawdles)
+	}
 	s.repo.Every(time.Second, s.patrol)
 }
 
@@ -168,6 +172,16 @@ func TestTimersOfOnRunHereEndWhenAnotherProcessRunsTheObject(t *testing.T) {
 		require.EqualValues(t, 65, ai.Find[Sentry](first.repo, id).Rounds)
 		return nil
 	})
+}
+
+func TestOnRunHereStartsNoTimerAfterItsObjectHasLeft(t *testing.T) {
+	g := newGarrison(t)
+	a, b := g.open("a", ai.Config{}), g.open("b", ai.Config{})
+	a.dawdles = time.Second
+	g.takeOver(b, g.enlist(a))
+
+	g.Advance(5 * time.Second)
+	require.Equal(t, []int{0, 5}, []int{a.patrols, b.patrols})
 }
 
 func TestAdoptedObjectDoesNotWaitForItsDeadProcess(t *testing.T) {

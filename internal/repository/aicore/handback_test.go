@@ -29,6 +29,17 @@ func TestEventHeardAsAViewerIsNotHandledAsTheAI(t *testing.T) {
 	require.NotZero(t, crab.Mood)
 }
 
+func TestPassWhoseStateFallsSilentHoldsUpNobodyForLong(t *testing.T) {
+	x, _, crab := newCrab(t)
+	x.step(&wire.Passing{Pass: 1, States: 1})
+	x.update(sailor, crab.ID(), "Snap", coretest.Encode(t, "hey"))
+
+	x.tick(2 * coretest.Second)
+	require.Zero(t, crab.Mood)
+	x.tick(coretest.Second)
+	require.NotZero(t, crab.Mood)
+}
+
 func TestHandBackWaitsForUnansweredHandlers(t *testing.T) {
 	x, _, crab := newCrab(t)
 	x.update(sailor, crab.ID(), "Snap", coretest.Encode(t, "hey"))
