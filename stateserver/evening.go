@@ -68,8 +68,8 @@ func (rs *roles) evenOut(x *roleState, out *wire.Outbox) {
 	}
 }
 
-// evacuate surveys the seat of a process that is leaving, and still waits for handlers. Otherwise the players of all its
-// instances would wait for those, too.
+// evacuate surveys the seat of a process that is leaving, and still waits for handlers. Otherwise the players of all
+// its instances would wait for those, too.
 func (rs *roles) evacuate(ai do.Channel, out *wire.Outbox) {
 	if x := rs.all[ai]; x != nil && len(x.seat.classes.Hooked) > 0 {
 		rs.findHeirs(x, out)

@@ -37,7 +37,7 @@ func (s *State) Health() *wire.Health {
 	h.watchedUntil = s.now + watchedFor
 
 	var retries []wire.Retries
-	if s.Shards.Since(retriesProtocol) && !s.Shards.doubted {
+	if s.Shards.SurelySince(retriesProtocol) {
 		retries = slices.DeleteFunc(s.Retries(), func(r wire.Retries) bool { return r.Count == 0 })
 	}
 

@@ -477,6 +477,9 @@ func (s *Shards) Before(protocol uint64) bool { return s.answered && s.protocol 
 // Since reports whether the States have answered AskShard with the given bus protocol, or a later one.
 func (s *Shards) Since(protocol uint64) bool { return s.answered && s.protocol >= protocol }
 
+// SurelySince is Since, except that it reports false from a loss of the link until the next answer.
+func (s *Shards) SurelySince(protocol uint64) bool { return s.Since(protocol) && !s.doubted }
+
 // KnowReasons reports whether the States understand messages about why zones are awake.
 func (s *Shards) KnowReasons() bool { return s.reasons && !s.doubted }
 

@@ -14,7 +14,7 @@ const handOverProtocol = 6
 
 // announceHandBacks tells one State, or all, that this AI answers AskHandBack.
 func (a *AI) announceHandBacks(to do.Channel) {
-	if !a.Shards.Since(handOverProtocol) || (a.role.wanted() && !a.role.taken) {
+	if !a.Shards.SurelySince(handOverProtocol) || (a.role.wanted() && !a.role.taken) {
 		return
 	}
 

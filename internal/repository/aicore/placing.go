@@ -22,7 +22,7 @@ func (a *AI) LeastLoaded(ctx context.Context, name string) (do.Channel, error) {
 
 	first, what := RoleChannel(name), fmt.Sprintf("place in pool %q", name)
 	b, err := a.Request(ctx, what, do.ObjectChannel(first.ID), func(c uint32) wire.Body {
-		if !a.Shards.Since(handOverProtocol) {
+		if !a.Shards.SurelySince(handOverProtocol) {
 			return &wire.PickAI{Context: c, Pool: first}
 		}
 		return &wire.PickSeats{Context: c, Pool: first, Visitors: a.visitors()}

@@ -93,7 +93,7 @@ func (p *pool) report() {
 		}
 	}
 
-	if a.Shards.Since(handOverProtocol) {
+	if a.Shards.SurelySince(handOverProtocol) {
 		a.send(do.ObjectChannel(a.channel.ID), classes)
 	}
 	a.send(do.ObjectChannel(a.channel.ID), load)

@@ -301,7 +301,7 @@ func (a *AI) SendInLane(context, after, borrow uint32, p *repository.Op, ofTick 
 
 	sum := had(p, p.Fields)
 	set := wire.Set{Context: context, DO: id, Fields: a.patched(p, sum), Had: sum, After: after, Borrow: borrow}
-	set.Paced = borrow != 0 && a.Shards.Since(bypass.PacedProtocol)
+	set.Paced = borrow != 0 && a.Shards.SurelySince(bypass.PacedProtocol)
 	a.sendInTick(a.Shards.Of(id), set, phase)
 	return true
 }
