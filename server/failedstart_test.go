@@ -38,6 +38,13 @@ func failsToStart(t *testing.T, s *server.Server, times int) {
 	shows(t, s, "/metrics", "\notpd_ready 1")
 }
 
+// handOver stops a daemon once it has a standby. Any earlier, it might save the world for a restart instead.
+func handOver(t *testing.T, s *server.Server) {
+	t.Helper()
+	shows(t, s, "/metrics", "\notpd_shards_unprotected 0")
+	require.NoError(t, s.Stop())
+}
+
 // envoy joins as a process without a role.
 func envoy(t *testing.T, s *server.Server) *ai.Repository {
 	classes := do.NewRegistry()
@@ -89,7 +96,7 @@ func TestFailedStartsLoseNothing(t *testing.T) {
 
 			down.Store(true)
 			second := r.join(flag)
-			require.NoError(t, first.Stop())
+			handOver(t, first)
 			shows(t, second, "/status", "failed_starts")
 
 			repo, audited := envoy(t, second), make(chan error, 1)
@@ -139,7 +146,7 @@ func TestOnlyARestartableRoleIsTriedAgain(t *testing.T) {
 		g.Start = func(*ai.Repository) error { attempts[role].Add(1); return errNoLayouts }
 	}
 	second := r.join()
-	require.NoError(t, first.Stop())
+	handOver(t, first)
 	failsToStart(t, second, 1)
 	require.Eventually(t, func() bool { return attempts[1].Load() >= 4 }, 3*time.Minute, 20*time.Millisecond)
 
