@@ -26,7 +26,7 @@ type Sentry struct {
 type barracks struct {
 	repo    *ai.Repository
 	stop    func()
-	dawdles time.Duration // in OnRunHere
+	dawdles time.Duration // before each patrol
 	alerted int
 	patrols int
 	ticks   int
@@ -37,17 +37,21 @@ type SentryAI struct {
 	*barracks
 }
 
-func (s *SentryAI) OnRunHere(ctx context.Context) {
-	if s.dawdles > 0 {
-		_ = s.repo.Sleep(ctx, s.dawdles)
-	}
+func (s *SentryAI) OnRunHere() {
 	s.repo.Every(time.Second, s.patrol)
 }
 
-func (s *SentryAI) patrol(context.Context) error {
+func (s *SentryAI) patrol(ctx context.Context) error {
+	alert := func(context.Context) error { s.alerted++; return nil }
+	if s.dawdles > 0 {
+		err := s.repo.Sleep(ctx, s.dawdles)
+		s.repo.After(time.Second, alert)
+		return err
+	}
+
 	s.Rounds++
 	s.patrols++
-	s.repo.After(time.Minute, func(context.Context) error { s.alerted++; return nil })
+	s.repo.After(time.Minute, alert)
 	if s.Rounds == 1 {
 		ai.TickEach(s.repo, time.Second, func(context.Context, *Sentry, time.Duration) error { s.ticks++; return nil })
 	}
@@ -174,14 +178,17 @@ func TestTimersOfOnRunHereEndWhenAnotherProcessRunsTheObject(t *testing.T) {
 	})
 }
 
-func TestOnRunHereStartsNoTimerAfterItsObjectHasLeft(t *testing.T) {
+func TestTimerOfOnRunHereStartsNoOtherAfterItsObjectHasLeft(t *testing.T) {
 	g := newGarrison(t)
 	a, b := g.open("a", ai.Config{}), g.open("b", ai.Config{})
 	a.dawdles = time.Second
-	g.takeOver(b, g.enlist(a))
+	id := g.enlist(a)
+	g.Advance(1500 * time.Millisecond)
 
+	g.takeOver(b, id)
 	g.Advance(5 * time.Second)
-	require.Equal(t, []int{0, 5}, []int{a.patrols, b.patrols})
+	require.Zero(t, a.alerted)
+	require.Equal(t, 5, b.patrols)
 }
 
 func TestAdoptedObjectDoesNotWaitForItsDeadProcess(t *testing.T) {
