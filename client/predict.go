@@ -59,8 +59,10 @@ const (
 	defaultEase = 100 * time.Millisecond
 	// longestFrame is the most time that Due makes up for.
 	longestFrame = 250 * time.Millisecond
-	// inputSlack is how much longer than a round trip inputs may stay unconfirmed. Beyond that they wait in the AI, which is no faster
-	// than the rate, so the client slows down to catchUpPace until they are gone.
+	// queueTime is over how long the client leaves out the steps that the AI says are queued there.
+	queueTime = 1250 * time.Millisecond
+	// inputSlack is how much longer than a round trip inputs may stay unconfirmed. Beyond that they wait in an AI that
+	// is too old to say so, and the client slows down to catchUpPace until they are gone.
 	inputSlack  = 200 * time.Millisecond
 	catchUpPace = 0.9
 	// resendInputs is after how long unconfirmed inputs are sent again without a new one. The last send may have been refused.
@@ -119,11 +121,20 @@ func (p *Predictor[V, T]) packetSize() int {
 
 // stepsUntil returns the number of steps between the last Due and now.
 func (p *Predictor[V, T]) stepsUntil(now int64) float64 {
-	rate := p.state.Rate()
-	if rtt, ok := p.r.RoundTrip(); ok && float64(p.state.Unused()-p.packetSize()) > (rtt+inputSlack).Seconds()*rate {
-		rate *= catchUpPace
+	return min(time.Duration(max(0, now-p.at)), longestFrame).Seconds() * p.state.Rate() * p.pace(now)
+}
+
+// pace returns the share of the rate at which steps are due. It is below 1 while inputs are queued in the AI.
+func (p *Predictor[V, T]) pace(now int64) float64 {
+	if o := p.r.core.Objects[p.object.ID()]; o != nil && o.Timing.Wait > 0 && now-o.Timing.WaitAt < int64(queueTime) {
+		return 1 - min(1, float64(o.Timing.Wait)/float64(queueTime.Milliseconds()))
 	}
-	return min(time.Duration(max(0, now-p.at)), longestFrame).Seconds() * rate
+
+	rtt, ok := p.r.RoundTrip()
+	if ok && float64(p.state.Unused()-p.packetSize()) > (rtt+inputSlack).Seconds()*p.state.Rate() {
+		return catchUpPace
+	}
+	return 1
 }
 
 // Input saves the object with one more input, and applies that. After an error nothing has changed. It wraps [ErrAhead], or is that of

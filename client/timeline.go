@@ -49,8 +49,8 @@ type actor struct {
 type Drawn[T, V any] struct {
 	// Key stays the same for as long as the object is drawn, and is never used again. Keep sprites by it.
 	Key int
-	// Object has the newest fields, and may have left already. It is nil for a projectile of [Launch] until the
-	// server's object arrives.
+	// Object has the newest fields, and may have left already. It is nil for a projectile of [Launch] until it is known
+	// which of the server's objects that is.
 	Object *T
 	// Parent is the object to which Position is relative.
 	Parent do.ID
@@ -123,7 +123,7 @@ func Draw[T, V any](t *Timeline) []Drawn[T, V] {
 		if !ok || (a.record != nil && a.record.Deferred) {
 			continue
 		}
-		if a.record == nil {
+		if a.record == nil || track.Undecided() {
 			object = nil
 		}
 
@@ -229,6 +229,11 @@ func (t *Timeline) start(o *repository.Object, f *do.Field, encoded []byte) {
 }
 
 func (t *Timeline) update(c playback.Clock, a *actor, encoded []byte) {
+	a.track.Interval = playback.Untold
+	if t.r.core.KnowsIntervals() {
+		a.track.Interval = float64(a.record.Timing.Interval)
+	}
+
 	if encoded != nil && !bytes.Equal(encoded, a.encoded) {
 		a.encoded = append(a.encoded[:0], encoded...)
 		t.play.Add(c, a.track, a.shape.sample(encoded))

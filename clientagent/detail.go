@@ -53,7 +53,11 @@ func (t *session) measureDistances() {
 	t.ration.waiting.stale = true
 
 	for _, w := range t.watches {
+		before := w.detailInterval()
 		w.remoteness = t.remotenessOf(w)
+		if w.detailInterval() != before {
+			w.checkIntervals()
+		}
 		t.ration.detailed = t.ration.detailed || w.tick > 0
 	}
 }

@@ -76,6 +76,8 @@
 //	detail.go          how far a place is from the player
 //	gauge.go           the budget of a slow link
 //	waitlist.go        the feeds that were put off, by urgency
+//	intervals.go       telling clients whose positions are far apart, and why they must slow their inputs
+//	budgetwaits.go     the intervals that a budget causes
 //
 // Sessions that outlive their connection or their agent:
 //

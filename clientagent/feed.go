@@ -431,6 +431,7 @@ func (fo *fanout) update(m *wire.Message, u *wire.Update) {
 		o.direct = u.Version
 	}
 	fo.objects.learnSet(o, u)
+	o.expireSlowTick(fo.now)
 	fo.stats.Updates++
 	if o.class == nil {
 		return

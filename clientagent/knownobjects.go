@@ -36,6 +36,7 @@ type knownObject struct {
 	outdated   bool        // the client was paused, and is shown the next entry again
 	open       bool        // the client has its watched fields
 	suspended  bool        // seen, while the agent finds out whether its new parent is hidden
+	interval   uint16      // that the client has: see intervals.go
 }
 
 // inField is the state of one field that the client sets.

@@ -33,6 +33,7 @@ func (vs *views) relocate(o *object, to do.Location, mover *session) {
 		if k.t != mover {
 			k.t.conn.append(vs.enc.location, 1)
 		}
+		k.checkInterval()
 	}
 	if k := o.owner; k != nil && k.view < 0 && k.t != mover {
 		k.t.conn.append(vs.enc.location, 1)

@@ -56,6 +56,8 @@ type object struct {
 	route *inputRoute // nil: the inputs of its owner go to its State
 	steps objectSteps
 
+	slowTick slowTick
+
 	latest  []latestField
 	moved   uint64 // Step in which it came to its location
 	listed  uint32 // context of the last repair that listed it
@@ -114,6 +116,7 @@ func (ob *objects) setOwner(o *object, k *knownObject) {
 	o.route = nil
 	if o.owner = k; k != nil {
 		k.owned = true
+		k.checkInterval()
 		k.t.owned = append(k.t.owned, o)
 		k.t.changeWill()
 		if o.hidden {
@@ -126,6 +129,7 @@ func (ob *objects) setOwner(o *object, k *knownObject) {
 	}
 	if old != nil {
 		old.owned, old.bases = false, 0
+		old.checkInterval()
 		old.t.conn.entered.again()
 		ob.zones.reviewOwner(old)
 		ob.clearWatched(old.t, o)

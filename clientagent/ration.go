@@ -53,6 +53,12 @@ type ration struct {
 	listed   bool // in output.rationed
 	servedAt int64
 	markedAt int64 // when the values for this session alone last had their turn
+
+	// For budgetwaits.go.
+	overAt      int64 // when the budget last held something back; 0: long ago
+	resumedAt   int64 // since when the session has been served without a pause
+	markedSince int64 // since when the budget holds back the values for this session alone; 0: it does not
+	markedWaits budgetWaits
 }
 
 // updateRation is called when anything has changed that limits a session.
@@ -170,6 +176,9 @@ func (q *output) dropServed(t *session) {
 // serve sends a rationed session the latest values that are due, as far as its budget goes.
 func (q *output) serve(t *session) {
 	r := &t.ration
+	if q.now-r.servedAt > servicePause {
+		r.resumedAt = q.now
+	}
 	r.earn(q.now)
 	t.measureDistances()
 	if r.waiting.stale {
@@ -193,6 +202,7 @@ func (q *output) serveFeeds(t *session, above float64) {
 		switch {
 		case t.ration.room(x.near) <= 0: // nor is there any for those behind it, which have waited less
 			q.stats.OverBudget += uint64(q.turns.closeLine())
+			t.ration.overAt = q.now
 		case w.behind() && !w.due(q.now):
 			q.turns.keep()
 		default:
@@ -209,9 +219,12 @@ func (q *output) serveMarked(t *session) {
 	room := r.room(true)
 	if room <= 0 {
 		q.stats.OverBudget++
+		r.overAt = q.now
+		r.markedSince = cmp.Or(r.markedSince, q.now)
 		return
 	}
 
+	t.noteMarkedTurn(q.now)
 	before := t.conn.out.size()
 	q.writeLatest(t, room)
 	r.markedAt = q.now
@@ -221,6 +234,7 @@ func (q *output) serveMarked(t *session) {
 // tellAndPay sends a session the rest of a feed, if there is any, and charges its budget.
 func (q *output) tellAndPay(w *placeWatch) {
 	if t := w.session; w.behind() {
+		w.noteTurn(q.now)
 		before := t.conn.out.size()
 		q.tell(w)
 		t.ration.pay(t.conn.out.size() - before)

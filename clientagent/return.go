@@ -285,6 +285,7 @@ func (s *State) forgetTold(t *session) {
 	s.objects.acknowledged(t, t.conn.sent)
 	t.conn.beginAnew()
 	t.renamed = nil
+	t.intervals.complete = false
 }
 
 // tellSession tells a client the state of its session, and the objects that are declared to it.

@@ -49,10 +49,11 @@ type session struct {
 	toldAway bool              // the AIs of what it owns were told that its client is away
 	ended    bool              // it was removed from all tables
 
-	latest []latestRef // latest values for this session alone
-	ration ration
-	rates  map[rateKey]*bucket // fields of UberDOGs with rate=
-	spent  map[rateKey]spent   // fields with rate= of objects that left
+	latest    []latestRef // latest values for this session alone
+	ration    ration
+	intervals sessionIntervals
+	rates     map[rateKey]*bucket // fields of UberDOGs with rate=
+	spent     map[rateKey]spent   // fields with rate= of objects that left
 
 	schema     string     // fingerprint of the client's
 	enters     bool       // the client accepts ClientEnters

@@ -138,6 +138,8 @@ func (s *State) step(m *wire.Message) error {
 		s.moving.handOver()
 	case *wire.LocalAIs:
 		s.setLocalAIs(b.AIs)
+	case *wire.OlderAIs:
+		s.setOlderAIs(b.Present)
 	case *wire.AgentSynced:
 		s.handovers.synced(int(b.Waits))
 
@@ -178,6 +180,10 @@ func (s *State) step(m *wire.Message) error {
 		}
 	case *wire.RouteInputs:
 		s.requests.routeInputs(m, b)
+	case *wire.SlowSteps:
+		s.slowSteps(b)
+	case *wire.InputsWait:
+		s.inputsWait(m, b)
 	case *wire.TickEnd:
 		s.tickEnd(b)
 	case *wire.SendFields:
@@ -316,6 +322,7 @@ func (s *State) settle() {
 	clear(s.closing)
 	s.closing = s.closing[:0]
 	s.watching.settle() // of the sessions that have ended
+	s.tellIntervals()
 	s.objects.unpinAll()
 	s.writeWills()
 }
@@ -377,6 +384,7 @@ type env struct {
 
 	restrictions restrictions
 	handovers    handovers
+	intervals    agentIntervals
 
 	beforeDecode func(b []byte) // hook for tests; may be nil
 
@@ -503,6 +511,7 @@ func (s *State) sweepSession(t *session) {
 	s.openings.sweepQuestions(t)
 	t.forgetFormer()
 	t.expireHeldEvents()
+	t.endBudgetIntervals()
 	t.forgetOwnerCalls()
 	s.requests.giveUp(t, func(q *request) bool { return q.deadline <= s.now })
 }

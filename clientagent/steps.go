@@ -70,6 +70,7 @@ func (fo *fanout) showStep(o *object, step *wire.Step) {
 	}
 
 	fo.stats.Updates++
+	o.expireSlowTick(fo.now)
 	fo.scheduleLatest(o, f, step.Serial, value, leftOut)
 	o.steps.shown++
 	o.steps.field = uint8(o.latestIndex(f.Number) + 1)

@@ -112,6 +112,7 @@ func (vs *views) present(k *knownObject, e *wire.Entry, loaded bool) {
 		vs.showEntry(k, e)
 	}
 	c.charged = nil
+	k.entrySent()
 	k.sendHeldEvents(e.Version)
 }
 
@@ -331,6 +332,8 @@ type placeWatch struct {
 	closed   bool  // not in place.watches any more
 	sure     bool  // the feed owes a value that will not be repeated, so it must not go into a datagram
 	remoteness
+
+	waits budgetWaits
 
 	wrote int    // values in the feed before this index may be the session's own
 	upTo  uint64 // number of the feed's last value when the session was sent it

@@ -42,6 +42,10 @@ func (ws *watching) settle() {
 			reveals = revealed{hidden: t.namedWith(fields.SeeHidden), open: t.namedWith(fields.SeeWatched)}
 		}
 
+		for _, id := range slices.Concat(without(l.favored, favored), without(favored, l.favored)) {
+			ws.objects.known(t, id).checkInterval()
+		}
+
 		before := l.settled
 		l.settled, l.favored = wanted, favored
 		for _, id := range without(before, wanted) {
@@ -102,6 +106,7 @@ func (ws *watching) remove(t *session, id do.ID) {
 // unwatch makes a view depend on the session's interests again.
 func (k *knownObject) unwatch() {
 	k.watched = false
+	k.checkInterval()
 	k.o.watchedBy = slices.DeleteFunc(k.o.watchedBy, func(other *knownObject) bool { return other == k })
 }
 
@@ -157,6 +162,7 @@ func (ws *watching) show(w *watchedObject, e *wire.Entry, entered bool) {
 		ws.views.addViewer(t, o, e, false)
 		if k := t.known.get(o.alias); k != nil && k.view >= 0 && !k.watched {
 			k.watched = true
+			k.checkInterval()
 			o.watchedBy = append(o.watchedBy, k)
 		}
 	}

@@ -204,6 +204,8 @@ const (
 	FrameClientProbe          FrameType = 29
 	FrameClientInvite         FrameType = 30
 	FrameClientVisit          FrameType = 31
+	FrameClientIntervals      FrameType = 32
+	FrameClientInputsWait     FrameType = 33
 	FrameClientSmall          FrameType = 109
 	FrameClientLatest         FrameType = 110
 	FrameClientSetLatest      FrameType = 111
@@ -275,6 +277,8 @@ var frames = specs[FrameType, Frame]{
 	frame[ClientProbe](fromAgent),
 	frame[ClientInvite](fromAgent),
 	frame[ClientVisit](fromClient),
+	frame[ClientIntervals](fromAgent),
+	frame[ClientInputsWait](fromAgent),
 	frame[ClientSmall](fromAgent),
 	frame[ClientLatest](fromAgent),
 	frame[ClientSetLatest](fromClient),

@@ -38,6 +38,7 @@ const (
 
 	ReadsMaintenance Reads = 16384 // ClientEject with reason 156; other clients get its text with reason 154
 	ReadsInvite      Reads = 32768 // ClientInvite: the session can follow its avatar to another daemon
+	ReadsTiming      Reads = 65536 // ClientIntervals and ClientInputsWait
 
 	ReadsAll = ReadsCaughtUp // what every client of this version reads
 )

@@ -247,6 +247,15 @@ func speaks(name, protocol string, theirs, own uint64) error {
 		ErrProtocol, name, theirs, protocol, own)
 }
 
+// HasOlderPeer reports whether the director is connected to a process from before a version of wire.BusProtocol.
+func HasOlderPeer(d *Director, protocol uint64) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+
+	older := func(p *peer) bool { return p.speaks != 0 && p.speaks < protocol }
+	return d.node != nil && slices.ContainsFunc(d.node.peers, older)
+}
+
 // daemonProtocol returns the node's version of the protocol among daemons, or 0 if it is no daemon.
 func (n *Node) daemonProtocol() uint64 {
 	if n.serves == nil {
@@ -272,6 +281,7 @@ func (n *Node) greeted(p *peer, hello *wire.BusHello) {
 		}
 		return
 	}
+	p.speaks = max(hello.Speaks, 1)
 	if hello.Speaks >= bypass.Protocol && !p.member.readsSteps {
 		p.member.readsSteps = true
 	}

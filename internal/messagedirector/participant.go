@@ -145,6 +145,12 @@ func (s *sending) send(m *wire.Message, sender *Member) bool {
 			}
 			continue
 		}
+		if b, ok := m.Body.(*wire.SlowSteps); ok && r.peer {
+			if full := s.putSlowSteps(r, m, b, sender); full {
+				s.overflow = append(s.overflow, r)
+			}
+			continue
+		}
 		if s.clock.unhurried = r == unhurried; r.inbox.put(m, w, &s.clock, sender) {
 			s.overflow = append(s.overflow, r)
 		}

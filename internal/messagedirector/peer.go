@@ -29,6 +29,7 @@ type peer struct {
 	scratch []byte // Owned by write. Packets are encoded here, so that their bytes are allocated once.
 
 	// Guarded by the director's mu.
+	speaks      uint64                 // its BusProtocol, at least 1; 0: it has not said hello
 	acked       uint64                 // the last change of this node's subscriptions that it has applied
 	told        bool                   // it has acknowledged a change, so it knows this node
 	synced      bool                   // all its subscriptions and its will have come

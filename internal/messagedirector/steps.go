@@ -106,6 +106,23 @@ func (s *sending) putTickEnd(r *Member, m *wire.Message, b *wire.TickEnd, sender
 	return r.inbox.put(&part, weight(&s.scale, &part), &s.clock, sender)
 }
 
+// putSlowSteps is putTickEnd for the steps of a slow tick.
+func (s *sending) putSlowSteps(r *Member, m *wire.Message, b *wire.SlowSteps, sender *Member) (overflow bool) {
+	var watched []wire.SlowStep
+	for _, step := range b.Steps {
+		if s.router.table.subscribes(r, do.At(step.At)) {
+			watched = append(watched, step)
+		}
+	}
+	if len(watched) == 0 {
+		return false
+	}
+
+	part := *m
+	part.Body = &wire.SlowSteps{Steps: watched}
+	return r.inbox.put(&part, weight(&s.scale, &part), &s.clock, sender)
+}
+
 // subscribes reports whether a member gets what is sent to a channel. Any goroutine may call it.
 func (t *Table) subscribes(m *Member, c do.Channel) bool {
 	if slices.Contains(t.exact.lookup(c), m) {

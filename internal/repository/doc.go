@@ -104,6 +104,7 @@
 //	spread.go        TickEach, which is spread over its period
 //	inputs.go        the inputs of players
 //	pace.go          how fast late ones catch up
+//	inputqueue.go    telling their sender that they are queued
 //	limits.go        the game's limits on what clients send
 //
 // Objects:
@@ -116,6 +117,7 @@
 //	places.go        objects by parent and zone
 //	near.go          objects by position
 //	stamp.go         the times and teleports of timed positions
+//	slowsteps.go     telling agents which objects a slow tick walks
 //	trail.go         their last half second
 //	rewind.go        objects by where they were
 //	walk.go          steps on a grid

@@ -31,6 +31,8 @@ type inputs struct {
 	usedAt  int64 // when the last input counted against the rate
 	offGrid int   // how many steps in a row were undone for leaving the grid
 
+	told toldQueue
+
 	queued bool   // a handler is about to run
 	awaits *gate  // after which a handler that was undone runs again; may be nil, or over
 	timer  *Timer // for the next one
@@ -109,6 +111,7 @@ func (o *Object) takeInput() (_ step, ok bool) {
 		}
 		x.next, x.usedAt = max(x.next, o.s.now-x.burst())+o.inputPeriod(), o.s.now
 		x.paid, x.owed = number, min(x.owed+1, maxOwed)
+		o.tellQueue(number)
 	}
 	if o.trail != nil {
 		o.timeInput(number, at == 0)

@@ -37,6 +37,8 @@ type Object struct {
 	departing   bool // a handler lets it leave memory: see leaving.go
 	hasCrossed  bool // it has been in another location since it came here
 
+	slow slowWalk
+
 	stray strayEntry
 	profile
 
@@ -69,6 +71,8 @@ type Object struct {
 
 	Bases map[fields.Number][]byte // of a client's patches: the last large maps and lists that came on the stream
 
+	Timing Timing // of a client's object
+
 	Alias           uint32              // by which the client's agent refers to it
 	Grants          []fields.Number     // fields that a client may set beyond their keywords
 	Rowless         bool                // this side has created it without a row; only in dev mode
@@ -84,6 +88,13 @@ type Object struct {
 	timers          map[*Timer]struct{} // that end with it
 	backlog         *backlog            // nil: no handler with its goods has ever waited for a zone
 	Doubt           *doubt              // nil: its present values are known, but for open writes
+}
+
+// Timing is what a client's agent has said about an object: see wire.ClientIntervals and wire.ClientInputsWait.
+type Timing struct {
+	Interval uint16 // milliseconds
+	Wait     uint16 // of its inputs, in milliseconds
+	WaitAt   int64  // when that was said
 }
 
 // profile is what this side knows of an object besides its values: what it is, where it is, and why it is here.

@@ -136,7 +136,7 @@ func (o *Object) takeChanges(spare []Op) ([]Op, error) {
 
 	stamped := o.trail == nil || o.stampIfMoved()
 	m, removed, bad, err := o.checkedChanges()
-	if !stamped && err == nil && o.trail.isIn(m) { // another member has changed, such as an angle
+	if !stamped && err == nil && o.trail.isIn(m) && !o.betweenSteps() { // another member has changed, such as an angle
 		o.stamp()
 		m, removed, bad, err = o.checkedChanges()
 	}
@@ -148,6 +148,7 @@ func (o *Object) takeChanges(spare []Op) ([]Op, error) {
 	}
 	out := spare[:0]
 	if m.Len() > 0 {
+		o.noteMove(m)
 		out = slices.Grow(out, 1)[:1]
 		p := &out[0]
 		*p = Op{Kind: OpSet, Object: o, Fields: append(p.Fields[:0], m...), Old: p.Old[:0]}

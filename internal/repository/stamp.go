@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository/motion"
+	"github.com/otpd/otpd/internal/rules/interval"
 )
 
 // The AI process that saves a change of a timed position sets its members At and Teleports. Both are computed from the
@@ -42,6 +44,9 @@ type stamping struct {
 	cadence int64  // when the newest input was due
 	stepAt  int64  // when the step was due that was taken last
 	stepBy  uint64 // the number of the handler that took it
+
+	movedAt int64  // when this process last changed X or Y; 0: somebody else has set the position since
+	movedBy string // the mover that did so
 
 	restamp  *Timer // nil: no value from elsewhere waits for its check
 	replaced int64  // with restamp: the latest stamp that such a value has replaced
@@ -126,7 +131,33 @@ func (o *Object) stampIfMoved() bool {
 	}
 
 	o.stamp()
+	t.movedAt, t.movedBy = o.s.now, o.mover()
 	return true
+}
+
+// mover names what the running code is to the object: the step of an input, or else its tick or handler.
+func (o *Object) mover() string {
+	switch a := o.s.running(); {
+	case a == nil:
+		return ""
+	case o.trail.stepBy == a.number:
+		return "an input"
+	case a.tick != nil:
+		return a.tick.name
+	default:
+		return a.What
+	}
+}
+
+// betweenSteps reports whether a change that moves nothing comes between two steps of another mover. It keeps its
+// stamp then. With a new one, it would say that the object has stood still since the last step.
+func (o *Object) betweenSteps() bool {
+	t := o.trail
+	walks := o.s.now-t.movedAt <= int64(motion.Pause)
+	if o.slow == slowlyWalks {
+		walks = o.s.now-t.movedAt <= int64(interval.Longest)
+	}
+	return walks && t.jump == 0 && t.movedBy != o.mover()
 }
 
 // StampNew stamps an object that is about to be created.
@@ -143,9 +174,12 @@ func (s *State) StampPart(in *do.Instance) {
 		return
 	}
 
-	t := o.trail
-	t.write(t.saved.at)
-	if now, _ := in.Value(t.field.Number); !bytes.Equal(now, o.Values[t.field.Slot]) {
+	if o.stampIfMoved() || o.betweenSteps() {
+		return
+	}
+
+	f := o.trail.field
+	if now, _ := in.Value(f.Number); !bytes.Equal(now, o.Values[f.Slot]) {
 		o.stamp()
 	}
 }
@@ -166,6 +200,9 @@ func (s *State) Teleport(x *do.Object) error {
 		return err
 	}
 	s.AddOps(o, ops...)
+	if a := s.running(); a.inTick() { // any other handler follows the position when it ends
+		return a.followPosition(o)
+	}
 	return nil
 }
 
@@ -193,6 +230,7 @@ func (o *Object) expectStamp(value []byte) {
 		return
 	}
 
+	t.movedAt = 0
 	if t.restamp == nil || t.saved.at > t.replaced {
 		t.replaced = t.saved.at
 	}

@@ -165,23 +165,40 @@ func (a *Handler) followPositions() error {
 		if !g.Contains(o.At.Zone) || g.Fits(o.At.Zone, x, y) || o.Gone || o.isDeleting() {
 			continue
 		}
-		if !finite(x, y) {
-			return fmt.Errorf("repository: save %s of %s: %g, %g: %w", f, o.ID, x, y, errNotFinite)
-		}
 		if done == nil {
 			done = a.movedByGame()
 		}
-		if _, is := done[o]; is {
+		if _, is := done[o]; is && finite(x, y) {
 			continue
 		}
 		done[o] = struct{}{}
-		if to := (do.Location{Parent: o.At.Parent, Zone: offgrid.Nearest(g, o.At.Zone, x, y)}); to != o.At {
-			if err := a.checkStep(o, to); err != nil {
-				return err
-			}
-			a.ops = append(a.ops, o.walkTo(to))
+		if err := a.followPosition(o); err != nil {
+			return err
 		}
 	}
+	return nil
+}
+
+// followPosition adds a move to the cell that is nearest to an object's saved position, if that has left its cell.
+func (a *Handler) followPosition(o *Object) error {
+	f := o.Class.Marked(fields.Position)
+	x, y, has := f.Position(o.Values[f.Slot])
+	g, _ := a.s.gridAround(o)
+	if !has || !g.Contains(o.At.Zone) || g.Fits(o.At.Zone, x, y) || o.Gone || o.isDeleting() {
+		return nil
+	}
+	if !finite(x, y) {
+		return fmt.Errorf("repository: save %s of %s: %g, %g: %w", f, o.ID, x, y, errNotFinite)
+	}
+
+	to := do.Location{Parent: o.At.Parent, Zone: offgrid.Nearest(g, o.At.Zone, x, y)}
+	if to == o.At {
+		return nil
+	}
+	if err := a.checkStep(o, to); err != nil {
+		return err
+	}
+	a.ops = append(a.ops, o.walkTo(to))
 	return nil
 }
 

@@ -104,6 +104,7 @@ var firstStep = 50;
 var rareFrom = 240;
 var rareTo = 1250;
 var rareLag = 1.5;
+var rarePause = 2.5;
 var boarding = 16;
 var parentSlack = 200;
 var maxSamples = 256;
@@ -122,6 +123,8 @@ var Track = class {
   /** The object has left, and that was drawn. */
   left = false;
   ended = false;
+  /** As the server tells it, if it does: 0 unless samples are rare. The caller keeps it current. */
+  interval;
   /** Ascending by time; the first is no orphan. Empty while there is only a flight. */
   samples = [];
   gaps = [0, 0, 0];
@@ -138,19 +141,39 @@ var Track = class {
     return !this.samples.length;
   }
   /** The time between samples without losses and stops, or 0 if that is unknown. */
-  get interval() {
+  get measured() {
     return Math.min(...this.gaps);
   }
-  launch(c, path, used) {
-    const expires = c.local + longestFlight;
-    this.flight = { path, used, parent: this.parent, launched: c.local, expires, start: 0, age: 0, merged: 0 };
+  /** Its object may still turn out to be another projectile of its volley. */
+  get undecided() {
+    return !!this.flight?.undecided;
+  }
+  launch(c, launch, others) {
+    const siblings = others.filter((t) => t.flight?.volley === launch.volley);
+    for (const t of siblings) t.flight.undecided = true;
+    const times = { launched: c.local, expires: c.local + longestFlight, start: 0, age: 0, merged: 0 };
+    this.flight = { ...launch, ...times, parent: this.parent, undecided: siblings.length > 0 };
+  }
+  /**
+   * Takes the flight of its volley that is nearest to its first step, and that flight's key. The objects of a volley
+   * enter in any order, and usually at one point.
+   */
+  chooseFlight(now, step, others) {
+    const miss = ({ flight: f }) => f.apart(f.path(step.at - this.samples[0].at), step.value);
+    const siblings = others.filter((t) => t.undecided && t.flight.volley === this.flight.volley);
+    const best = siblings.reduce((a, b) => miss(b) < miss(a) ? b : a, this);
+    const { key, flight } = best;
+    best.key = this.key;
+    best.flight = this.flight;
+    this.key = key;
+    this.flight = { ...flight, undecided: false };
+    this.joinFlight(now);
+    best.joinFlight(now);
   }
   begin(now, parent, s) {
     this.parent = parent;
-    this.samples = [{ ...s, parent, orphan: false, rare: false }];
-    if (!this.flight) return;
-    this.lag = Math.min(0, now - s.at - this.flight.age);
-    this.flight.start = now - this.lag - this.flight.age;
+    this.samples = [{ ...s, parent, orphan: false, rare: 0 }];
+    this.joinFlight(now);
   }
   add(c, now, s) {
     this.endWait(c);
@@ -164,13 +187,14 @@ var Track = class {
     }
     const stepped = next.at > last.at && !jumps;
     if (stepped) {
-      const complete = s.input !== void 0 && s.input - last.input >>> 0 <= 1;
+      const certain = this.interval !== void 0 || s.input !== void 0 && s.input - last.input >>> 0 <= 1;
       const gap = next.at - last.at;
-      this.noteGap(complete && gap > rareFrom ? 0 : gap);
-      next.rare = this.interval > rareFrom;
+      this.noteGap(certain && gap > rareFrom ? 0 : gap);
+      next.rare = this.rareStep(gap);
     }
     if (now - this.lag > last.at && this.lag >= 0) {
-      this.lag = stepped && next.rare ? now - last.at : Math.min(this.lag, this.wantedLag);
+      this.lag = Math.min(this.lag, this.wantedLag);
+      if (stepped && next.rare) this.lag = Math.max(this.lag, now - (next.at - next.rare));
     }
     if (next.at === last.at && next.orphan === last.orphan) samples.pop();
     samples.push(next);
@@ -195,7 +219,7 @@ var Track = class {
   advance(c, now, elapsed) {
     if (this.unmatched) return this.flyAlone(c, this.flight);
     this.endWait(c);
-    this.lag += clamp(this.wantedLag - this.lag, -elapsed, elapsed / 2);
+    if (!this.flight?.leads) this.lag += clamp(this.wantedLag - this.lag, -elapsed, elapsed / 2);
     if (this.flight) this.merge(this.flight, now, elapsed);
   }
   /** What to draw in the frame whose time is now. */
@@ -213,16 +237,31 @@ var Track = class {
     const a = samples[i];
     const b = samples[i + 1];
     if (!b || b.orphan || a.teleports !== b.teleports || a.parent !== b.parent) return [a.parent, a.value];
-    const start = b.at - a.at > pause && !b.rare ? b.at - firstStep : a.at;
+    const start = b.at - (b.rare || (b.at - a.at > pause ? firstStep : b.at - a.at));
     return [a.parent, at <= start ? a.value : between(a.value, b.value, (at - start) / (b.at - start))];
   }
   noteGap(gap) {
-    const stopped = gap > Math.max(rareTo, 2.5 * Math.min(this.interval, rareTo));
+    const stopped = gap > Math.max(rareTo, rarePause * Math.min(this.measured, rareTo));
     this.gaps.shift();
     this.gaps.push(stopped ? 0 : gap);
   }
+  /** The time between samples if they are rare, and else 0. */
+  get rareInterval() {
+    return this.interval ?? (this.measured > rareFrom ? this.measured : 0);
+  }
+  /** How much of a gap the step after it has taken, or 0 unless samples are rare. */
+  rareStep(gap) {
+    const rested = this.interval !== void 0 && gap > rarePause * this.interval;
+    return !this.rareInterval || rested ? this.rareInterval : gap;
+  }
   get wantedLag() {
-    return this.interval > rareFrom ? rareLag * this.interval : 0;
+    return rareLag * this.rareInterval;
+  }
+  /** Has the server's path go on from where the projectile is drawn. */
+  joinFlight(now) {
+    if (!this.flight || this.unmatched) return;
+    this.lag = Math.min(0, now - this.samples[0].at - this.flight.age);
+    this.flight.start = now - this.lag - this.flight.age;
   }
   /** Gives the present parent to the newest sample and all orphans. */
   adopt() {
@@ -247,7 +286,9 @@ var Track = class {
       return;
     }
     let at = now - this.lag;
-    if (f.merged > 0 || this.left || known >= at || known < now) {
+    const reached = f.leads ? known < now - pause : known >= at || known < now;
+    if (f.merged > 0 || this.left || reached) {
+      f.undecided = false;
       f.merged += elapsed / mergeTime;
       at = Math.min(at, known);
     }
@@ -308,19 +349,20 @@ var Playback = class {
   add(c, t, sample) {
     const s = this.dated(c, sample);
     const gap = s.at - t.newest.at;
+    if (gap > 0 && t.undecided) t.chooseFlight(this.now, s, this.tracks);
     t.add(c, this.now, s);
-    if (gap > 0 && gap <= rareFrom && t.interval > 0) this.gauge.add(c, c.server - s.at, t.interval);
+    if (gap > 0 && gap <= rareFrom && t.measured > 0) this.gauge.add(c, c.server - s.at, t.measured);
   }
   /** Ends a track, once its last position has been drawn. */
   leave(c, t) {
     t.left = true;
     this.later(c, () => t.ended = true, t.newest.at);
   }
-  /** Draws a projectile before the server has made it. `used` says whether the server has used its input. */
-  launch(c, parent, path, used) {
+  /** Draws a projectile before the server has made it. */
+  launch(c, parent, launch) {
     if (!this.started) this.advanceTime(c, 0);
     const t = new Track(++this.keys, parent);
-    t.launch(c, path, used);
+    t.launch(c, launch, this.tracks);
     this.tracks.push(t);
     return t;
   }
@@ -354,17 +396,21 @@ var Playback = class {
 };
 
 // test/conform/playback.ts
+function flightOf({ speed = 1, leads = false }) {
+  return { path: (age) => age * speed, used: () => true, leads, volley: "", apart: (a, b) => Math.abs(a - b) };
+}
 function replay(cues) {
   const p = new Playback();
   const frames = [];
   let track;
-  let launched;
+  const launched = [];
   let ran = 0;
   for (const c of cues) {
     const sample = { at: c.at, teleports: c.teleports, input: c.input || void 0, value: c.x };
     const parent = String(c.parent);
-    if (c.do === "launch") launched = p.launch(c, parent, (age) => age, () => true);
-    else if (c.do === "enter") [track, launched] = [p.enter(c, parent, sample, launched), void 0];
+    if (track && c.interval !== void 0) track.interval = c.interval;
+    if (c.do === "launch") launched.push(p.launch(c, parent, flightOf(c)));
+    else if (c.do === "enter") track = p.enter(c, parent, sample, launched.shift());
     else if (c.do === "add") p.add(c, track, sample);
     else if (c.do === "move") track.move(c, parent);
     else if (c.do === "leave") p.leave(c, track);
@@ -384,7 +430,7 @@ async function play(url, setup) {
   const socket = new WebSocket(url);
   const driver = new Driver(schema, setup, (m) => socket.readyState === WebSocket.OPEN && socket.send(JSON.stringify(m)));
   return new Promise((resolve, reject) => {
-    const can = ["cancel", "patient", "send-rate", "draw", "ahead", "visit", "timeline"];
+    const can = ["cancel", "patient", "send-rate", "draw", "ahead", "visit", "timeline", "timing"];
     if (setup.carrier === "webtransport") can.push("udp");
     socket.onopen = () => socket.send(JSON.stringify({ can }));
     socket.onmessage = (m) => {
@@ -479,6 +525,11 @@ var Driver = class {
       }
       case "input":
         return c.inputs.forEach((pedal) => this.predicted.predictor.input(pedal));
+      case "due": {
+        const due = this.predicted.predictor.due();
+        for (let n = due; n > 0; n--) this.predicted.predictor.input({ X: 0 });
+        return due;
+      }
       case "frame":
         this.predicted.predictor.due();
         return this.run({ ...c, do: "predicted" });
@@ -495,7 +546,8 @@ var Driver = class {
       case "shoot":
         this.bow ??= predict(this.world, this.find(c.id), "Stance", (stance) => stance, { ease: 36e5 });
         this.bow.input({});
-        return this.bow.launch("Arrow", () => ({ X: -1, Y: 0 }));
+        for (let i = 1; i <= (c.arrows ?? 1); i++) this.bow.launch("Arrow", () => ({ X: -i, Y: 0 }));
+        return;
       case "smooth": {
         const smoother = new Smoother((a, b, f) => a + (b - a) * f);
         c.samples.forEach(([at, v], i) => i ? smoother.add(at, v) : smoother.set(at, v));

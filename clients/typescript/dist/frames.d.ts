@@ -32,6 +32,8 @@ export declare const enum F {
     Small = 109,
     Invite = 30,
     Visit = 31,
+    Intervals = 32,
+    InputsWait = 33,
     Latest = 110,
     SetLatest = 111,
     Updates = 112,

@@ -1,5 +1,5 @@
 import { type Reading } from './gauge.js';
-import { Track, type Sample } from './track.js';
+import { Track, type Launch, type Sample } from './track.js';
 export declare class Playback {
     now: number;
     delay: number;
@@ -21,8 +21,8 @@ export declare class Playback {
     add(c: Reading, t: Track, sample: Sample): void;
     /** Ends a track, once its last position has been drawn. */
     leave(c: Reading, t: Track): void;
-    /** Draws a projectile before the server has made it. `used` says whether the server has used its input. */
-    launch(c: Reading, parent: string, path: (age: number) => any, used: () => boolean): Track;
+    /** Draws a projectile before the server has made it. */
+    launch(c: Reading, parent: string, launch: Launch): Track;
     private advanceTime;
     /** Makes everything due, because the server's clock was set back. */
     private forgetTimes;

@@ -90,7 +90,10 @@ export declare class Predictor<V, T> {
     /**
      * Shows the projectile of the last input at once: the timeline draws it among the objects of that class. `flight`
      * returns its position at an age in milliseconds, below the parent of the predicted object. It becomes the server's
-     * object whose field Origin names that input, or disappears if the server makes none.
+     * object whose field Origin names that input, or disappears if the server makes none. For a fan, call it once for each.
+     *
+     * If the class has a field Rewind, the server is taken to test its hits that far in the past, and the projectile
+     * follows `flight` to its end. Otherwise it slows down until it is drawn as late as everything else.
      */
     launch(type: string, flight: (age: number) => {
         X: number;
@@ -108,6 +111,8 @@ export declare class Predictor<V, T> {
     private get packetSize();
     /** The number of steps between the last `due` and now. */
     private stepsUntil;
+    /** The share of the rate at which steps are due. It is below 1 while inputs are queued in the server. */
+    private pace;
     private send;
     /** Adds an input that leaves with a later one. */
     private keep;

@@ -4,7 +4,10 @@ import type { Session } from './world.js';
 export interface Drawn<O, V> {
     /** It stays the same for as long as the object is drawn, and is never used again. Keep sprites by it. */
     key: number;
-    /** It has the newest fields, and may have left already. A launched projectile has none until the server's arrives. */
+    /**
+     * It has the newest fields, and may have left already. A launched projectile has none until it is known which of the
+     * server's objects that is.
+     */
     object: O | undefined;
     /** The id of the object to which the position is relative. */
     parent: string;

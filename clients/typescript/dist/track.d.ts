@@ -1,5 +1,8 @@
 import { type Reading } from './gauge.js';
-/** Samples are rare after three gaps in a row between rareFrom and rareTo. Their lag is rareLag intervals. */
+/**
+ * Samples are rare if the server tells an interval. One that tells none leaves it to the client, which takes three gaps
+ * in a row between rareFrom and rareTo for that. Their lag is rareLag intervals.
+ */
 export declare const rareFrom = 240;
 /** The teleports of a position without such a member. */
 export declare const unmarked = -1;
@@ -16,14 +19,29 @@ interface Point extends Sample {
     parent: string;
     /** Its parent has not arrived yet, so it is not drawn. Only orphans follow an orphan. */
     orphan: boolean;
-    rare: boolean;
+    /** How long the step to it has taken, if it is rare; else 0. */
+    rare: number;
+}
+/** The predicted path of the player's own projectile. */
+export interface Launch {
+    path(age: number): any;
+    /** Whether the server has used its input. */
+    used(): boolean;
+    /** The server rewinds for it. It then stays as far ahead of the timeline as it was at its launch. */
+    leads: boolean;
+    /** It is the same for the projectiles that one object may turn out to be. */
+    volley: string;
+    /** The distance between two positions. */
+    apart(a: any, b: any): number;
 }
 export declare class Track {
-    readonly key: number;
+    key: number;
     private parent;
     /** The object has left, and that was drawn. */
     left: boolean;
     ended: boolean;
+    /** As the server tells it, if it does: 0 unless samples are rare. The caller keeps it current. */
+    interval?: number;
     /** Ascending by time; the first is no orphan. Empty while there is only a flight. */
     private samples;
     private gaps;
@@ -38,8 +56,15 @@ export declare class Track {
     /** It is a projectile whose object has not entered. */
     get unmatched(): boolean;
     /** The time between samples without losses and stops, or 0 if that is unknown. */
-    get interval(): number;
-    launch(c: Reading, path: (age: number) => any, used: () => boolean): void;
+    get measured(): number;
+    /** Its object may still turn out to be another projectile of its volley. */
+    get undecided(): boolean;
+    launch(c: Reading, launch: Launch, others: Track[]): void;
+    /**
+     * Takes the flight of its volley that is nearest to its first step, and that flight's key. The objects of a volley
+     * enter in any order, and usually at one point.
+     */
+    chooseFlight(now: number, step: Sample, others: Track[]): void;
     begin(now: number, parent: string, s: Sample): void;
     add(c: Reading, now: number, s: Sample): void;
     /** Takes in the object's parent, which travels apart from its positions. */
@@ -52,7 +77,13 @@ export declare class Track {
     /** Follows the rule by which the server rewinds, except between rare samples. */
     private onPath;
     private noteGap;
+    /** The time between samples if they are rare, and else 0. */
+    private get rareInterval();
+    /** How much of a gap the step after it has taken, or 0 unless samples are rare. */
+    private rareStep;
     private get wantedLag();
+    /** Has the server's path go on from where the projectile is drawn. */
+    private joinFlight;
     /** Gives the present parent to the newest sample and all orphans. */
     private adopt;
     private endWait;

@@ -54,6 +54,8 @@ export interface Entry {
   sent: Sent[]
   /** Writes on the stream that are not settled. */
   streaming: number
+  /** How many milliseconds apart its positions come, if they are rare. */
+  interval?: number
   /** Set once the game watches the object. It is told of each change of o. */
   store?: Snapshots<any>
 }

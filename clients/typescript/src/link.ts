@@ -2,6 +2,7 @@
 
 import { fetchJSON } from './address.js'
 import { unhex } from './codec.js'
+import { datagramSender } from './datagrams.js'
 import { abortable } from './requests.js'
 
 export type Carrier = 'webtransport' | 'websocket'
@@ -69,8 +70,7 @@ async function webTransport(url: string, info: Info, ears: Ears, signal: AbortSi
   })
   const out = stream.writable.getWriter()
   const { datagrams } = session
-  // The newer standard has a function where the older one has a stream.
-  const grams = ((datagrams as any).createWritable?.() ?? datagrams.writable).getWriter()
+  const sendDatagram = datagramSender(datagrams)
   let open = true
   const closed = (reason: number, text: string) => {
     if (open) ears.closed(reason, text)
@@ -87,7 +87,7 @@ async function webTransport(url: string, info: Info, ears: Ears, signal: AbortSi
     url,
     carrier: 'webtransport',
     send: b => void out.write(b).catch(() => {}),
-    sendDatagram: b => void grams.write(b).catch(() => {}),
+    sendDatagram,
     // Closing the session discards what the agent has not read yet. So the stream ends first, and the agent closes when it has read all.
     close() {
       out.close().catch(() => {})

@@ -2,7 +2,7 @@
 // schema. The conformance suite compares it with Go's internal/repository/playback. All times are milliseconds.
 
 import { Gauge, clamp, type Reading } from './gauge.js'
-import { Track, rareFrom, type Sample } from './track.js'
+import { Track, rareFrom, type Launch, type Sample } from './track.js'
 
 /** The drawn time runs faster or slower by its error divided by slewTime, but within minSlew and maxSlew. */
 const slewTime = 400
@@ -80,9 +80,10 @@ export class Playback {
   add(c: Reading, t: Track, sample: Sample): void {
     const s = this.dated(c, sample)
     const gap = s.at - t.newest.at
+    if (gap > 0 && t.undecided) t.chooseFlight(this.now, s, this.tracks)
     t.add(c, this.now, s)
 
-    if (gap > 0 && gap <= rareFrom && t.interval > 0) this.gauge.add(c, c.server - s.at, t.interval)
+    if (gap > 0 && gap <= rareFrom && t.measured > 0) this.gauge.add(c, c.server - s.at, t.measured)
   }
 
   /** Ends a track, once its last position has been drawn. */
@@ -91,12 +92,12 @@ export class Playback {
     this.later(c, () => (t.ended = true), t.newest.at)
   }
 
-  /** Draws a projectile before the server has made it. `used` says whether the server has used its input. */
-  launch(c: Reading, parent: string, path: (age: number) => any, used: () => boolean): Track {
+  /** Draws a projectile before the server has made it. */
+  launch(c: Reading, parent: string, launch: Launch): Track {
     if (!this.started) this.advanceTime(c, 0)
 
     const t = new Track(++this.keys, parent)
-    t.launch(c, path, used)
+    t.launch(c, launch, this.tracks)
     this.tracks.push(t)
     return t
   }

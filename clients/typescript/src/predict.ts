@@ -37,9 +37,11 @@ export interface PredictOptions<V> {
 
 /** The most time that `due` makes up for. */
 const longestFrame = 250
+/** Over how long the client leaves out the steps that the server says are queued there. */
+const queueTime = 1250
 /**
- * How much longer than a round trip inputs may stay unconfirmed. Beyond that they wait in the game's server, which is no faster than the
- * rate, so the client slows down to catchUpPace until they are gone.
+ * How much longer than a round trip inputs may stay unconfirmed. Beyond that they wait in a server that is too old to
+ * say so, and the client slows down to catchUpPace until they are gone.
  */
 const slack = 200
 const catchUpPace = 0.9
@@ -140,7 +142,10 @@ export class Predictor<V, T> {
   /**
    * Shows the projectile of the last input at once: the timeline draws it among the objects of that class. `flight`
    * returns its position at an age in milliseconds, below the parent of the predicted object. It becomes the server's
-   * object whose field Origin names that input, or disappears if the server makes none.
+   * object whose field Origin names that input, or disappears if the server makes none. For a fan, call it once for each.
+   *
+   * If the class has a field Rewind, the server is taken to test its hits that far in the past, and the projectile
+   * follows `flight` to its end. Otherwise it slows down until it is drawn as late as everything else.
    */
   launch(type: string, flight: (age: number) => { X: number; Y: number }): void {
     const { o, last, body } = this
@@ -190,9 +195,16 @@ export class Predictor<V, T> {
 
   /** The number of steps between the last `due` and now. */
   private stepsUntil(now: number): number {
-    const rate = this.stick.input! / 1000
-    const waiting = this.unused.length - this.packetSize > ((this.world.roundTrip ?? Infinity) + slack) * rate
-    return Math.min(now - this.at, longestFrame) * rate * (waiting ? catchUpPace : 1)
+    return Math.min(now - this.at, longestFrame) * (this.stick.input! / 1000) * this.pace(now)
+  }
+
+  /** The share of the rate at which steps are due. It is below 1 while inputs are queued in the server. */
+  private pace(now: number): number {
+    const queue = this.world.inputWaits?.get(this.o)
+    if (queue?.wait && now - queue.at < queueTime) return 1 - Math.min(1, queue.wait / queueTime)
+
+    const onTheirWay = ((this.world.roundTrip ?? Infinity) + slack) * (this.stick.input! / 1000)
+    return this.unused.length - this.packetSize > onTheirWay ? catchUpPace : 1
   }
 
   private send(unused: T[], last: number, now: number): void {

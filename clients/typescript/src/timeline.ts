@@ -12,7 +12,10 @@ import type { Session } from './world.js'
 export interface Drawn<O, V> {
   /** It stays the same for as long as the object is drawn, and is never used again. Keep sprites by it. */
   key: number
-  /** It has the newest fields, and may have left already. A launched projectile has none until the server's arrives. */
+  /**
+   * It has the newest fields, and may have left already. A launched projectile has none until it is known which of the
+   * server's objects that is.
+   */
   object: O | undefined
   /** The id of the object to which the position is relative. */
   parent: string
@@ -27,6 +30,7 @@ interface Actor {
   field: Field
   between: Between
   o?: any
+  entry?: Entry
   /** Of a launched projectile. */
   origin?: { By: string; Input: number }
   predictor?: { shown: unknown }
@@ -101,7 +105,7 @@ export class Timeline<G extends Game = Game> {
 
     return this.play.tracks.map(track => this.actors.get(track)!).filter(a => a.kind.is.includes(type)).map(a => {
       const [parent, position] = this.place(a)
-      return { key: a.track.key, object: a.o, parent, position }
+      return { key: a.track.key, object: a.track.undecided ? undefined : a.o, parent, position }
     })
   }
 
@@ -121,7 +125,13 @@ export class Timeline<G extends Game = Game> {
     if (!field || !kind?.named.has('Origin')) throw new TypeError(`${type} needs a position and a field Origin.`)
 
     const parent = this.actors.get(by)?.track.newest.parent ?? by.parent
-    const track = this.play.launch(this.clock(), parent, flight, used)
+    const track = this.play.launch(this.clock(), parent, {
+      path: flight,
+      used,
+      leads: kind.named.has('Rewind'),
+      volley: `${type} ${by.id} ${input}`,
+      apart: (a, b) => Math.hypot(a.X - b.X, a.Y - b.Y),
+    })
     this.actors.set(track, { track, kind, field, between: betweenOf(field), origin: { By: by.id, Input: input } })
   }
 
@@ -153,7 +163,8 @@ export class Timeline<G extends Game = Game> {
     else if (what === 'move' || what === a.field.name) this.update(this.clock(), a)
   }
 
-  private start({ o, kind, entered }: Entry): void {
+  private start(entry: Entry): void {
+    const { o, kind, entered } = entry
     const field = kind.fields.find(f => f.position)
     if (!entered || !field || !o[field.name]) return
 
@@ -162,12 +173,14 @@ export class Timeline<G extends Game = Game> {
       return origin && origin.By === o.Origin.By && origin.Input === o.Origin.Input && kind.is.includes(name)
     })
     const track = this.play.enter(this.clock(), o.parent, sampleOf(field, o[field.name]), launched || undefined)
-    const a = { track, kind, field, between: betweenOf(field), o }
+    const a = { track, kind, field, between: betweenOf(field), o, entry }
     this.actors.set(track, a).set(o, a)
     this.catchUp()
   }
 
-  private update(c: Reading, { o, field, track }: Actor): void {
+  private update(c: Reading, { o, entry, field, track }: Actor): void {
+    track.interval = this.world.knowsIntervals ? entry!.interval ?? 0 : undefined
+
     const value = o[field.name]
     if (value && value !== track.newest.value) this.play.add(c, track, sampleOf(field, value))
     track.move(c, o.parent)

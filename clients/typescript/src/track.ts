@@ -5,10 +5,15 @@ import { clamp, type Reading } from './gauge.js'
 /** After a gap of more than pause, an object has stood still until firstStep before its next sample. */
 const pause = 250
 const firstStep = 50
-/** Samples are rare after three gaps in a row between rareFrom and rareTo. Their lag is rareLag intervals. */
+/**
+ * Samples are rare if the server tells an interval. One that tells none leaves it to the client, which takes three gaps
+ * in a row between rareFrom and rareTo for that. Their lag is rareLag intervals.
+ */
 export const rareFrom = 240
 const rareTo = 1250
 const rareLag = 1.5
+/** After a gap of more than so many intervals, the object has stood still. A lost sample leaves a shorter one. */
+const rarePause = 2.5
 /** What a change of parent adds to Teleports. */
 const boarding = 16
 /** This and three round trips are how long a new parent and its first position wait for each other. */
@@ -39,14 +44,27 @@ interface Point extends Sample {
   parent: string
   /** Its parent has not arrived yet, so it is not drawn. Only orphans follow an orphan. */
   orphan: boolean
-  rare: boolean
+  /** How long the step to it has taken, if it is rare; else 0. */
+  rare: number
 }
 
 /** The predicted path of the player's own projectile. */
-interface Flight {
+export interface Launch {
   path(age: number): any
+  /** Whether the server has used its input. */
   used(): boolean
+  /** The server rewinds for it. It then stays as far ahead of the timeline as it was at its launch. */
+  leads: boolean
+  /** It is the same for the projectiles that one object may turn out to be. */
+  volley: string
+  /** The distance between two positions. */
+  apart(a: any, b: any): number
+}
+
+interface Flight extends Launch {
   parent: string
+  /** It is one of a volley, and no step of an object has shown which. */
+  undecided: boolean
   /** By the local clock. */
   launched: number
   expires: number
@@ -61,6 +79,8 @@ export class Track {
   /** The object has left, and that was drawn. */
   left = false
   ended = false
+  /** As the server tells it, if it does: 0 unless samples are rare. The caller keeps it current. */
+  interval?: number
 
   /** Ascending by time; the first is no orphan. Empty while there is only a flight. */
   private samples: Point[] = []
@@ -72,7 +92,7 @@ export class Track {
   private flight?: Flight
 
   /** @param parent the last that the server has named. */
-  constructor(readonly key: number, private parent: string) {}
+  constructor(public key: number, private parent: string) {}
 
   get newest(): Point {
     return this.samples.at(-1)!
@@ -84,22 +104,45 @@ export class Track {
   }
 
   /** The time between samples without losses and stops, or 0 if that is unknown. */
-  get interval(): number {
+  get measured(): number {
     return Math.min(...this.gaps)
   }
 
-  launch(c: Reading, path: (age: number) => any, used: () => boolean): void {
-    const expires = c.local + longestFlight
-    this.flight = { path, used, parent: this.parent, launched: c.local, expires, start: 0, age: 0, merged: 0 }
+  /** Its object may still turn out to be another projectile of its volley. */
+  get undecided(): boolean {
+    return !!this.flight?.undecided
+  }
+
+  launch(c: Reading, launch: Launch, others: Track[]): void {
+    const siblings = others.filter(t => t.flight?.volley === launch.volley)
+    for (const t of siblings) t.flight!.undecided = true
+
+    const times = { launched: c.local, expires: c.local + longestFlight, start: 0, age: 0, merged: 0 }
+    this.flight = { ...launch, ...times, parent: this.parent, undecided: siblings.length > 0 }
+  }
+
+  /**
+   * Takes the flight of its volley that is nearest to its first step, and that flight's key. The objects of a volley
+   * enter in any order, and usually at one point.
+   */
+  chooseFlight(now: number, step: Sample, others: Track[]): void {
+    const miss = ({ flight: f }: Track) => f!.apart(f!.path(step.at - this.samples[0]!.at), step.value)
+    const siblings = others.filter(t => t.undecided && t.flight!.volley === this.flight!.volley)
+    const best = siblings.reduce<Track>((a, b) => (miss(b) < miss(a) ? b : a), this)
+
+    const { key, flight } = best
+    best.key = this.key
+    best.flight = this.flight
+    this.key = key
+    this.flight = { ...flight!, undecided: false }
+    this.joinFlight(now)
+    best.joinFlight(now)
   }
 
   begin(now: number, parent: string, s: Sample): void {
     this.parent = parent
-    this.samples = [{ ...s, parent, orphan: false, rare: false }]
-    if (!this.flight) return
-
-    this.lag = Math.min(0, now - s.at - this.flight.age)
-    this.flight.start = now - this.lag - this.flight.age
+    this.samples = [{ ...s, parent, orphan: false, rare: 0 }]
+    this.joinFlight(now)
   }
 
   add(c: Reading, now: number, s: Sample): void {
@@ -116,14 +159,15 @@ export class Track {
 
     const stepped = next.at > last.at && !jumps
     if (stepped) {
-      // If no step is missing, a long gap was a stop: the player has tapped a key, or was pushed.
-      const complete = s.input !== undefined && (s.input - last.input!) >>> 0 <= 1
+      // A long gap is no sign of rare samples if the server would tell that, or if no input is missing.
+      const certain = this.interval !== undefined || (s.input !== undefined && (s.input - last.input!) >>> 0 <= 1)
       const gap = next.at - last.at
-      this.noteGap(complete && gap > rareFrom ? 0 : gap)
-      next.rare = this.interval > rareFrom
+      this.noteGap(certain && gap > rareFrom ? 0 : gap)
+      next.rare = this.rareStep(gap)
     }
     if (now - this.lag > last.at && this.lag >= 0) { // it stands at its last sample, so a change of lag does not show
-      this.lag = stepped && next.rare ? now - last.at : Math.min(this.lag, this.wantedLag)
+      this.lag = Math.min(this.lag, this.wantedLag)
+      if (stepped && next.rare) this.lag = Math.max(this.lag, now - (next.at - next.rare))
     }
 
     if (next.at === last.at && next.orphan === last.orphan) samples.pop()
@@ -155,7 +199,7 @@ export class Track {
     if (this.unmatched) return this.flyAlone(c, this.flight!)
 
     this.endWait(c)
-    this.lag += clamp(this.wantedLag - this.lag, -elapsed, elapsed / 2)
+    if (!this.flight?.leads) this.lag += clamp(this.wantedLag - this.lag, -elapsed, elapsed / 2)
     if (this.flight) this.merge(this.flight, now, elapsed)
   }
 
@@ -178,18 +222,37 @@ export class Track {
     const b = samples[i + 1]
     if (!b || b.orphan || a.teleports !== b.teleports || a.parent !== b.parent) return [a.parent, a.value]
 
-    const start = b.at - a.at > pause && !b.rare ? b.at - firstStep : a.at
+    const start = b.at - (b.rare || (b.at - a.at > pause ? firstStep : b.at - a.at))
     return [a.parent, at <= start ? a.value : between(a.value, b.value, (at - start) / (b.at - start))]
   }
 
   private noteGap(gap: number): void {
-    const stopped = gap > Math.max(rareTo, 2.5 * Math.min(this.interval, rareTo)) // and not one lost sample
+    const stopped = gap > Math.max(rareTo, rarePause * Math.min(this.measured, rareTo))
     this.gaps.shift()
     this.gaps.push(stopped ? 0 : gap)
   }
 
+  /** The time between samples if they are rare, and else 0. */
+  private get rareInterval(): number {
+    return this.interval ?? (this.measured > rareFrom ? this.measured : 0)
+  }
+
+  /** How much of a gap the step after it has taken, or 0 unless samples are rare. */
+  private rareStep(gap: number): number {
+    const rested = this.interval !== undefined && gap > rarePause * this.interval
+    return !this.rareInterval || rested ? this.rareInterval : gap
+  }
+
   private get wantedLag(): number {
-    return this.interval > rareFrom ? rareLag * this.interval : 0
+    return rareLag * this.rareInterval
+  }
+
+  /** Has the server's path go on from where the projectile is drawn. */
+  private joinFlight(now: number): void {
+    if (!this.flight || this.unmatched) return
+
+    this.lag = Math.min(0, now - this.samples[0]!.at - this.flight.age)
+    this.flight.start = now - this.lag - this.flight.age
   }
 
   /** Gives the present parent to the newest sample and all orphans. */
@@ -220,7 +283,9 @@ export class Track {
     }
 
     let at = now - this.lag
-    if (f.merged > 0 || this.left || known >= at || known < now) {
+    const reached = f.leads ? known < now - pause : known >= at || known < now // one that leads has stopped then
+    if (f.merged > 0 || this.left || reached) {
+      f.undecided = false
       f.merged += elapsed / mergeTime
       at = Math.min(at, known)
     }

@@ -239,7 +239,10 @@ export class View {
     e.life = life
     if (!e.entered) e.heard.clear()
     countFrom(e, serial)
-    if (!owner) e.seen = true
+    if (!owner) {
+      e.seen = true
+      e.interval = 0
+    }
     e.owned ||= owned
     e.o.owned = e.owned
     e.store?.changed()

@@ -37,6 +37,10 @@ export class Session<G extends Game = Game> {
   readonly closed: Promise<ServerError>
   /** @internal The Timeline, once the game has asked for it. */
   timeline?: unknown
+  /** @internal The server tells the intervals of all objects. */
+  knowsIntervals = false
+  /** @internal For how long the server has last said that an object's inputs wait there, and when. */
+  inputWaits?: WeakMap<Thing, { wait: number; at: number }>
 
   private line: Line
   private life: Life
@@ -270,8 +274,9 @@ export class Session<G extends Game = Game> {
     const hash = early || schema.anonymous ? unhex(schema.hash) : new Uint8Array(32)
     const w = new Writer().array(7).int(F.Hello).string(this.options.version ?? '').bytes(hash)
     // It reads tokens, a draining server's successor, Moving, schemas as JSON and their changes, patches, longer types, batches, heirs,
-    // small values and invitations; and Draining, if the game wants it.
-    this.line.greet(w.string(this.options.meta ?? '').bool(early).bool(false).int(122 | 128 | 256 | 1024 | 2048 | 4096 | 16384 | 32768 | (this.options.draining ? 4 : 0)))
+    // small values, invitations and timing; and Draining, if the game wants it.
+    const reads = 122 | 128 | 256 | 1024 | 2048 | 4096 | 16384 | 32768 | 65536 | (this.options.draining ? 4 : 0)
+    this.line.greet(w.string(this.options.meta ?? '').bool(early).bool(false).int(reads))
   }
 
   /** Takes in the server's schema. Returns false if the session has ended because of it. */
@@ -291,7 +296,23 @@ export class Session<G extends Game = Game> {
     switch (kind) {
       case F.Small: return this.view.small.read(r.int(), r.bytes(), datagram)
       case F.Returned: return this.view.small.reset()
-      case F.Welcome: return void this.life.welcomed()
+      case F.Welcome:
+        this.knowsIntervals = false
+        return void this.life.welcomed()
+      case F.Intervals: {
+        this.knowsIntervals = r.bool()
+        const interval = r.int()
+        for (let n = r.array(); n > 0; n--) {
+          const e = about()
+          if (e) e.interval = interval
+        }
+        return
+      }
+      case F.InputsWait: {
+        const e = about()
+        if (e) (this.inputWaits ??= new WeakMap()).set(e.o, { wait: r.int(), at: performance.now() })
+        return
+      }
       case F.Schema: {
         const text = new TextDecoder().decode(r.bytes())
         // A daemon of the first release sends .dc text, of which only the numbers of classes are read.

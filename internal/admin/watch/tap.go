@@ -131,7 +131,7 @@ func (o *observer) sent() {
 // isPlumbing reports whether a message says nothing about the world.
 func isPlumbing(body wire.Body) bool {
 	switch body.(type) {
-	case nil, *wire.Tick, *wire.TickEnd, *wire.AddChannels, *wire.RemoveChannels, *wire.Replica:
+	case nil, *wire.Tick, *wire.TickEnd, *wire.SlowSteps, *wire.AddChannels, *wire.RemoveChannels, *wire.Replica:
 		return true
 	}
 	return false

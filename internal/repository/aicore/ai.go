@@ -258,6 +258,7 @@ func (a *AI) TakeOutput() []wire.Message {
 	a.courier.EndRound()
 	a.Writes.ReportDue(len(a.steps.messages) > 0)
 	a.sendSteps()
+	a.sendSlowSteps()
 	return a.trial.filter(a.clusterLink.TakeOutput())
 }
 

@@ -14,6 +14,7 @@ import (
 type roundSteps struct {
 	batch    bypass.Batch
 	messages []wire.Message
+	slow     []wire.SlowStep
 
 	// behind is an object whose set or move a tick has sent to its State in this round, or zero. The tick then ends by
 	// way of that State, so that clients get all of it in one packet.

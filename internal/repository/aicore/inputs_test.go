@@ -186,7 +186,7 @@ func TestGameLoopTakesTheInputsThatAreDue(t *testing.T) {
 	x.press(raft.ID(), 1, 1, 2, 3, 4, 5)
 	x.sends()
 	x.once(row)
-	x.settles("set raft Body")
+	x.settles("InputsWait raft", "set raft Body")
 	require.Equal(t, hull{X: 3, Input: 2}, raft.Body)
 	x.once(row)
 	x.settles("set raft Body")

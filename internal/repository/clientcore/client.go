@@ -68,6 +68,8 @@ type Client struct {
 	byAlias map[uint32]*repository.Object
 	handles
 	owned
+
+	knowsIntervals bool
 }
 
 // EjectError is the end of a session by the agent.
@@ -117,7 +119,7 @@ func (c *Client) hello(early bool) {
 		s = c.cluster
 	}
 	sum := s.Fingerprint()
-	reads := wire.ReadsAll | wire.ReadsPatches | wire.ReadsLatestBatch
+	reads := wire.ReadsAll | wire.ReadsPatches | wire.ReadsLatestBatch | wire.ReadsTiming
 	if c.cc.Small {
 		reads |= wire.ReadsSmall
 	}

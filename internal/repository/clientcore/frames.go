@@ -266,6 +266,10 @@ func (c *Client) receiveFrame(f wire.Frame) error {
 		c.receiveCaughtUp(f)
 	case *wire.ClientDraining:
 		c.receiveDraining(f)
+	case *wire.ClientIntervals:
+		c.receiveIntervals(f)
+	case *wire.ClientInputsWait:
+		c.receiveInputsWait(f)
 	case *wire.ClientProbe:
 		c.link.probed = true
 	case *wire.ServerHeartbeat:
@@ -317,6 +321,7 @@ func (c *Client) receiveRefused(f *wire.ClientRefused) {
 // receiveWelcome begins the session, if the schemas fit.
 func (c *Client) receiveWelcome(f *wire.ClientWelcome) error {
 	c.small.Reset()
+	c.knowsIntervals = false
 	own := c.Config.Registry.Schema()
 	for _, s := range []*do.Schema{own, c.cluster} {
 		if s == nil {
@@ -400,6 +405,7 @@ func (c *Client) receiveEnter(f *wire.ClientEnter) error {
 	return c.entered(e, f.Alias, func(o *repository.Object) {
 		o.Visible = true
 		o.Owned = o.Owned || f.Owned
+		o.Timing.Interval = 0
 	})
 }
 

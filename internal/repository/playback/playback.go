@@ -132,13 +132,12 @@ func (p *Playback) Enter(c Clock, parent any, s Sample, launched *Track) *Track 
 	if launched != nil {
 		launched.parent = parent
 		launched.samples = []point{first}
-		launched.lag = min(0, p.Now-first.At-launched.flight.age)
-		launched.flight.start = p.Now - launched.lag - launched.flight.age
+		launched.joinFlight(p.Now)
 		return launched
 	}
 
 	p.keys++
-	t := &Track{Key: p.keys, parent: parent, samples: []point{first}}
+	t := &Track{Key: p.keys, Interval: Untold, parent: parent, samples: []point{first}}
 	p.coming = append(p.coming, t)
 	p.Later(c, func() {
 		p.coming[0] = nil
@@ -160,10 +159,13 @@ func (p *Playback) dated(c Clock, s Sample) Sample {
 func (p *Playback) Add(c Clock, t *Track, s Sample) {
 	s = p.dated(c, s)
 	gap := s.At - t.newest().At
+	if gap > 0 && t.Undecided() {
+		p.chooseFlight(t, s)
+	}
 	t.add(c, p.Now, s)
 
-	if gap > 0 && gap <= rareFrom && t.interval() > 0 {
-		p.gauge.add(c, c.Server-s.At, t.interval())
+	if gap > 0 && gap <= rareFrom && t.measured() > 0 {
+		p.gauge.add(c, c.Server-s.At, t.measured())
 	}
 }
 

@@ -1,6 +1,7 @@
 package playback
 
 import (
+	"math"
 	"math/rand/v2"
 	"testing"
 	"time"
@@ -13,6 +14,15 @@ import (
 const frame = 10
 
 func linear(a, b any, f float64) any { return a.(float64) + (b.(float64)-a.(float64))*f }
+
+// straight returns a flight at some speed.
+func straight(speed float64, used bool) Flight {
+	return Flight{
+		Path:  func(age float64) any { return age * speed },
+		Used:  func() bool { return used },
+		Apart: func(a, b any) float64 { return math.Abs(a.(float64) - b.(float64)) },
+	}
+}
 
 // screen is a playback with its clock, on a link with a round trip of 100 ms.
 type screen struct {
@@ -136,7 +146,7 @@ func TestParentAndPositionChangeTogether(t *testing.T) {
 
 func TestOwnArrowFliesToItsEndWithoutAJump(t *testing.T) {
 	s := newScreen()
-	arrow := s.Launch(s.c, "land", func(age float64) any { return age }, func() bool { return true })
+	arrow := s.Launch(s.c, "land", straight(1, true))
 	x := 0.0
 
 	for age := -100; age < 1000; age += frame { // of the sample that arrives
@@ -207,7 +217,7 @@ func TestOwnArrowNeverFliesBack(t *testing.T) {
 	for _, roundTrip := range []int{30, 100, 300} {
 		for life := 0; life < 900; life += 30 {
 			s := newScreen()
-			arrow := s.Launch(s.c, "land", func(age float64) any { return age }, func() bool { return false })
+			arrow := s.Launch(s.c, "land", straight(1, false))
 			s.run(roundTrip)
 			s.Enter(s.c, "land", s.sample(0, 0), arrow)
 			x := 0.0

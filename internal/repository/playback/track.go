@@ -6,10 +6,13 @@ const (
 	// After a gap of more than pause, an object has stood still until firstStep before its next sample.
 	pause     = 250
 	firstStep = 50
-	// Samples are rare after three gaps in a row between rareFrom and rareTo. Their lag is rareLag intervals.
+	// Samples are rare if the server tells an interval. One that tells none leaves it to the client, which takes three
+	// gaps in a row between rareFrom and rareTo for that. Their lag is rareLag intervals.
 	rareFrom = 240
 	rareTo   = 1250
 	rareLag  = 1.5
+	// After a gap of more than rarePause intervals, the object has stood still. A lost sample leaves a shorter one.
+	rarePause = 2.5
 	// boarding is what a change of parent adds to Teleports.
 	boarding = 16
 	// parentSlack and three round trips are how long a new parent and its first position wait for each other.
@@ -19,6 +22,9 @@ const (
 
 // Unmarked is the Teleports of a position without such a member.
 const Unmarked = -1
+
+// Untold is the Interval of a track whose server tells none.
+const Untold = -1
 
 // Sample is a position as the server has sent it.
 type Sample struct {
@@ -36,14 +42,15 @@ type Between func(a, b any, f float64) any
 type point struct {
 	Sample
 	parent any
-	orphan bool // its parent has not arrived yet, so it is not drawn. Only orphans follow an orphan
-	rare   bool
+	orphan bool    // its parent has not arrived yet, so it is not drawn. Only orphans follow an orphan
+	rare   float64 // how long the step to it has taken, if it is rare; else 0
 }
 
 // Track is the path of one object during one stay in the view.
 type Track struct {
-	Key  int
-	Data any // the caller's
+	Key      int
+	Interval float64 // as the server tells it: 0 unless samples are rare, or Untold. The caller keeps it current
+	Data     any     // the caller's
 
 	samples []point // ascending by At; the first is no orphan. Empty while there is only a flight
 	gaps    [3]float64
@@ -57,8 +64,27 @@ type Track struct {
 
 func (t *Track) newest() *point { return &t.samples[len(t.samples)-1] }
 
-// interval returns the time between samples without losses and stops, or 0 if that is unknown.
-func (t *Track) interval() float64 { return slices.Min(t.gaps[:]) }
+// measured returns the time between samples without losses and stops, or 0 if that is unknown.
+func (t *Track) measured() float64 { return slices.Min(t.gaps[:]) }
+
+// rareInterval returns the time between samples if they are rare, and else 0.
+func (t *Track) rareInterval() float64 {
+	switch {
+	case t.Interval != Untold:
+		return t.Interval
+	case t.measured() > rareFrom:
+		return t.measured()
+	}
+	return 0
+}
+
+// rareStep returns how much of a gap the step after it has taken, or 0 unless samples are rare.
+func (t *Track) rareStep(gap float64) float64 {
+	if t.rareInterval() == 0 || (t.Interval != Untold && gap > rarePause*t.Interval) {
+		return t.rareInterval()
+	}
+	return gap
+}
 
 func (t *Track) add(c Clock, now float64, s Sample) {
 	t.endWait(c)
@@ -75,14 +101,15 @@ func (t *Track) add(c Clock, now float64, s Sample) {
 		t.changed = c.Local
 	}
 
-	if next.At > last.At && jumps == 0 {
-		t.noteGap(next.At-last.At, s.Steered && s.Input-last.Input <= 1)
-		next.rare = t.interval() > rareFrom
+	stepped := next.At > last.At && jumps == 0
+	if stepped {
+		t.noteGap(next.At-last.At, t.Interval != Untold || (s.Steered && s.Input-last.Input <= 1))
+		next.rare = t.rareStep(next.At - last.At)
 	}
 	if now-t.lag > last.At && t.lag >= 0 { // it stands at its last sample, so a change of its lag does not show
 		t.lag = min(t.lag, t.wantedLag())
-		if next.rare && jumps == 0 && next.At > last.At {
-			t.lag = now - last.At
+		if stepped && next.rare > 0 {
+			t.lag = max(t.lag, now-(next.At-next.rare))
 		}
 	}
 
@@ -96,21 +123,16 @@ func (t *Track) add(c Clock, now float64, s Sample) {
 	}
 }
 
-// noteGap takes in the time between two samples. complete says that no step between them is missing, so a long gap
-// was a stop: the player has tapped a key, or was pushed.
-func (t *Track) noteGap(gap float64, complete bool) {
-	if (complete && gap > rareFrom) || gap > max(rareTo, 2.5*min(t.interval(), rareTo)) { // not one lost sample
+// noteGap takes in the time between two samples. certain says that a long gap is no sign of rare samples: the server
+// would tell that, or no input between the two is missing.
+func (t *Track) noteGap(gap float64, certain bool) {
+	if (certain && gap > rareFrom) || gap > max(rareTo, rarePause*min(t.measured(), rareTo)) {
 		gap = 0
 	}
 	t.gaps = [3]float64{t.gaps[1], t.gaps[2], gap}
 }
 
-func (t *Track) wantedLag() float64 {
-	if t.interval() > rareFrom {
-		return rareLag * t.interval()
-	}
-	return 0
-}
+func (t *Track) wantedLag() float64 { return rareLag * t.rareInterval() }
 
 // Move takes in the object's parent, which travels apart from its positions.
 func (t *Track) Move(c Clock, parent any) {
@@ -150,7 +172,9 @@ func (t *Track) advance(c Clock, now, elapsed float64) {
 	}
 
 	t.endWait(c)
-	t.lag += min(max(t.wantedLag()-t.lag, -elapsed), elapsed/2)
+	if f := t.flight; f == nil || !f.Leads {
+		t.lag += min(max(t.wantedLag()-t.lag, -elapsed), elapsed/2)
+	}
 	if t.flight != nil {
 		t.merge(now, elapsed)
 	}
@@ -159,12 +183,12 @@ func (t *Track) advance(c Clock, now, elapsed float64) {
 // At returns what to draw in the frame whose time is now.
 func (t *Track) At(now float64, between Between) (parent, value any) {
 	if t.Unmatched() {
-		return t.parent, t.flight.path(t.flight.age)
+		return t.parent, t.flight.Path(t.flight.age)
 	}
 
 	parent, value = t.onPath(now-t.lag, between)
 	if f := t.flight; f != nil && f.parent == parent {
-		value = between(f.path(f.age), value, f.merged)
+		value = between(f.Path(f.age), value, f.merged)
 	}
 	return parent, value
 }
@@ -182,7 +206,9 @@ func (t *Track) onPath(at float64, between Between) (parent, value any) {
 
 	b := t.samples[i+1]
 	start := a.At
-	if b.At-a.At > pause && !b.rare {
+	if b.rare > 0 {
+		start = b.At - b.rare
+	} else if b.At-a.At > pause {
 		start = b.At - firstStep
 	}
 	if at <= start || b.orphan || a.Teleports != b.Teleports || a.parent != b.parent {

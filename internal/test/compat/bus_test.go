@@ -38,7 +38,7 @@ func protocolOf(t *testing.T, src string) string {
 var amongDaemons = strings.Fields(`
 	LocationAck Probe Probed AskAIEntered ChildrenHere ChildrenKnown AskChildren Replica LogRecord LogAck Order TakeSessions MoveSessions SendSessions TickEnd
 	AdoptSession OfferHeir CutOff ClaimSession Mute Maintenance
-	Handover LocalAIs AgentSynced Ejected
+	Handover LocalAIs OlderAIs AgentSynced Ejected
 	Freeze Frozen Thaw Thawed PrepareBundle BundlePrepared DecideBundle BundleApplied AskBundle BundleHeard
 	Prepare Vote Decision DecisionDone AskDecision DecisionHeard DBCommit DBCommitted OpenTransaction
 	DBWriteAll DBWritten DBWentBack DBHeld DBWorked DBSchemaIs AskParts PartsSent DBGrid`)

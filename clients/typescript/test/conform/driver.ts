@@ -15,11 +15,11 @@ type Command = { n: number } & (
   | { do: 'move'; id: string; parent: string; zone: number; values: Record<string, Json> | null }
   | { do: 'send' | 'call'; id: string; field: string; value: Json; timeout?: number }
   | { do: 'predict'; id: string; rate?: number }
-  | { do: 'predicted' | 'frame'; id: string }
+  | { do: 'predicted' | 'frame' | 'due'; id: string }
   | { do: 'input'; id: string; inputs: Pedal[] }
   | { do: 'playback'; cues: Cue[] }
   | { do: 'drawn'; advance: boolean }
-  | { do: 'shoot'; id: string }
+  | { do: 'shoot'; id: string; arrows?: number }
   | { do: 'allow'; id: string; field: string }
   | { do: 'smooth'; samples: [number, number][]; at: number[] }
   | { do: 'draw'; events: [number, number?][]; fixed: boolean; ahead?: number }
@@ -46,7 +46,7 @@ export async function play(url: string, setup: Setup): Promise<boolean> {
   const socket = new WebSocket(url)
   const driver = new Driver(schema, setup, m => socket.readyState === WebSocket.OPEN && socket.send(JSON.stringify(m)))
   return new Promise<boolean>((resolve, reject) => {
-    const can = ['cancel', 'patient', 'send-rate', 'draw', 'ahead', 'visit', 'timeline']
+    const can = ['cancel', 'patient', 'send-rate', 'draw', 'ahead', 'visit', 'timeline', 'timing']
     if (setup.carrier === 'webtransport') can.push('udp')
     socket.onopen = () => socket.send(JSON.stringify({ can }))
     socket.onmessage = m => {
@@ -132,6 +132,11 @@ class Driver {
         return void (this.predicted = { kart, predictor, corrections: 0 })
       }
       case 'input': return c.inputs.forEach(pedal => this.predicted!.predictor.input(pedal))
+      case 'due': {
+        const due = this.predicted!.predictor.due()
+        for (let n = due; n > 0; n--) this.predicted!.predictor.input({ X: 0 })
+        return due
+      }
       case 'frame':
         this.predicted!.predictor.due()
         return this.run({ ...c, do: 'predicted' })
@@ -146,7 +151,8 @@ class Driver {
       case 'shoot':
         this.bow ??= predict(this.world, this.find(c.id) as Archer, 'Stance', stance => stance, { ease: 3600e3 })
         this.bow.input({})
-        return this.bow.launch('Arrow', () => ({ X: -1, Y: 0 }))
+        for (let i = 1; i <= (c.arrows ?? 1); i++) this.bow.launch('Arrow', () => ({ X: -i, Y: 0 }))
+        return
       case 'smooth': {
         const smoother = new Smoother<number>((a, b, f) => a + (b - a) * f)
         c.samples.forEach(([at, v], i) => (i ? smoother.add(at, v) : smoother.set(at, v)))

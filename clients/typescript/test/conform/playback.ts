@@ -2,23 +2,30 @@
 
 import type { Reading } from '../../src/gauge.js'
 import { Playback } from '../../src/playback.js'
-import type { Track } from '../../src/track.js'
+import type { Launch, Track } from '../../src/track.js'
 
-export type Cue = Reading & { do: string; at: number; x: number; teleports: number; input: number; parent: number }
+export type Cue = Reading & { do: string; at: number; x: number; teleports: number; input: number; parent: number } &
+  { interval?: number; speed?: number; leads?: boolean }
+
+/** All launches are one volley. */
+function flightOf({ speed = 1, leads = false }: Cue): Launch {
+  return { path: age => age * speed, used: () => true, leads, volley: '', apart: (a, b) => Math.abs(a - b) }
+}
 
 export function replay(cues: Cue[]): number[][] {
   const p = new Playback()
   const frames = []
   let track: Track | undefined
-  let launched: Track | undefined
+  const launched: Track[] = []
   let ran = 0
 
   for (const c of cues) {
     const sample = { at: c.at, teleports: c.teleports, input: c.input || undefined, value: c.x }
     const parent = String(c.parent)
+    if (track && c.interval !== undefined) track.interval = c.interval
 
-    if (c.do === 'launch') launched = p.launch(c, parent, age => age, () => true)
-    else if (c.do === 'enter') [track, launched] = [p.enter(c, parent, sample, launched), undefined]
+    if (c.do === 'launch') launched.push(p.launch(c, parent, flightOf(c)))
+    else if (c.do === 'enter') track = p.enter(c, parent, sample, launched.shift())
     else if (c.do === 'add') p.add(c, track!, sample)
     else if (c.do === 'move') track!.move(c, parent)
     else if (c.do === 'leave') p.leave(c, track!)

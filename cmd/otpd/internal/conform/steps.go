@@ -97,6 +97,9 @@ var verbs = map[string]verb{
 
 	"playback": {args: 1, do: (*play).playback},
 	"draws":    {do: (*play).draws},
+	"trails":   {args: 1, do: (*play).trails},
+	"keeps-up": {args: 1, do: (*play).keepsUp},
+	"slows":    {args: 1, do: (*play).slows},
 }
 
 // location parses PARENT/ZONE.

@@ -24,7 +24,12 @@ func (p *play) shoot(ctx context.Context, args []string) (request, error) {
 	if err != nil {
 		return request{}, err
 	}
-	return p.send(ctx, message{"do": "shoot", "id": o.id}, request{})
+
+	shot := message{"do": "shoot", "id": o.id}
+	if len(args) > 1 {
+		shot["arrows"] = json.Number(args[1])
+	}
+	return p.send(ctx, shot, request{})
 }
 
 // figure is an object that a timeline draws.
@@ -49,10 +54,27 @@ func (p *play) figure(word string) (figure, error) {
 	return figure{ID: o.id, Parent: parent.id, X: x}, err
 }
 
-// draws is [still] OBJECT:PARENT:X...
+// drawn asks the driver what its timeline draws.
+func (p *play) drawn(ctx context.Context, advance bool) (all []figure, err error) {
+	text, err := p.command(ctx, message{"do": "drawn", "advance": advance})
+	if err != nil {
+		return nil, err
+	}
+	if err := json.Unmarshal(text, &all); err != nil {
+		return nil, fmt.Errorf("drawn: %w", err)
+	}
+	return all, nil
+}
+
+// draws is [still] [sorted] OBJECT:PARENT:X...
 func (p *play) draws(ctx context.Context, args []string) error {
 	still := len(args) > 0 && args[0] == "still"
 	if still {
+		args = args[1:]
+	}
+
+	sorted := len(args) > 0 && args[0] == "sorted"
+	if sorted {
 		args = args[1:]
 	}
 
@@ -66,13 +88,12 @@ func (p *play) draws(ctx context.Context, args []string) error {
 	}
 
 	return p.eventually(ctx, func(ctx context.Context) error {
-		text, err := p.command(ctx, message{"do": "drawn", "advance": !still})
+		got, err := p.drawn(ctx, !still)
 		if err != nil {
 			return err
 		}
-		var got []figure
-		if err := json.Unmarshal(text, &got); err != nil {
-			return fmt.Errorf("drawn: %w", err)
+		if sorted {
+			slices.SortFunc(got, func(a, b figure) int { return cmp.Compare(a.X, b.X) })
 		}
 		return differs("the frame", fmt.Sprint(got), fmt.Sprint(want))
 	})
@@ -132,6 +153,12 @@ func (s *script) add(word string) error {
 		s.next.X += 1000
 	case "input":
 		s.next.Input = uint32(n)
+	case "interval":
+		s.next.Interval = &n
+	case "speed":
+		s.next.Speed = n
+	case "leads":
+		s.next.Leads = true
 	case "stop":
 		s.now += n
 	case "hide":

@@ -1,6 +1,8 @@
 package game
 
 import (
+	"cmp"
+	"math"
 	"time"
 
 	"github.com/otpd/otpd/do"
@@ -53,15 +55,31 @@ type Cue struct {
 	Teleports int     `json:"teleports"`
 	Input     uint32  `json:"input"` // 0: the position is not predicted
 	Parent    int     `json:"parent"`
+
+	// Only for drivers with the ability timing.
+	Interval *float64 `json:"interval,omitempty"` // as the server tells it; missing: it tells none
+	Speed    float64  `json:"speed,omitempty"`    // of a launch; 0: 1
+	Leads    bool     `json:"leads,omitempty"`    // of a launch
+}
+
+// flight returns the flight of a launch, whose position is its age times its speed. All launches are one volley.
+func (c Cue) flight() playback.Flight {
+	return playback.Flight{
+		Path:  func(age float64) any { return age * cmp.Or(c.Speed, 1) },
+		Used:  func() bool { return true },
+		Leads: c.Leads,
+		Apart: func(a, b any) float64 { return math.Abs(a.(float64) - b.(float64)) },
+	}
 }
 
 // Replay answers the command playback as the Go client does. Each frame is the drawn time, the number of functions
 // that have run, and then key, parent and position of each track.
 func Replay(cues []Cue) (frames [][]float64) {
 	var (
-		p               playback.Playback
-		track, launched *playback.Track
-		ran             float64
+		p        playback.Playback
+		track    *playback.Track
+		launched []*playback.Track // that have no object yet
+		ran      float64
 	)
 	linear := func(a, b any, f float64) any { return a.(float64) + (b.(float64)-a.(float64))*f }
 
@@ -71,12 +89,19 @@ func Replay(cues []Cue) (frames [][]float64) {
 			At: cue.At, Teleports: cue.Teleports, Value: cue.X, Steered: cue.Input > 0, Input: cue.Input,
 		}
 
+		if track != nil && cue.Interval != nil {
+			track.Interval = *cue.Interval
+		}
+
 		switch cue.Do {
 		case "launch":
-			launched = p.Launch(c, cue.Parent, func(age float64) any { return age }, func() bool { return true })
+			launched = append(launched, p.Launch(c, cue.Parent, cue.flight()))
 		case "enter":
-			track = p.Enter(c, cue.Parent, sample, launched)
-			launched = nil
+			var first *playback.Track
+			if len(launched) > 0 {
+				first, launched = launched[0], launched[1:]
+			}
+			track = p.Enter(c, cue.Parent, sample, first)
 		case "add":
 			p.Add(c, track, sample)
 		case "move":

@@ -67,6 +67,7 @@ type command struct {
 
 	Cues    []game.Cue
 	Advance bool
+	Arrows  int
 }
 
 type message = map[string]any
@@ -106,7 +107,7 @@ func play(ctx context.Context, url string, carrier client.Carrier) (more bool, e
 	if carrier == client.QUIC {
 		can = append(can, "udp")
 	}
-	d.say(message{"can": append(can, "send-rate", "draw", "ahead", "visit", "timeline")})
+	d.say(message{"can": append(can, "send-rate", "draw", "ahead", "visit", "timeline", "timing")})
 	for {
 		var c command
 		switch err := wsjson.Read(ctx, ws, &c); {
@@ -259,7 +260,7 @@ func (d *driver) act(r *client.Repository, c command) (any, error) {
 	switch c.Do {
 	case "view":
 		return view(r), nil
-	case "predict", "input", "predicted", "frame":
+	case "predict", "input", "predicted", "frame", "due":
 		return d.predict(r, c)
 	case "drawn":
 		return drawn(r.Timeline(), c.Advance), nil

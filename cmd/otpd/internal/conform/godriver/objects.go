@@ -194,6 +194,13 @@ func (d *driver) predict(r *client.Repository, c command) (_ any, err error) {
 	if c.Do == "frame" {
 		p.Due()
 	}
+	if c.Do == "due" {
+		due := p.Due()
+		for range due {
+			err = errors.Join(err, p.Input(game.Pedal{}))
+		}
+		return due, err
+	}
 	for _, in := range c.Inputs {
 		if err = p.Input(in); err != nil {
 			break

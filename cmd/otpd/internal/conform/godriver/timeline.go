@@ -21,7 +21,7 @@ func (a *archer) OnShout(text string) {
 	})
 }
 
-// shoot gives an archer one input, and launches an arrow.
+// shoot gives an archer one input, and launches its arrows.
 func (d *driver) shoot(r *client.Repository, c command) (err error) {
 	if d.bow == nil {
 		a := client.Find[game.Archer](r, c.ID)
@@ -38,7 +38,9 @@ func (d *driver) shoot(r *client.Repository, c command) (err error) {
 	if err := d.bow.Input(game.Shot{}); err != nil {
 		return err
 	}
-	client.Launch[game.Arrow](d.bow, func(time.Duration) game.Stance { return game.Stance{X: -1} })
+	for i := range max(1, c.Arrows) {
+		client.Launch[game.Arrow](d.bow, func(time.Duration) game.Stance { return game.Stance{X: float64(-1 - i)} })
+	}
 	return nil
 }
 
