@@ -132,6 +132,8 @@ var Track = class {
   lag = 0;
   /** The local time at which the parent changed, or orphans began. */
   changed = 0;
+  /** 1: a position has announced a parent that has not come; -1: a parent has come without one. */
+  ahead = 0;
   flight;
   get newest() {
     return this.samples.at(-1);
@@ -181,6 +183,7 @@ var Track = class {
     const next = { ...last, ...s, at: Math.max(s.at, last.at) };
     const jumps = s.teleports - last.teleports & 255;
     if (jumps) next.parent = this.parent;
+    if (jumps >= boarding) this.ahead = Math.min(this.ahead + 1, 1);
     if (jumps >= boarding && this.parent === last.parent) {
       next.orphan = true;
       this.changed = c.local;
@@ -208,7 +211,8 @@ var Track = class {
     if (parent === this.parent) return;
     this.parent = parent;
     this.changed = c.local;
-    if (this.newest.orphan || this.newest.teleports === unmarked) this.adopt();
+    this.ahead = Math.max(this.ahead - 1, -1);
+    if (!this.ahead || this.newest.orphan || this.newest.teleports === unmarked) this.adopt();
   }
   /** Keeps only the newest position, because the server's clock was set back. */
   forgetTimes() {

@@ -49,6 +49,8 @@ export declare class Track {
     private lag;
     /** The local time at which the parent changed, or orphans began. */
     private changed;
+    /** 1: a position has announced a parent that has not come; -1: a parent has come without one. */
+    private ahead;
     private flight?;
     /** @param parent the last that the server has named. */
     constructor(key: number, parent: string);

@@ -89,6 +89,8 @@ export class Track {
   private lag = 0
   /** The local time at which the parent changed, or orphans began. */
   private changed = 0
+  /** 1: a position has announced a parent that has not come; -1: a parent has come without one. */
+  private ahead = 0
   private flight?: Flight
 
   /** @param parent the last that the server has named. */
@@ -152,6 +154,7 @@ export class Track {
 
     const jumps = (s.teleports - last.teleports) & 0xff
     if (jumps) next.parent = this.parent
+    if (jumps >= boarding) this.ahead = Math.min(this.ahead + 1, 1)
     if (jumps >= boarding && this.parent === last.parent) {
       next.orphan = true
       this.changed = c.local
@@ -184,7 +187,8 @@ export class Track {
 
     this.parent = parent
     this.changed = c.local
-    if (this.newest.orphan || this.newest.teleports === unmarked) this.adopt()
+    this.ahead = Math.max(this.ahead - 1, -1)
+    if (!this.ahead || this.newest.orphan || this.newest.teleports === unmarked) this.adopt()
   }
 
   /** Keeps only the newest position, because the server's clock was set back. */

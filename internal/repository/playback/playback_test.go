@@ -239,3 +239,22 @@ func TestOwnArrowNeverFliesBack(t *testing.T) {
 		}
 	}
 }
+
+func TestParentThatComesTooLateCountsAtOnce(t *testing.T) {
+	s := newScreen()
+	track := s.enter()
+
+	for i, next := range []string{"ferry", "land"} {
+		s.Add(s.c, track, s.sample(7, (i+1)*boarding))
+		s.run(1000)
+		track.Move(s.c, next)
+
+		parent, known := track.Parent()
+		require.True(t, known)
+		require.Equal(t, next, parent)
+	}
+
+	track.Move(s.c, "cave")
+	parent, _ := track.Parent()
+	require.Equal(t, "land", parent, "this one is ahead of its position")
+}

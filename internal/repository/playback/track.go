@@ -57,6 +57,7 @@ type Track struct {
 	lag     float64 // how much later than the others it is drawn; negative for the player's own projectile
 	parent  any     // the last that the server has named
 	changed float64 // the local time at which parent changed, or orphans began
+	ahead   int     // 1: a position has announced a parent that has not come; -1: a parent has come without one
 	flight  *flight // nil once the server's path alone counts
 	left    bool    // the object has left
 	ended   bool    // and that was drawn
@@ -95,6 +96,9 @@ func (t *Track) add(c Clock, now float64, s Sample) {
 	jumps := (s.Teleports - last.Teleports) & 0xff
 	if jumps > 0 {
 		next.parent = t.parent
+	}
+	if jumps >= boarding {
+		t.ahead = min(t.ahead+1, 1)
 	}
 	if jumps >= boarding && t.parent == last.parent {
 		next.orphan = true
@@ -142,7 +146,8 @@ func (t *Track) Move(c Clock, parent any) {
 
 	t.parent = parent
 	t.changed = c.Local
-	if t.newest().orphan || t.newest().Teleports == Unmarked {
+	t.ahead = max(t.ahead-1, -1)
+	if t.ahead == 0 || t.newest().orphan || t.newest().Teleports == Unmarked {
 		t.adopt()
 	}
 }
