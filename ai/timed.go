@@ -8,7 +8,8 @@ import (
 )
 
 // Teleport is Save for an object that jumps: no client draws it between its old and its new position, and [NearAt] does
-// not find it there. Call it in the handler or tick that sets the position. A Move to another parent needs no Teleport.
+// not find it there. Call it in the handler or tick that sets the position. The object moves to its new cell, also in
+// a tick. A Move to another parent needs no Teleport.
 //
 // The position needs the word timed and the member Teleports uint8. Otherwise the error wraps do.ErrSchema.
 func (r *Repository) Teleport(obj *do.Object) error { return r.core.Teleport(obj) }

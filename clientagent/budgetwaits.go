@@ -32,9 +32,9 @@ func (b *budgetWaits) add(gap int64) (changed bool) {
 
 	median := max(min(x, y), min(max(x, y), z))
 	switch {
-	case median > b.interval+b.interval/4:
+	case median > b.interval+b.interval/6:
 		b.interval = median
-	case max(x, y, z) < b.interval-b.interval/4:
+	case max(x, y, z) < b.interval-b.interval/8:
 		b.interval = max(x, y, z)
 	default:
 		return false

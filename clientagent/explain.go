@@ -80,6 +80,9 @@ type Explanation struct {
 	Object    ObjectInfo // only ID is set if it is not in memory
 	Interests []InterestInfo
 	Fields    []FieldSight // if it sees the object
+
+	// Interval is how far apart the client was told that the object's positions come; 0: they are not rare.
+	Interval time.Duration
 }
 
 // explanation is an Explanation that is being written.

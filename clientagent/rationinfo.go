@@ -48,6 +48,9 @@ func (q *output) slowLinks() (n int) {
 
 // rationing explains why the latest values of an object in view come less often than they change.
 func (x *explanation) rationing(k *knownObject) {
+	if x.Interval = time.Duration(k.interval) * time.Millisecond; x.Interval > 0 {
+		x.note("Its positions come every %v, so a timeline draws it %v later than others.", x.Interval, x.Interval*3/2)
+	}
 	if k.owned || k.view < 0 {
 		return
 	}

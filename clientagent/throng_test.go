@@ -65,8 +65,12 @@ type throngClient struct {
 	frames  uint64
 	sees    map[uint32]*throngSight
 
+	complete   bool // as the last ClientIntervals said
+	inputsWait uint16
+
 	// Of the last run.
 	bytes, values int
+	intervalBytes int
 	ownTwice      int
 	throttled     bool // its link counted as slow
 	ownAge        time.Duration
@@ -81,8 +85,9 @@ type throngPacket struct {
 }
 
 type throngSight struct {
-	walker *throngWalker
-	serial uint16
+	walker   *throngWalker
+	serial   uint16
+	interval uint16
 }
 
 const (
@@ -98,7 +103,8 @@ func newThrong(t testing.TB, cfg Config, seed uint64, radius int32) *throng {
 	}
 	type Walker struct {
 		do.Object
-		Body []int64 `do:"required,broadcast,latest"`
+		Body []int64                `do:"required,broadcast,latest"`
+		Pos  struct{ X, Y float32 } `do:"ram,broadcast,position"` // never set
 	}
 	r := do.NewRegistry()
 	require.NoError(t, errors.Join(r.Class(Land{}), r.Class(Walker{})))
@@ -265,7 +271,7 @@ func (g *throng) walk(w *throngWalker) {
 func (g *throng) run(d time.Duration) {
 	for _, c := range g.clients {
 		c.bytes, c.values, c.ownAge = 0, 0, 0
-		c.ownTwice, c.throttled = 0, false
+		c.ownTwice, c.intervalBytes, c.throttled = 0, 0, false
 		clear(c.age[:])
 		clear(c.got[:])
 	}
@@ -363,7 +369,17 @@ func (g *throng) hear(c *throngClient, f wire.Frame, datagram bool) {
 		}
 	case *wire.ClientEnter:
 		i := slices.IndexFunc(g.walkers, func(w *throngWalker) bool { return w.DO == f.DO })
-		c.sees[f.Alias] = &throngSight{g.walkers[i], f.Serial}
+		c.sees[f.Alias] = &throngSight{walker: g.walkers[i], serial: f.Serial}
+	case *wire.ClientIntervals:
+		require.NotZero(g.t, c.reads&wire.ReadsTiming)
+		c.complete = f.Complete
+		c.intervalBytes += len(wire.AppendFrame(nil, f))
+		for _, alias := range f.Aliases {
+			c.sees[alias].interval = f.Interval
+		}
+	case *wire.ClientInputsWait:
+		require.NotZero(g.t, c.reads&wire.ReadsTiming)
+		c.inputsWait = f.Wait
 	case *wire.ClientLeave:
 		delete(c.sees, f.Alias)
 		c.decoder.Forget(f.Alias)

@@ -216,7 +216,7 @@ func TestArrowsFlyFromTheBowToTheTargetOnABadLink(t *testing.T) {
 
 	m.film("own-arrow", -stand, func() { m.Eval(`tap('Space')`, nil) })
 	m.film("incoming-arrow", stand, func() {
-		m.change(false, func(f *FighterAI) error { return f.loose(Stick{Aim: math.Pi}) })
+		m.change(false, func(f *FighterAI) error { return f.loose(Stick{Aim: math.Pi, Seen: m.repo.Now()}) })
 	})
 
 	var link struct {

@@ -69,6 +69,11 @@ func (b Body) moved(by Spot) Body {
 	return b
 }
 
+func (f *Fighter) wound(push Spot) {
+	f.Wounds++
+	f.Body = f.Body.moved(push)
+}
+
 // step is the part of an input that clients predict.
 func step(b Body, in Stick) Body {
 	if b.Reload > 0 {

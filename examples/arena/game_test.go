@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"math"
 	"testing"
 	"time"
@@ -23,6 +24,11 @@ type duel struct {
 	game
 	t               *testing.T
 	shooter, target *player
+	link            otpdtest.Link
+
+	builds  int // that were started
+	running bool
+	stop    context.CancelFunc
 }
 
 type player struct {
@@ -35,15 +41,30 @@ func newDuel(t *testing.T, loss float64) *duel {
 	d, classes := &duel{t: t}, do.NewRegistry()
 	require.NoError(t, d.classes(classes))
 	d.World = otpdtest.New(t, classes, otpdtest.FailOnAdviceOf("0.7.0"), otpdtest.DirectSteps())
-	d.Start("game", func(ctx context.Context) error { return d.program().Run(ctx, ai.Config{}) })
+	d.startGame()
 	d.Advance(time.Second)
 
-	link := otpdtest.Link{RoundTrip: 100 * time.Millisecond, Jitter: 30 * time.Millisecond, Loss: loss}
-	d.shooter = d.join("shooter", link)
-	d.target = d.join("target", link)
+	d.link = otpdtest.Link{RoundTrip: 100 * time.Millisecond, Jitter: 30 * time.Millisecond, Loss: loss}
+	d.shooter = d.join("shooter", d.link)
+	d.target = d.join("target", d.link)
 	d.push(d.shooter, Spot{Y: -10})
 	d.wait(3 * time.Second)
 	return d
+}
+
+func (d *duel) startGame() {
+	d.builds++
+	d.running = true
+	d.Start(fmt.Sprint("game", d.builds), func(ctx context.Context) error {
+		ctx, d.stop = context.WithCancel(ctx)
+		return d.program().Run(ctx, ai.Config{})
+	})
+}
+
+// stopGame ends the game's process in order, as an update does.
+func (d *duel) stopGame() {
+	d.running = false
+	d.stop()
 }
 
 func (d *duel) join(name string, link otpdtest.Link) *player {
@@ -228,7 +249,9 @@ func TestWalkerWithJitterIsDrawnAtAnEvenSpeed(t *testing.T) {
 func TestArrowFliesFromTheBowAndKnocksItsTargetBack(t *testing.T) {
 	d := newDuel(t, 0.05)
 	require.Equal(t, 1, d.press(d.shooter, Stick{Act: actBow, Aim: math.Pi / 2}))
-	client.Launch[Arrow](d.shooter.stick, func(age time.Duration) Pos { return Pos{Y: arrowSpeed*age.Seconds() - 10} })
+	client.Launch[Arrow](d.shooter.stick, func(age time.Duration) Pos {
+		return Pos{Y: min(arrowSpeed*age.Seconds()-10, -bodyRadius)} // the page also stops it at the target
+	})
 
 	var path []float64
 	for range 120 {

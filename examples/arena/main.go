@@ -1,5 +1,5 @@
 // Command arena is a small shooter in which a shot hits what the player sees. It has a rifle, a bow whose arrows knock
-// back, a teleport and a ferry, and keeps no history of its own: docs/games/prediction.md explains why.
+// back, a teleport, a ferry and a golem, and keeps no history of its own: docs/games/prediction.md explains why.
 //
 //	go run ./examples/arena   # then open http://127.0.0.1:7198
 package main
@@ -44,6 +44,7 @@ func (g *game) classes(r *do.Registry) error {
 		r.Class(Arena{}),
 		r.Class(Ferry{}),
 		r.Class(Arrow{}),
+		r.Class(Golem{}),
 		r.Behave(func() *FighterAI { return &FighterAI{game: g} }),
 	)
 }
@@ -57,10 +58,15 @@ func (g *game) start(repo *ai.Repository) error {
 	return err
 }
 
-// restore creates the arena and its ferry, unless an earlier process has left them.
+// restore creates the arena, its golem and its ferry, unless an earlier process has left them.
 func (g *game) restore(ctx context.Context, repo *ai.Repository) error {
 	if ai.Find[Arena](repo, ground.Parent) == nil {
 		if err := repo.CreateWait(ctx, &Arena{Cells: cells}, ai.Place{ID: ground.Parent}); err != nil {
+			return err
+		}
+	}
+	if ai.Find[Golem](repo, golemID) == nil {
+		if err := repo.CreateWait(ctx, &Golem{Pos: golemStart}, ai.Place{ID: golemID, At: ground}); err != nil {
 			return err
 		}
 	}

@@ -18,9 +18,16 @@ type Shot struct {
 // Arrow takes its time, so it can be dodged.
 type Arrow struct {
 	do.Object
-	Pos    Pos       `do:"required,broadcast,latest,position,timed"`
-	Aim    float64   `do:"required,broadcast"`
-	Origin do.Origin `do:"required,broadcast"`
+	Pos    Pos           `do:"required,broadcast,latest,position,timed"`
+	Aim    float64       `do:"required,broadcast"`
+	Origin do.Origin     `do:"required,broadcast"`
+	Rewind time.Duration `do:"required,broadcast"` // how far behind the archer's picture is
+}
+
+// target is a fighter or the golem.
+type target interface {
+	ID() do.ID
+	wound(push Spot)
 }
 
 const (
@@ -30,12 +37,12 @@ const (
 	knockback  = 2
 )
 
-// fire hits the first fighter who was in the line of fire on the player's screen.
+// fire hits the first target that was in the line of fire on the player's screen.
 func (f *FighterAI) fire(in Stick) error {
 	from := f.spot(in.Seen)
 	victim, to := f.trace(f.ID(), from, in.Aim, rifleRange, in.Seen)
 	if victim != nil {
-		victim.Wounds++
+		victim.wound(Spot{})
 	}
 	return f.Shot.Send(Shot{From: from, To: to, Hit: victim != nil})
 }
@@ -43,19 +50,22 @@ func (f *FighterAI) fire(in Stick) error {
 // loose makes an arrow. By its Origin, the player's client knows it for the one that it draws already.
 func (f *FighterAI) loose(in Stick) error {
 	from := f.spot(in.Seen)
-	return f.repo.Create(&Arrow{Pos: Pos{X: from.X, Y: from.Y}, Aim: in.Aim, Origin: f.Stick.Origin()}, ground)
+	arrow := &Arrow{Pos: Pos{X: from.X, Y: from.Y}, Aim: in.Aim}
+	arrow.Origin = f.Stick.Origin()
+	arrow.Rewind = f.repo.Now().Sub(in.Seen)
+	return f.repo.Create(arrow, ground)
 }
 
-// fly moves an arrow until it meets a fighter or the wall.
+// fly moves an arrow until it meets the wall, or a target as the archer sees it.
 func (g *game) fly(_ context.Context, a *Arrow, dt time.Duration) error {
 	now := g.repo.Now()
 	dt = min(dt, now.Sub(a.Pos.At)) // it was made between two ticks
 
-	victim, to := g.trace(a.Origin.By, Spot{a.Pos.X, a.Pos.Y}, a.Aim, arrowSpeed*dt.Seconds(), now)
+	seen := now.Add(-a.Rewind)
+	victim, to := g.trace(a.Origin.By, Spot{a.Pos.X, a.Pos.Y}, a.Aim, arrowSpeed*dt.Seconds(), seen)
 	a.Pos = Pos{X: to.X, Y: to.Y}
 	if victim != nil {
-		victim.Wounds++
-		victim.Body = victim.Body.moved(Spot{}.toward(a.Aim, knockback))
+		victim.wound(Spot{}.toward(a.Aim, knockback))
 	}
 
 	if victim != nil || max(math.Abs(to.X), math.Abs(to.Y)) > wall {
@@ -64,19 +74,24 @@ func (g *game) fly(_ context.Context, a *Arrow, dt time.Duration) error {
 	return nil
 }
 
-// trace follows a line through the arena as it was at a time. It returns the first fighter on it other than the
+// trace follows a line through the arena as it was at a time. It returns the first target on it other than the
 // shooter, or nil, and where the line ends.
-func (g *game) trace(shooter do.ID, from Spot, aim, length float64, seen time.Time) (first *Fighter, end Spot) {
+func (g *game) trace(shooter do.ID, from Spot, aim, length float64, seen time.Time) (first target, end Spot) {
 	sin, cos := math.Sincos(aim)
+	meet := func(other target, dx, dy float64) {
+		ahead, aside := dx*cos+dy*sin, dy*cos-dx*sin
+		inLine := ahead >= 0 && ahead <= length+bodyRadius && math.Abs(aside) <= bodyRadius
+		if inLine && other.ID() != shooter {
+			first = other
+			length = ahead - bodyRadius
+		}
+	}
 	search := func(at do.Location, x, y float64) {
-		for _, other := range ai.NearAt[Fighter](g.repo, at, x, y, length+bodyRadius, seen) {
-			ahead := (other.X-x)*cos + (other.Y-y)*sin
-			aside := (other.Y-y)*cos - (other.X-x)*sin
-			inLine := ahead >= 0 && ahead <= length+bodyRadius && math.Abs(aside) <= bodyRadius
-			if inLine && other.Object.ID() != shooter {
-				first = other.Object
-				length = ahead - bodyRadius
-			}
+		for _, then := range ai.NearAt[Fighter](g.repo, at, x, y, length+bodyRadius, seen) {
+			meet(then.Object, then.X-x, then.Y-y)
+		}
+		for _, then := range ai.NearAt[Golem](g.repo, at, x, y, length+bodyRadius, seen) {
+			meet(then.Object, then.X-x, then.Y-y)
 		}
 	}
 

@@ -79,3 +79,25 @@ func TestAnotherNodeGetsItsPartOfTheSteps(t *testing.T) {
 		require.Equal(t, []wire.Message{{To: to[2:], Body: part}}, received(t, agent))
 	}
 }
+
+func TestSlowStepsGoToTheAgentsThatWatchTheirLocations(t *testing.T) {
+	d, bus := serve(t, time.Minute)
+	game, agents := d.Join("game"), do.Control(do.RoleClientAgent)
+	hosting(game)
+	join := func(name string, channels ...do.Channel) *Participant {
+		d, _ := connect(t, bus, name)
+		p := d.Join(name)
+		settled(t, p, channels...)
+		return p
+	}
+	near, far := join("near", agents, zone21), join("far", agents)
+
+	steps := []wire.SlowStep{{At: zone20.Location(), Period: 300}, {At: zone21.Location(), Period: 400}}
+	game.Route([]wire.Message{{To: []do.Channel{agents}, Body: &wire.SlowSteps{Steps: steps}}})
+	require.NoError(t, game.Sync(t.Context()))
+
+	require.Equal(t, &wire.SlowSteps{Steps: steps[1:]}, next(t, near, 1)[0].Body)
+	require.Empty(t, received(t, far))
+	require.False(t, HasOlderPeer(d, wire.BusProtocol))
+	require.True(t, HasOlderPeer(d, wire.BusProtocol+1))
+}

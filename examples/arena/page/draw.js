@@ -40,9 +40,12 @@ export function ferry(at) {
   }
 }
 
-/** @type {(at: Spot, own: boolean, wounds: number) => void} */
-export function fighter(at, own, wounds) {
-  disc(own ? '#1f5fbf' : '#b8322a', at, bodyRadius)
+/** @type {Record<string, string>} */
+const colors = { Own: '#1f5fbf', Fighter: '#b8322a', Golem: '#6b6f76' }
+
+/** Draws a fighter or the golem. @type {(at: Spot, kind: string, wounds: number) => void} */
+export function target(at, kind, wounds) {
+  disc(colors[kind] ?? 'black', at, bodyRadius)
 
   pen.save()
   pen.translate(at.X, at.Y - 0.6)

@@ -4,12 +4,12 @@ import { connect } from './otpd.js'
 import { predict, timelineOf } from './otpd-predict.js'
 import { takeControls } from './controls.js'
 import * as draw from './draw.js'
-import { acts, arrowSpeed, step, toward, trace } from './rules.js'
+import { acts, arrowSpeed, reach, step, toward } from './rules.js'
 
 /** @import { World } from './otpd.js' */
 /** @import { Predictor } from './otpd-predict.js' */
 /** @import { Spot } from './rules.js' */
-/** @import { Fighter, FighterBody, FighterStickInputsItem, Game } from '../types/classes.js' */
+/** @import { FighterBody, FighterStickInputsItem, Game } from '../types/classes.js' */
 /** @typedef {Predictor<FighterBody, FighterStickInputsItem>} Steering */
 
 /** @param {string} text */
@@ -40,7 +40,7 @@ Object.assign(window, { world, timeline }) // for the browser's console
 
 /** @type {Steering | undefined} */
 let steering
-/** The numbers above the fighters. The field Wounds is ahead of the picture. @type {WeakMap<Fighter, number>} */
+/** The numbers above the targets. The field Wounds is ahead of the picture. @type {WeakMap<object, number>} */
 const wounds = new WeakMap()
 
 world.on('Fighter', {
@@ -51,15 +51,30 @@ world.on('Fighter', {
   Shot(fighter, { From, To }) {
     if (!fighter.owned) timeline.later(() => draw.addTracer(From, To))
   },
-  Wounds: (fighter, count) => timeline.later(() => {
-    wounds.set(fighter, count)
-    const victim = fighters().find(({ object }) => object === fighter)
-    if (victim) draw.addFlash(inArena(victim))
-  }),
+  Wounds: showWound,
 })
+world.on('Golem', { enter: golem => wounds.set(golem, golem.Wounds), Wounds: showWound })
+
+/** @param {object} victim @param {number} count */
+function showWound(victim, count) {
+  timeline.later(() => {
+    wounds.set(victim, count)
+    const drawn = targets().find(({ object }) => object === victim)
+    if (drawn) draw.addFlash(inArena(drawn))
+  })
+}
 
 function fighters() {
   return timeline.draw('Fighter', 'Body')
+}
+
+function targets() {
+  return [...fighters(), ...timeline.draw('Golem', 'Pos')]
+}
+
+/** Returns where the picture has what the player can hit. */
+function others() {
+  return targets().filter(({ object }) => !object?.owned).map(inArena)
 }
 
 /** Returns the point from which positions count: the middle of the ferry, or of the arena. @param {string} parent */
@@ -84,16 +99,26 @@ function steer(predictor, parent) {
   const Aim = Math.atan2(pointer.Y - from.Y, pointer.X - from.X)
   predictor.input({ X, Y, Act, Aim })
 
-  if (ready && Act === acts.rifle) {
-    const others = fighters().filter(({ object }) => !object?.owned)
-    draw.addTracer(from, trace(from, Aim, others.map(inArena)))
-  }
-  if (ready && Act === acts.bow) {
-    predictor.launch('Arrow', age => {
-      const tip = toward(from, Aim, arrowSpeed * age / 1000)
-      const middle = middleOf(parent) // a flight counts from the archer's parent, but does not sail along
-      return { X: tip.X - middle.X, Y: tip.Y - middle.Y, Aim }
-    })
+  if (ready && Act === acts.rifle) draw.addTracer(from, toward(from, Aim, reach(from, Aim, others())))
+  if (ready && Act === acts.bow) predictor.launch('Arrow', flight(from, Aim, parent))
+}
+
+/**
+ * Returns the flight of an arrow. It stops at the first target that it meets, since the server's word on that takes a
+ * round trip. @param {Spot} from @param {number} Aim @param {string} parent
+ */
+function flight(from, Aim, parent) {
+  let flown = 0, stuck = false
+  return (/** @type {number} */ age) => {
+    if (!stuck) {
+      const free = flown + reach(toward(from, Aim, flown), Aim, others())
+      flown = Math.min(arrowSpeed * age / 1000, free)
+      stuck = flown === free
+    }
+
+    const tip = toward(from, Aim, flown)
+    const middle = middleOf(parent) // a flight counts from the archer's parent, but does not sail along
+    return { X: tip.X - middle.X, Y: tip.Y - middle.Y, Aim }
   }
 }
 
@@ -108,8 +133,8 @@ requestAnimationFrame(function frame() {
   timeline.advance()
   draw.ground()
   for (const { position } of timeline.draw('Ferry', 'Pos')) draw.ferry(position)
-  for (const { object, ...place } of fighters()) {
-    if (object) draw.fighter(inArena(place), object.owned, wounds.get(object) ?? 0)
+  for (const { object, ...place } of targets()) {
+    if (object) draw.target(inArena(place), object.owned ? 'Own' : object.type, wounds.get(object) ?? 0)
   }
   for (const arrow of timeline.draw('Arrow', 'Pos')) {
     const launched = /** @type {{ Aim?: number }} */ (arrow.position) // until the server's object arrives

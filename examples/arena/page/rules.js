@@ -34,15 +34,15 @@ export function toward({ X, Y }, angle, distance) {
 }
 
 /**
- * Returns where a bullet ends, as trace in weapons.go does.
- * @type {(from: Spot, aim: number, targets: Spot[]) => Spot}
+ * Returns how far a shot gets, as trace in weapons.go does.
+ * @type {(from: Spot, aim: number, targets: Spot[]) => number}
  */
-export function trace(from, aim, targets) {
+export function reach(from, aim, targets) {
   let length = rifleRange
   for (const { X, Y } of targets) {
     const ahead = (X - from.X) * Math.cos(aim) + (Y - from.Y) * Math.sin(aim)
     const aside = (Y - from.Y) * Math.cos(aim) - (X - from.X) * Math.sin(aim)
     if (ahead >= 0 && Math.abs(aside) <= bodyRadius) length = Math.min(length, ahead - bodyRadius)
   }
-  return toward(from, aim, Math.max(0, length))
+  return Math.max(0, length)
 }

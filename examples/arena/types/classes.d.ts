@@ -331,13 +331,32 @@ interface ArrowFields {
   readonly Pos: ArrowPos
   readonly Aim: number
   readonly Origin: ArrowOrigin
+  readonly Rewind: number
 }
 
 export interface Arrow extends Thing {
   readonly Pos: ArrowPos
   readonly Aim: number
   readonly Origin: ArrowOrigin
-  readonly '~rights'?: { fields: ArrowFields; set: {  }; hear: { Pos: true; Aim: true; Origin: true } }
+  readonly Rewind: number
+  readonly '~rights'?: { fields: ArrowFields; set: {  }; hear: { Pos: true; Aim: true; Origin: true; Rewind: true } }
+}
+
+export interface GolemPos {
+  readonly X: number
+  readonly Y: number
+  readonly At: Date
+}
+
+interface GolemFields {
+  readonly Pos: GolemPos
+  readonly Wounds: number
+}
+
+export interface Golem extends Thing {
+  readonly Pos: GolemPos
+  readonly Wounds: number
+  readonly '~rights'?: { fields: GolemFields; set: {  }; hear: { Pos: true; Wounds: true } }
 }
 
 export interface FighterStickInputsItem {
@@ -414,6 +433,7 @@ export interface Game {
     Arena: Arena
     Ferry: Ferry
     Arrow: Arrow
+    Golem: Golem
     Fighter: Fighter
   }
   uberdogs: {

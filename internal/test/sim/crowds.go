@@ -6,6 +6,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/wire"
 )
 
 // startBustle starts a game loop that changes latest values all the time, so that small values have bases, and budgets
@@ -21,6 +22,9 @@ func (a *process) startBustle() {
 		for _, x := range repository.FindAll[Avatar](&a.ai.State) {
 			if a.w.chance(80) && (!a.w.opts.Bypass || a.w.chance(2)) { // or no loan would last
 				x.Look++
+			}
+			if a.w.opts.Crowds && x.Look%2 == 0 { // as if slow ticks began and ceased to walk it
+				a.ai.TellSlowStep(wire.SlowStep{DO: x.ID(), At: x.Location(), Period: x.Look / 16 % 4 * 300})
 			}
 		}
 		for _, spy := range repository.FindAll[Spy](&a.ai.State) {

@@ -416,6 +416,9 @@ func (a *process) lay(p *placeHere) {
 	w := a.w
 	if w.opts.Crowds {
 		p.Detail = do.Detail{Rate: 20, Half: w.rand.Int32N(2), Quarter: w.rand.Int32N(3)}
+		if p.Detail.Half == 1 { // so that clients are told intervals
+			p.Detail.Rate = 8
+		}
 	}
 	if w.chance(60) {
 		p.Ground = do.Grid{}

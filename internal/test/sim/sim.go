@@ -235,6 +235,7 @@ type Counters struct {
 	Beats                int `count:"flushes for a beat,rare"`
 	SmallValues          int `count:"small values on streams,rare"`
 	SmallDatagrams       int `count:"small values in datagrams,rare"`
+	Intervals            int `count:"intervals at rest,rare"`
 	OverBudget           int `count:"waits for a budget,rare"`
 	Ticks                int `count:"ticks"`
 	TickSets             int `count:"sets in a SetEach"`

@@ -380,6 +380,10 @@ func (t truth) judgeView(a *actor, covered map[do.Location]bool, me do.Channel, 
 			t.judgeObject(a, o, &v)
 		}
 	}
+
+	if a.player != nil && a.guest == nil {
+		a.player.judgeIntervals(me.ID)
+	}
 }
 
 // holds returns the reasons why an object is in a repository, as text.

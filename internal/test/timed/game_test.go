@@ -23,7 +23,8 @@ type Stick struct {
 
 type Body struct {
 	X, Y      float32 `do:"as=int32,scale=100"`
-	Stun      uint8
+	Dash      uint8
+	Stunned   bool
 	Input     uint32
 	At        time.Time
 	Teleports uint8
@@ -34,15 +35,22 @@ type Runner struct {
 	Stick do.Input[Stick] `do:"rate=30"`
 	Body  Body            `do:"required,broadcast,position,predicted,timed"`
 	Hits  int32           `do:"required,broadcast"`
+
+	StunnedUntil time.Time `do:"required"`
 }
 
 func Step(b Body, in Stick) Body {
-	if b.Stun > 0 {
-		b.Stun--
+	if b.Stunned {
 		return b
 	}
-	b.X += float32(in.X) * 5 / 30
-	b.Y += float32(in.Y) * 5 / 30
+
+	speed := float32(5)
+	if b.Dash > 0 {
+		b.Dash--
+		speed = 15
+	}
+	b.X += float32(in.X) * speed / 30
+	b.Y += float32(in.Y) * speed / 30
 	return b
 }
 
@@ -51,7 +59,12 @@ type RunnerAI struct {
 	repo *ai.Repository
 }
 
+func (r *RunnerAI) stun(span time.Duration) {
+	r.StunnedUntil = r.repo.Now().Add(span)
+}
+
 func (r *RunnerAI) OnStick(in Stick) {
+	r.Body.Stunned = r.repo.Now().Before(r.StunnedUntil)
 	r.Body = Step(r.Body, in)
 	if in.Fire {
 		r.fire(in.Seen)

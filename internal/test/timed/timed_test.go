@@ -35,7 +35,7 @@ func TestOnlyChangesAreStamped(t *testing.T) {
 	w.change(&r.Object, func() error { r.Hits++; return nil })
 	w.stamped(r.Body, time.Second, "the same value, and another field")
 
-	w.change(&r.Object, func() error { r.Body.Stun++; return nil })
+	w.change(&r.Object, func() error { r.Body.Dash++; return nil })
 	w.stamped(r.Body, 0, "another member")
 }
 
@@ -152,7 +152,7 @@ func TestTickTakesInputsAndIdleStepsComeToRest(t *testing.T) {
 
 	began := w.Now()
 	steps = 0
-	w.change(&g.Object, func() error { g.Body.Stun = 30; return nil })
+	w.change(&g.Object, func() error { g.Body.Dash = 30; return nil })
 	w.Advance(3 * time.Second)
 	require.Equal(t, 31, steps)
 	require.WithinDuration(t, began.Add(time.Second), g.Body.At, 50*ms)

@@ -24,6 +24,9 @@ import (
 
 // crowdPage draws each walker twice: on the left as a game does, and on the right with a fixed delay. A dot is a frame,
 // and a red one a jump or a freeze.
+//
+// Its clock is the newest At that has arrived, and the game adds 50 ms to that in each tick. So time stands still while
+// the game or the page is held up. If that makes the agent skip ticks, the frames of the next second do not count.
 const crowdPage = `<!doctype html>
 <link rel="icon" href="data:,">
 <body style="margin: 0"><canvas width="1600" height="800"></canvas>
@@ -31,10 +34,35 @@ const crowdPage = `<!doctype html>
 import { connect, Smoother } from '/otpd.js'
 
 const walkingSpeed = 3, jumpsFrom = 3, freezesBelow = 0.05
+const frameTime = 50 / 3, latency = 30, skippedFrom = 150, settling = 1000
 const between = (a, b, f) => ({ X: a.X + (b.X - a.X) * f, Y: a.Y + (b.Y - a.Y) * f })
 const pen = document.querySelector('canvas').getContext('2d')
-const tracks = new Map()
-let wrong = 0
+const tracks = new Map(), dots = []
+const seen = { Frames: 0, Wrong: 0, Uneven: [0, 0] }
+let clock = 0, countsFrom = Infinity
+
+function frame(now) {
+  const counts = now > countsFrom
+  seen.Frames += counts
+
+  for (const pair of tracks.values()) {
+    for (const [i, track] of pair.entries()) {
+      const from = track.place, to = track.place = track.smoother.at(now + latency)
+      if (!counts || !from) continue
+
+      const speed = 1000 * Math.hypot(to.X - from.X, to.Y - from.Y) / frameTime / walkingSpeed
+      const uneven = speed > jumpsFrom || speed < freezesBelow
+      seen.Uneven[i] += uneven
+      dots.push([400 + 800 * i + 9 * to.X, 400 + 9 * to.Y, uneven])
+    }
+  }
+}
+
+function advance(to) {
+  if (!clock) [clock, countsFrom] = [to, to + 3000] // the smoothers find their rates
+  if (to - clock > skippedFrom) countsFrom = Math.max(countsFrom, to + settling)
+  for (; clock < to - 1; clock += frameTime) frame(clock)
+}
 
 window.join = async (url, version, carrier) => {
   window.world = await connect(url, null, { version, carrier, login: w => w.Gate.Login('ann') })
@@ -45,59 +73,35 @@ window.join = async (url, version, carrier) => {
     Body(w, body) {
       const angle = body.At / 2000 + w.Float64
       const x = w.Item.At.X + 6 * Math.cos(angle), y = w.Item.At.Y + 6 * Math.sin(angle)
-      if (Math.hypot(body.X - x, body.Y - y) > 0.02) wrong++
+      if (Math.hypot(body.X - x, body.Y - y) > 0.02) seen.Wrong++
+
+      advance(+body.At)
       for (const track of tracks.get(w)) track.smoother.add(+body.At, body)
     },
   })
   await world.follow(await world.own('Avatar'))
 }
 
-window.watch = async ms => {
-  const sides = [0, 1].map(() => ({ Jumps: 0, Freezes: 0, Slowest: 1, Fastest: 1 }))
-  const dots = []
+window.seen = () => ({
+  ...seen, Walkers: tracks.size, Distant: [...tracks.values()].filter(([track]) => track.smoother.lag > 0).length,
+})
 
-  for (const end = world.now() + ms; world.now() < end;) {
-    await new Promise(frame => setTimeout(frame, 16))
-    const now = world.now()
-
-    for (const pair of tracks.values()) {
-      for (const [i, track] of pair.entries()) {
-        const from = track.place, to = track.smoother.at(now), side = sides[i]
-        const metres = from ? Math.hypot(to.X - from.X, to.Y - from.Y) : 0
-        const speed = metres && 1000 * metres / (now - track.now) / walkingSpeed
-        Object.assign(track, { place: to, now })
-
-        side.Jumps += speed > jumpsFrom
-        side.Freezes += speed < freezesBelow
-        side.Slowest = Math.min(side.Slowest, speed)
-        side.Fastest = Math.max(side.Fastest, speed)
-        if (to) dots.push([400 + 800 * i + 9 * to.X, 400 + 9 * to.Y, speed > jumpsFrom || speed < freezesBelow])
-      }
-    }
-  }
-
-  window.paint = () => dots.forEach(([x, y, bad]) => {
-    pen.fillStyle = bad ? 'red' : 'black'
-    pen.fillRect(x, y, bad ? 3 : 1, bad ? 3 : 1)
-  })
-  const Distant = [...tracks.values()].filter(([track]) => track.smoother.lag > 0).length
-  return { Walkers: tracks.size, Distant, Wrong: wrong, Following: sides[0], Fixed: sides[1] }
-}
+window.paint = () => dots.forEach(([x, y, bad]) => {
+  pen.fillStyle = bad ? 'red' : 'black'
+  pen.fillRect(x, y, bad ? 3 : 1, bad ? 3 : 1)
+})
 </script>`
 
 // crowdSide is the number of walkers along each side of the crowd.
 const crowdSide = 12
 
-// smoothStretches is how many stretches of two seconds must follow each other without a jump or a freeze.
-const smoothStretches = 3
+// crowdFrames is how many frames are counted, at 60 a second.
+const crowdFrames = 600
 
-// crowdView is what the page has seen for some seconds. Speeds are multiples of the true one.
+// crowdView is what the page has seen.
 type crowdView struct {
-	Walkers, Distant, Wrong int
-	Following, Fixed        struct {
-		Jumps, Freezes   int
-		Slowest, Fastest float32
-	}
+	Walkers, Distant, Wrong, Frames int
+	Uneven                          [2]int // jumps and freezes, of the adaptive smoothers and of the fixed ones
 }
 
 // startCrowd starts a world whose walkers go round in circles of 6 m, at 3 m/s, through cells of all three rates.
@@ -125,8 +129,10 @@ game move me plaza/40 Pos={"X": 0, "Y": 0}
 	}
 
 	repo := p.world.repo
+	start, ticks := time.Now(), map[*game.Walker]time.Duration{}
 	step := func(_ context.Context, w *game.Walker, _ time.Duration) error {
-		now := repo.Now()
+		ticks[w]++
+		now := start.Add(ticks[w] * 50 * time.Millisecond)
 		sin, cos := math.Sincos(float64(now.UnixMilli())/2000 + w.Float64)
 		w.Body = game.Body{X: float64(w.Item.At.X) + 6*cos, Y: float64(w.Item.At.Y) + 6*sin, At: now}
 		return repo.Walk(&w.Object)
@@ -138,8 +144,8 @@ game move me plaza/40 Pos={"X": 0, "Y": 0}
 	return &p.world
 }
 
-// With 5 % loss nobody jumps or freezes, in a time in which smoothers with a fixed delay do. A busy machine stalls the
-// server or the page, so there are several attempts. With OTPD_SCREENSHOTS the tracks are saved in that folder.
+// With 5 % loss, a walker jumps or freezes in at most one frame of a thousand, and far less often than with a fixed
+// delay. With OTPD_SCREENSHOTS the tracks are saved in that folder.
 func TestCrowdInChromium(t *testing.T) {
 	tier.Integration(t)
 
@@ -152,26 +158,16 @@ func TestCrowdInChromium(t *testing.T) {
 	for _, carrier := range []string{"webtransport", "websocket"} {
 		t.Run(carrier, func(t *testing.T) {
 			page := browser.Start(t).Open(pages.URL)
-			page.Until("window.watch")
+			page.Until("window.seen")
 
 			link := startCrowd(t).relays[0]
 			link.Change(func(p *relay.Path) { *p = relay.Lossy(p.To, 60*time.Millisecond, 0.05) })
 			page.Eval(fmt.Sprintf("join('http://%s', %q, %q)", link.Addr(), gameVersion, carrier), nil)
-			page.Eval("watch(2000)", nil) // the smoothers find their rates
+			page.Until(fmt.Sprintf("seen().Frames >= %d", crowdFrames))
 
 			var seen crowdView
-			smooth := 0 // stretches in a row
-			for attempt := 0; attempt < 100 && smooth < smoothStretches; attempt++ {
-				page.Eval("watch(2000)", &seen)
-				t.Logf("%+v", seen)
-
-				switch {
-				case seen.Following.Jumps+seen.Following.Freezes > 0:
-					smooth = 0
-				case seen.Fixed.Freezes > 0 || carrier == "websocket": // there no value is lost
-					smooth++
-				}
-			}
+			page.Eval("seen()", &seen)
+			t.Logf("%+v", seen)
 
 			if dir := os.Getenv("OTPD_SCREENSHOTS"); dir != "" {
 				page.Emulate(1600, 800, nil)
@@ -182,7 +178,10 @@ func TestCrowdInChromium(t *testing.T) {
 			require.Equal(t, crowdSide*crowdSide, seen.Walkers)
 			require.Greater(t, seen.Distant, seen.Walkers/4)
 			require.Zero(t, seen.Wrong, "positions beside their circles")
-			require.Equal(t, smoothStretches, smooth)
+			require.LessOrEqual(t, float64(seen.Uneven[0])/float64(seen.Frames*seen.Walkers), 0.001)
+			if carrier == "webtransport" { // by WebSocket no value is lost
+				require.Greater(t, seen.Uneven[1], 5*seen.Uneven[0])
+			}
 		})
 	}
 }
