@@ -317,6 +317,7 @@ stage_release() {
 	"./otpd-test-${native/\//-}" version
 	npm install --silent --no-audit --no-fund --offline --prefix . ./otpd-client-*.tgz
 	node --input-type=module -e "import { connect } from '@otpd/client'; import '@otpd/client/predict'"
+	node --input-type=module -e "import { ray, slide } from '@otpd/client/tiles'"
 }
 
 # A failure prints the command that repeats it.

@@ -11,6 +11,8 @@ var (
 	clientModule []byte
 	//go:embed dist/otpd-predict.js
 	predictModule []byte
+	//go:embed dist/otpd-tiles.js
+	tilesModule []byte
 )
 
 // Client is the JavaScript module that src is compiled to.
@@ -18,6 +20,9 @@ var Client = withoutSourceMap(clientModule)
 
 // Predict is the module for client-side prediction, which only games with inputs load.
 var Predict = withoutSourceMap(predictModule)
+
+// Tiles is the module that slides bodies along walls and casts rays, as the Go package tiles does.
+var Tiles = withoutSourceMap(tilesModule)
 
 // Package has the files of the npm package @otpd/client: package.json, LICENSE, and the modules with their types and
 // source maps in dist.

@@ -52,6 +52,7 @@ ai/groups           : ai do                             # groups of accounts, as
 tracing             : ai internal/repository internal/rules/... wire do # OpenTelemetry, for otpd and the games that import it
 client              : internal/repository/... internal/link internal/sys/... wire do fields # a game client carries no bus and no server
 uberdog/...         : ai internal/operator/... internal/repository internal/stored/... internal/sys/... wire do fields # global objects, served by an AI process
+tiles               :                                   # geometry, for a game's server and its Go clients
 migrate             : internal/stored/... do            # a game's steps: links no database
 server              : ai messagedirector internal/daemon/... internal/repository internal/web/... internal/stored/... internal/sys/... do # a game's main, and the daemon in its process
 otpdtest/internal/... : wire do                         # what chaos needs of a world
@@ -60,8 +61,8 @@ otpdtest            : ai client database stateserver internal/rig/... internal/o
 clients/...         :                                   # carry files
 
 # The programs.
-examples/...        : link server do migrate ai ai/jobs ai/groups client clients/typescript uberdog/...  # a game needs only what games import
-cmd/otpd/internal/scaffold/templates/... : do ai server uberdog/... # a game needs only what games import
+examples/...        : link server do migrate tiles ai ai/jobs ai/groups client clients/typescript uberdog/...  # a game needs only what games import
+cmd/otpd/internal/scaffold/templates/... : do ai server tiles uberdog/... # a game needs only what games import
 cmd/...             : *                                 # the commands
 bench/...           : *                                 # the comparison with Colyseus
 `

@@ -9,7 +9,9 @@ import (
 )
 
 // ownPaths are those of the daemon on the players' port.
-var ownPaths = []string{"/agent", "/agents", "/client.json", "/json", "/otpd.js", "/otpd-predict.js", "/schema.json"}
+var ownPaths = []string{
+	"/agent", "/agents", "/client.json", "/json", "/otpd.js", "/otpd-predict.js", "/otpd-tiles.js", "/schema.json",
+}
 
 // reserved reports whether a path is otpd's, and never that of a route.
 func reserved(path string) bool {

@@ -1,0 +1,2 @@
+// What otpd serves as /otpd-tiles.js.
+export * from '@otpd/client/tiles'
