@@ -33,6 +33,8 @@ if [ -z "${HOME:-}" ]; then
 fi
 command -v go >/dev/null || PATH=$PATH:/usr/local/go/bin
 export PATH FUZZTIME SEEDS SEED
+# A game's test skips a client whose tool is missing (otpdtest/steptest). Here that is a failure.
+export OTPD_TEST_TOOLS=required
 processors=$(getconf _NPROCESSORS_ONLN)
 
 # roomy runs a compiler or a linter, which would otherwise spend much of its time collecting garbage.

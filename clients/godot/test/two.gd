@@ -20,4 +20,4 @@ func _initialize() -> void:
 
 
 func _arrived(node: Node) -> bool:
-	return node is Player and is_equal_approx((node as Player).position.x, Player.EDGE * Player.PIXELS)
+	return node is Player and is_equal_approx((node as Player).position.x, Player.Rules.EDGE * Player.PIXELS)

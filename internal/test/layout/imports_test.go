@@ -57,6 +57,7 @@ migrate             : internal/stored/... do            # a game's steps: links 
 server              : ai messagedirector internal/daemon/... internal/repository internal/web/... internal/stored/... internal/sys/... do # a game's main, and the daemon in its process
 otpdtest/internal/... : wire do                         # what chaos needs of a world
 otpdtest/chaos      : otpdtest/... server ai ai/jobs client database uberdog/auth internal/rig/shrink internal/repository/... internal/stored/... internal/messagekind wire do fields # apart from otpdtest, which must not link the server
+otpdtest/steptest   : clients/typescript internal/rig/tier do do/dc fields # runs a client's step beside the server's
 otpdtest            : ai client database stateserver internal/rig/... internal/operator/... internal/repository/... internal/web/... internal/stored/... internal/sys/... wire do fields # a world in a game's test: every role
 clients/...         :                                   # carry files
 

@@ -74,10 +74,16 @@ type AvatarAI struct {
 	game *game
 }
 
-// OnStick runs for each input, 30 times a second. The page predicts the same step.
+// step applies one input. The client predicts the same step, and a test compares the two.
+func step(b Body, in Stick) Body {
+	b.X = max(-edge, min(edge, b.X+float32(in.X)*speed/30))
+	b.Y = max(-edge, min(edge, b.Y+float32(in.Y)*speed/30))
+	return b
+}
+
+// OnStick runs for each input, 30 times a second.
 func (a *AvatarAI) OnStick(in Stick) error {
-	a.Body.X = max(-edge, min(edge, a.Body.X+float32(in.X)*speed/30))
-	a.Body.Y = max(-edge, min(edge, a.Body.Y+float32(in.Y)*speed/30))
+	a.Body = step(a.Body, in)
 	if near := ai.Near[Coin](a.game.repo, &a.Object, 1); len(near) > 0 {
 		a.Score++
 		return near[0].Delete()

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/otpdtest"
+	"github.com/otpd/otpd/otpdtest/steptest"
 	"github.com/otpd/otpd/uberdog/auth"
 )
 
@@ -59,6 +61,20 @@ func TestCoinsAreCollectedAndKept(t *testing.T) {
 	w.Settle()
 	require.Len(t, client.FindAll[Lantern](c), 1)
 	require.Equal(t, me.Score-1, visitor.Score)
+}
+
+// TestClientsPredictTheSameStep fails if you change step on one side only. It skips a client whose tool, such as
+// Node.js, is missing: go test -v says so.
+func TestClientsPredictTheSameStep(t *testing.T) {
+	classes := do.NewRegistry()
+	require.NoError(t, new(game).classes(classes))
+
+	steptest.Compare(t, steptest.Rule[Body, Stick]{
+		Classes: classes,
+		Class:   "Avatar",
+		Step:    step,
+		Input:   func(r *rand.Rand) Stick { return Stick{X: int8(r.IntN(3) - 1), Y: int8(r.IntN(3) - 1)} },
+	}, "*/rules.*")
 }
 
 // TestDeployment says what it takes to ship this code (go test -v), and fails if the server would have to stop for a migration.

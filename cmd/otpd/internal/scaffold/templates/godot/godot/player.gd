@@ -1,8 +1,7 @@
 extends Node2D
 ## The own avatar is predicted, so it moves at once. The timeline draws the others a little late, so they move evenly.
 
-const SPEED = 6.0 # as in game.go
-const EDGE = 20.0
+const Rules = preload("rules.gd")
 const PIXELS = 14.0 # per metre
 
 var object: Game.Avatar # the spawner sets these two
@@ -12,7 +11,7 @@ var predictor: OtpdPredictor
 
 func _ready() -> void:
 	if object.owned:
-		predictor = OtpdPredictor.new(object, step)
+		predictor = OtpdPredictor.new(object, Rules.step)
 	object.score_changed.connect(queue_redraw.unbind(2))
 	position = drawn.point * PIXELS
 
@@ -42,10 +41,3 @@ func _steer() -> void:
 	for i in predictor.due():
 		if stick:
 			predictor.input(Game.AvatarStickInputsItem.new(stick.x, stick.y))
-
-
-## The same step as OnStick in game.go.
-static func step(body: Game.AvatarBody, stick: Game.AvatarStickInputsItem) -> Game.AvatarBody:
-	body.x = clampf(body.x + stick.x * SPEED / 30, -EDGE, EDGE)
-	body.y = clampf(body.y + stick.y * SPEED / 30, -EDGE, EDGE)
-	return body

@@ -2,12 +2,8 @@ import { connect } from '@otpd/client'
 import { predict, timelineOf, type Predictor } from '@otpd/client/predict'
 import { schema, type AvatarBody as Body } from '../gen/game'
 import { isRefusal, logIn, server, signIn, startAsGuest } from './login'
+import { step, type Point } from './rules'
 
-type Point = { X: number; Y: number }
-
-const speed = 6, edge = 20 // as in game.go
-const clamp = (v: number) => Math.max(-edge, Math.min(edge, v))
-const step = (b: Body, stick: Point) => ({ X: clamp(b.X + stick.X * speed / 30), Y: clamp(b.Y + stick.Y * speed / 30) })
 const show = (text: string) => (document.querySelector('#status')!.textContent = text)
 onunhandledrejection = e => show(e.reason.message)
 

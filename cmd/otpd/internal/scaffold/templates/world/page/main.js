@@ -3,10 +3,8 @@ import { predict, timelineOf } from './otpd-predict.js'
 import { $, askToSignIn, offerAccount } from './account.js'
 import * as draw from './draw.js'
 import { isRefusal, logIn, server } from './login.js'
+import { edge, step } from './rules.js'
 
-const speed = 6, edge = 20 // as in game.go
-const clamp = v => Math.max(-edge, Math.min(edge, v))
-const step = (b, stick) => ({ X: clamp(b.X + stick.X * speed / 30), Y: clamp(b.Y + stick.Y * speed / 30) })
 const show = text => ($('#status').textContent = text)
 onunhandledrejection = e => show(e.reason.message)
 

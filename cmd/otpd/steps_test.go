@@ -1,0 +1,38 @@
+package main
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/internal/rig/tier"
+)
+
+// noticesAnotherStep checks that the game's own test compares a client's file with the server, and fails once only that
+// file has changed. The second run must not come from the cache of go test.
+func (p *project) noticesAnotherStep(env, file, old, changed string) {
+	command := env + " go test -vet=off -v -run TestClientsPredictTheSameStep ."
+	require.Contains(p.t, p.sh(command).succeeds().out.String(), "--- PASS: TestClientsPredictTheSameStep/"+file)
+
+	p.edit(file, old, changed)
+	test := p.sh(command)
+	require.NotZero(p.t, test.wait())
+	require.Contains(p.t, test.out.String(), file+" and the server differ")
+}
+
+func TestTemplateViteComparesItsStep(t *testing.T) {
+	tier.Integration(t)
+	t.Parallel()
+	p := newProject(t, "vite")
+
+	p.sh("npm install --prefer-offline --no-audit --no-fund").succeeds()
+	p.noticesAnotherStep("", "web/rules.ts", "edge = 20", "edge = 21")
+}
+
+func TestGodotTemplateComparesItsSteps(t *testing.T) {
+	g, p := newGodotProject(t), newProject(t, "godot")
+	home := t.TempDir()
+	env := "GODOT='" + g.engine + "' XDG_DATA_HOME='" + home + "'"
+
+	p.noticesAnotherStep(env, "godot/rules.gd", "SPEED = 6.0", "SPEED = 6.5")
+}
