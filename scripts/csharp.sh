@@ -55,6 +55,7 @@ run_tests() {
 	go -C "$root" build -o "$work/otpd" ./cmd/otpd
 	build "$work/otpd" "$work"
 	build_webgl "$work"
+	cp "$root/tiles/testdata/vectors.txt" "$work/bin"
 	"${runtimes[0]}" "$work/webgl/Otpd.WebGL.Tests.dll"
 	for runtime in "${runtimes[@]}"; do
 		echo "$runtime"

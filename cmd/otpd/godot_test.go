@@ -160,3 +160,15 @@ func TestGodotShowsACrowd(t *testing.T) {
 	require.Contains(t, out, "\n1000 arrived")
 	t.Log(out)
 }
+
+func TestGodotTilesAgreeWithGo(t *testing.T) {
+	g := newGodotProject(t)
+	g.check("vectors.gd")
+	file, err := filepath.Abs("../../tiles/testdata/vectors.txt")
+	require.NoError(t, err)
+	vectors, err := os.ReadFile(file)
+	require.NoError(t, err)
+
+	out := g.run(g.command("--no-header", "-s", "vectors.gd", "--", file)...).out.String()
+	require.Equal(t, string(vectors)+"\n", out)
+}

@@ -26,6 +26,12 @@ func TestTemplateViteComparesItsStep(t *testing.T) {
 	p := newProject(t, "vite")
 
 	p.sh("npm install --prefer-offline --no-audit --no-fund").succeeds()
+
+	// The step may import the library and the page's other files.
+	p.addFile("web/open.ts", "export const open = (): boolean => false")
+	p.edit("web/rules.ts",
+		"export type", "import { slide } from '@otpd/client/tiles'\nimport { open } from './open'\nexport type",
+		"  return {", "  body = slide(open, body, { X: 0, Y: 0 }, 0.3)\n  return {")
 	p.noticesAnotherStep("", "web/rules.ts", "edge = 20", "edge = 21")
 }
 

@@ -21,7 +21,7 @@ var godotNames string
 const (
 	gdTypes = `Variant Code Reason SCHEMA BINDINGS PI TAU INF NAN OK FAILED OtpdClient OtpdError OtpdInterest OtpdObject OtpdPredictor
 		OtpdDrawn OtpdTimeline
-		OtpdRequest OtpdResult OtpdSmoother OtpdSpawner OtpdStruct`
+		OtpdRequest OtpdResult OtpdSmoother OtpdSpawner OtpdStruct OtpdTiles`
 	gdKeywords = `and as assert await bool break breakpoint class class_name const continue elif else enum extends false float for free
 		func if in int is match namespace new not null or pass preload return script self signal static super trait true var void when while yield`
 	gdObjectMembers = `allow here id left move_to moved owned parent set_fields type zone`

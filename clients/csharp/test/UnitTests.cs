@@ -18,6 +18,7 @@ namespace Otpd.Tests
             Action[] tests =
             {
                 DialerTests.FamiliesTakeTurns, DialerTests.SilentAddressIsOvertaken,
+                TilesTests.VectorsHold,
                 UpdatesAllocateNothing, FramesMayBeCutAnywhere, DamagedFramesNeverThrow, DamagedJsonIsRefused, SerialsWrapAround, SnapshotsUnsetFields,
                 SessionMovesToAnotherDaemon, OnlyTheNewestPositionWaits, RefusedLatestValueIsUndone, LongFrameIsNoLostConnection, SilentServerIsLeft,
                 HandlersMayThrowAndClose, FullServerIsAskedAgain, DeadAddressesAreSkipped, AddressesAreNormalized, ClockFollowsTheServer,
