@@ -176,6 +176,17 @@ stage_typescript() {
 	cp -r internal/test/openid "$out"
 	(cd "$out/openid" && npm ci --silent --no-audit --no-fund && tsc && oxlint --deny-warnings provider.js)
 
+	# The script of otpdtest/steptest, and the step that docs/games/walls.md shows. The provider has the types of Node.js.
+	cp otpdtest/steptest/runner.mjs internal/test/walls/page/rules.js "$out/openid"
+	(
+		cd "$out/openid"
+		mkdir node_modules/@otpd && ln -s "$out" node_modules/@otpd/client
+		echo "export * from '@otpd/client/tiles'" >otpd-tiles.d.ts
+		echo '{ "extends": "./tsconfig.json", "include": ["runner.mjs", "rules.js"] }' >steps.json
+		tsc --project steps.json
+		oxlint --deny-warnings runner.mjs rules.js
+	)
+
 	if ! diff -r "$out/dist" clients/typescript/dist; then
 		echo "clients/typescript/dist is not what src says: run npm ci and npm run build there"
 		return 1

@@ -38,7 +38,7 @@ if (typeof step !== 'function') throw new Error(`${job.file} exports no function
 
 const fields = job.schema.classes.find(c => c.name === job.className)?.fields ?? []
 const valueType = /** @type {Type} */ (fields.find(f => f.predicted)?.type)
-const inputType = /** @type {any} */ (fields.find(f => f.input)?.type).of.Inputs.of
+const inputType = /** @type {any} */ (fields.find(f => f.input)).type.of.Inputs.of
 
 /** @type {(hex: string, type: Type) => any} */
 const decode = (hex, type) => read(new Reader(Uint8Array.from(Buffer.from(hex, 'hex'))), type)

@@ -1,0 +1,2 @@
+// Package walls runs the code of docs/games/walls.md. It has only tests.
+package walls
