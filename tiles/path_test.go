@@ -81,8 +81,17 @@ func TestAPathIsAsShortAsAnyAndTouchesNoWall(t *testing.T) {
 
 		for range 20 {
 			goal := freeTile(r, w, 0)
-			path := w.Path(start.Center(), goal.Center(), len(model))
 			want, exists := model[goal]
+
+			// A search needs to go on only from the tiles that could lie on a shortest path, and only once from each.
+			limit := 0
+			for tile, length := range model {
+				if !exists || length+float64(distance(tile, goal))/straightCost < want+0.01 {
+					limit++
+				}
+			}
+
+			path := w.Path(start.Center(), goal.Center(), limit)
 			require.Equal(t, exists, path != nil, "%v to %v", start, goal)
 
 			at, length := start.Center(), 0.0

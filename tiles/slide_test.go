@@ -46,6 +46,15 @@ func TestSlide(t *testing.T) {
 	}
 }
 
+// 2.3 - 0.3 is slightly less than 2, and 2.7 + 0.3 is exactly 3, which belongs to the next tile.
+func TestABodyThatTouchesAWallSlidesAlongIt(t *testing.T) {
+	w := Walls(func(t Tile) bool { return t.X != 2 })
+
+	for _, x := range []float64{2.3, 2.7} {
+		requireNear(t, Point{x, 3}, w.Slide(Point{x, 0}, Point{0, 3}, 0.3))
+	}
+}
+
 // overlaps is the model of a body in a wall. It looks at every tile nearby.
 func overlaps(w Walls, at Point, radius float64) bool {
 	around := int32(radius) + 2
