@@ -20,7 +20,8 @@ var (
 
 const (
 	vectorsFile = "testdata/vectors.txt"
-	vectorsHead = `# Go, TypeScript, C# and GDScript must all give these results. Released clients do, so a result must never change.
+	vectorsHead = `# Go, TypeScript, C# and GDScript must all give these results.
+# Games predict with the clients that they have shipped, so a result must never change.
 # Written by: go test ./tiles -run TestVectors -update
 #
 #   world ROW...                 8 rows of 8 tiles, repeated in all directions. # is a wall

@@ -82,7 +82,8 @@ func (w *walk) check(ctx context.Context, file, work string) error {
 		}
 
 		if !bytes.Equal(server, client) {
-			return fmt.Errorf("%s and the server differ in step %d; change both\nbefore: %s\ninput:  %s\nserver: %s\nclient: %s",
+			return fmt.Errorf("%s and the server differ in step %d; change both\n"+
+				"before: %s\ninput:  %s\nserver: %s\nclient: %s",
 				file, i+1, w.valueType.Text(unhex(s.Before)), w.inputType.Text(unhex(s.Input)),
 				w.valueType.Text(unhex(s.after)), w.valueType.Text(unhex(results[i])))
 		}

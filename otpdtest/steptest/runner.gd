@@ -28,7 +28,8 @@ func _initialize() -> void:
 	var results: Array[String] = []
 	for s: Dictionary in job.steps:
 		var before: OtpdStruct = _decode(s.Before, body.type)
-		var after := Encoded.of_type(body, body.type, step.call(before.duplicate(), _decode(s.Input, input_type)), before)
+		var changed: Variant = step.call(before.duplicate(), _decode(s.Input, input_type))
+		var after := Encoded.of_type(body, body.type, changed, before)
 		results.append(s.Before if after.error else after.bytes.hex_encode())
 
 	FileAccess.open(work.path_join("results.json"), FileAccess.WRITE).store_string(JSON.stringify(results))

@@ -93,12 +93,15 @@ func TestEachStartHasAWalk(t *testing.T) {
 }
 
 func TestARuleThatShowsNothingIsRefused(t *testing.T) {
+	tooFar := func(*rand.Rand) Stick { return Stick{X: 2} }
+	stand := func(b Body, _ Stick) Body { return b }
+
 	for failure, change := range map[string]func(*Rule[Body, Stick]){
 		"needs Classes, Step and Input": func(r *Rule[Body, Stick]) { r.Input = nil },
 		`no class "Hero"`:               func(r *Rule[Body, Stick]) { r.Class = "Hero" },
 		"the start {X:9":                func(r *Rule[Body, Stick]) { r.Starts = []Body{{X: 9}} },
-		"the input {X:2":                func(r *Rule[Body, Stick]) { r.Input = func(*rand.Rand) Stick { return Stick{X: 2} } },
-		"changes anything":              func(r *Rule[Body, Stick]) { r.Step = func(b Body, _ Stick) Body { return b } },
+		"the input {X:2":                func(r *Rule[Body, Stick]) { r.Input = tooFar },
+		"changes anything":              func(r *Rule[Body, Stick]) { r.Step = stand },
 	} {
 		rule := newRule(t)
 		change(&rule)

@@ -22,7 +22,7 @@ namespace Otpd.Tiles
 
         private readonly Func<int, int, bool> blocks;
 
-        /// <param name="blocks">Whether the tile (x, y) blocks. It is also asked about tiles outside of the map.</param>
+        /// <param name="blocks">Whether the tile (x, y) blocks. It is also asked about tiles off the map.</param>
         public Walls(Func<int, int, bool> blocks) => this.blocks = blocks;
 
         /// <summary>
@@ -35,7 +35,8 @@ namespace Otpd.Tiles
         /// </remarks>
         public (double X, double Y) Slide((double X, double Y) from, (double X, double Y) by, double radius)
         {
-            if (!Valid(from) || !double.IsFinite(by.X) || !double.IsFinite(by.Y) || !double.IsFinite(radius)) return from;
+            bool finite = double.IsFinite(by.X) && double.IsFinite(by.Y) && double.IsFinite(radius);
+            if (!Valid(from) || !finite) return from;
             radius = Math.Clamp(radius, Gap, MaxRadius);
 
             double longest = Math.Max(Math.Abs(by.X), Math.Abs(by.Y));
@@ -57,7 +58,7 @@ namespace Otpd.Tiles
 
         /// <summary>
         /// Follows the straight line between two points. If it is not Clear, then End is where it meets the first wall,
-        /// moved 0.01 into the last free tile. A line exactly through a corner is blocked by any of the four tiles there.
+        /// moved 0.01 into the last free tile. A line exactly through a corner is blocked by any tile there.
         /// </summary>
         /// <remarks>
         /// A ray that has entered 4,096 tiles ends as if the next one were a wall. It ends at its start if that is in a
@@ -97,11 +98,12 @@ namespace Otpd.Tiles
             return (to, true);
         }
 
-        private static bool Valid((double X, double Y) p) => Math.Abs(p.X) <= MaxCoordinate && Math.Abs(p.Y) <= MaxCoordinate;
+        private static bool Valid((double X, double Y) p) =>
+            Math.Abs(p.X) <= MaxCoordinate && Math.Abs(p.Y) <= MaxCoordinate;
 
         private static int Floor(double value) => (int)Math.Floor(value);
 
-        /// <summary>The first and last tile along one axis that a body may cover once its position is rounded.</summary>
+        /// <summary>The first and last tile on one axis that a body may cover once its position is rounded.</summary>
         private static (int First, int Last) Covered(double start, double at, double radius)
         {
             double low = at >= start ? Math.Max(at - Rounding, start) : at - Rounding;

@@ -41,7 +41,7 @@ func _init(blocks: Callable) -> void:
 
 
 ## Returns where a body ends up that is at (x, y), and tries to move by (dx, dy). The body is a square that extends
-## [param radius] to each side. It stops 0.01 before a wall, and keeps the part of its movement that runs along the wall.
+## [param radius] to each side. It stops 0.01 before a wall, and keeps the part of its move that runs along the wall.
 ##
 ## A move of more than 256 along an axis is shortened to that, and the radius is brought between 0.01 and 8. The body
 ## stays if its position is not valid, or if the move or the radius is NaN or infinite.
