@@ -118,7 +118,7 @@ func TestTemplatePhaser(t *testing.T) {
 }
 
 func editMapUnderDev(t *testing.T, p *project, b *browser.Browser) {
-	const samples = "internal/scaffold/templates/phaser/tiled/testdata"
+	const samples = "../../tiles/tiled/testdata"
 	require.NoError(t, os.CopyFS(filepath.Join(p.dir, "web/public/samples"), os.DirFS(samples)))
 	p.develop("otpd dev")
 	p.dev.says("Vite is running")

@@ -12,16 +12,16 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/cmd/otpd/internal/scaffold/templates/phaser/tiled"
 	"github.com/otpd/otpd/internal/rig/tier"
 	"github.com/otpd/otpd/internal/test/browser"
+	"github.com/otpd/otpd/tiles/tiled"
 )
 
 // tiledSamples has two maps that were written by hand. Tiled 1.8 has made the .tmj files and the picture from them:
 //
 //	tiled --export-map json trees.tmx trees.tmj
 //	tmxrasterizer --no-smoothing trees.tmx trees.png
-const tiledSamples = "testdata/tiled"
+const tiledSamples = "../../tiles/tiled/testdata/samples"
 
 // tiledWalls returns the rows of each sample by its file's name.
 func tiledWalls() map[string][]string {

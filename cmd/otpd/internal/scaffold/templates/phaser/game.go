@@ -8,9 +8,8 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/tiles/tiled"
 	"github.com/otpd/otpd/uberdog/auth/accounts"
-
-	"github.com/otpd/otpd/cmd/otpd/internal/scaffold/templates/phaser/tiled"
 )
 
 // web/rules.ts has the same numbers. Lengths are in tiles.

@@ -12,9 +12,8 @@ import (
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/otpdtest"
+	"github.com/otpd/otpd/tiles/tiled"
 	"github.com/otpd/otpd/uberdog/auth"
-
-	"github.com/otpd/otpd/cmd/otpd/internal/scaffold/templates/phaser/tiled"
 )
 
 // The rules are tested on a small map, so that you can change the real one. A wall is between the player and a slime.

@@ -11,10 +11,9 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/server"
+	"github.com/otpd/otpd/tiles/tiled"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/uberdog/auth/accounts"
-
-	"github.com/otpd/otpd/cmd/otpd/internal/scaffold/templates/phaser/tiled"
 )
 
 //go:embed all:page all:web/public/maps

@@ -6,8 +6,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
-
-	"github.com/otpd/otpd/cmd/otpd/internal/scaffold/templates/phaser/tiled"
+	"github.com/otpd/otpd/tiles/tiled"
 )
 
 const (

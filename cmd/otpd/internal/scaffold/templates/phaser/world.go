@@ -10,8 +10,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
-
-	"github.com/otpd/otpd/cmd/otpd/internal/scaffold/templates/phaser/tiled"
+	"github.com/otpd/otpd/tiles/tiled"
 )
 
 // mapName is a file in web/public/maps. web/main.tsx names the same one.
