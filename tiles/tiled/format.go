@@ -11,13 +11,14 @@ import (
 	"encoding/xml"
 	"errors"
 	"fmt"
+	"image"
 	"io"
 	"io/fs"
 	"slices"
 	"strings"
 )
 
-// These types have the parts of Tiled's two formats that the server needs. JSON matches by the fields' names.
+// These types have the parts of Tiled's two formats that walls and markers need. JSON matches by the fields' names.
 // See https://doc.mapeditor.org/en/stable/reference/tmx-map-format and json-map-format.
 
 type mapFile struct {
@@ -32,28 +33,20 @@ type mapFile struct {
 }
 
 type tileset struct {
-	FirstGID         uint32 `xml:"firstgid,attr"`
-	Source           string `xml:"source,attr"`
-	Name             string `xml:"name,attr"`
-	TileWidth        int    `xml:"tilewidth,attr"`
-	TileHeight       int    `xml:"tileheight,attr"`
-	TileCount        uint32 `xml:"tilecount,attr"`
-	Margin           int    `xml:"margin,attr"`
-	Spacing          int    `xml:"spacing,attr"`
-	ObjectAlignment  string `xml:"objectalignment,attr"`
-	TileRenderSize   string `xml:"tilerendersize,attr"`
-	FillMode         string `xml:"fillmode,attr"`
-	Image            string `xml:"-"`
-	ImageWidth       int    `xml:"-"`
-	ImageHeight      int    `xml:"-"`
-	TransparentColor string `xml:"-"`
-
-	XMLImage struct {
-		Source string `xml:"source,attr"`
-		Trans  string `xml:"trans,attr"`
-		Width  int    `xml:"width,attr"`
-		Height int    `xml:"height,attr"`
-	} `xml:"image"`
+	XMLName         xml.Name
+	Type            string `xml:"-"`
+	FirstGID        uint32 `xml:"firstgid,attr"`
+	Source          string `xml:"source,attr"`
+	Name            string `xml:"name,attr"`
+	TileWidth       int    `xml:"tilewidth,attr"`
+	TileHeight      int    `xml:"tileheight,attr"`
+	TileCount       uint32 `xml:"tilecount,attr"`
+	Margin          int    `xml:"margin,attr"`
+	Spacing         int    `xml:"spacing,attr"`
+	ObjectAlignment string `xml:"objectalignment,attr"`
+	TileRenderSize  string `xml:"tilerendersize,attr"`
+	FillMode        string `xml:"fillmode,attr"`
+	imageFile
 
 	TileOffset struct {
 		X int `xml:"x,attr"`
@@ -61,7 +54,35 @@ type tileset struct {
 	} `xml:"tileoffset"`
 
 	Tiles []tileInfo `xml:"tile"`
-	byID  map[uint32]*tileInfo
+
+	// Set by readTileset.
+	byID       map[uint32]*tileInfo
+	collection bool    // each tile has an image of its own
+	fitsGrid   bool    // all tiles have the size of the map's squares
+	problems   []error // why it is unknown which tiles there are
+}
+
+// imageFile is the image of a tileset, or of a tile in a collection.
+type imageFile struct {
+	Image       string `xml:"-"`
+	ImageWidth  int    `xml:"-"`
+	ImageHeight int    `xml:"-"`
+
+	XMLImage *struct {
+		Source string `xml:"source,attr"`
+		Width  int    `xml:"width,attr"`
+		Height int    `xml:"height,attr"`
+	} `xml:"image"`
+}
+
+func (f imageFile) hasImage() bool { return f.Image != "" || f.XMLImage != nil }
+
+// declared returns the image's path, and the size that it had when the tileset was saved.
+func (f imageFile) declared() (source string, size image.Point) {
+	if f.XMLImage != nil {
+		return f.XMLImage.Source, image.Pt(f.XMLImage.Width, f.XMLImage.Height)
+	}
+	return f.Image, image.Pt(f.ImageWidth, f.ImageHeight)
 }
 
 type tileInfo struct {
@@ -70,6 +91,15 @@ type tileInfo struct {
 	Class       string     `xml:"class,attr"`
 	Properties  properties `xml:"properties>property"`
 	ObjectGroup layer      `xml:"objectgroup"` // the collision shapes
+
+	// A tile of a collection has an image. Since Tiled 1.9, it may be only a part of that, with this size.
+	imageFile
+	Width  int `xml:"width,attr"`
+	Height int `xml:"height,attr"`
+
+	// Set by readTileset.
+	collides bool
+	corners  int // of the collision shapes, at most
 }
 
 type layer struct {
@@ -107,10 +137,11 @@ type object struct {
 	Height   float64 `xml:"height,attr"`
 	Rotation float64 `xml:"rotation,attr"`
 
-	Point    present `xml:"point"`
-	Ellipse  present `xml:"ellipse"`
-	Polygon  shape   `xml:"polygon"`
-	Polyline shape   `xml:"polyline"`
+	Point    present   `xml:"point"`
+	Ellipse  present   `xml:"ellipse"`
+	Text     *struct{} `xml:"text"`
+	Polygon  shape     `xml:"polygon"`
+	Polyline shape     `xml:"polyline"`
 
 	Properties properties `xml:"properties>property"`
 }
@@ -159,8 +190,30 @@ func (all properties) isTrue(name string) bool {
 	})
 }
 
+// has ignores case.
+func (all properties) has(name string) bool {
+	return slices.ContainsFunc(all, func(p property) bool { return strings.EqualFold(p.Name, name) })
+}
+
+// checkFile refuses a file that is missing, too large, or might never end.
+func checkFile(files fs.FS, name string) error {
+	info, err := fs.Stat(files, name)
+	switch {
+	case err != nil:
+		return err
+	case !info.Mode().IsRegular():
+		return fmt.Errorf("%s is no regular file", name)
+	case info.Size() > maxFileSize:
+		return fmt.Errorf("%s is larger than %d MiB: split it", name, maxFileSize>>20)
+	}
+	return nil
+}
+
 // decodeFile reads a map or a tileset, in XML or JSON.
 func decodeFile(files fs.FS, name string, into any) error {
+	if err := checkFile(files, name); err != nil {
+		return err
+	}
 	text, err := fs.ReadFile(files, name)
 	if err != nil {
 		return err
@@ -178,7 +231,7 @@ func decodeFile(files fs.FS, name string, into any) error {
 	return nil
 }
 
-var errLayerFormat = errors.New("the page cannot read its format: " +
+var errLayerFormat = errors.New("its format is not supported: " +
 	"in Map > Map Properties, set Tile Layer Format to CSV or Base64 (zlib compressed)")
 
 // gids returns the tiles of a layer, row by row, with their flags. The map has count of them.

@@ -2,7 +2,6 @@ package tiled
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -10,7 +9,7 @@ import (
 
 // inherited is what a group passes on to its layers.
 type inherited struct {
-	where            string // names the layer in messages
+	where            *part
 	collides, hidden bool
 }
 
@@ -22,7 +21,7 @@ func meansWalls(name string) bool {
 func (r *reader) readLayers(layers []layer, group inherited) {
 	for _, l := range layers {
 		r.readLayer(l, inherited{
-			where:    fmt.Sprintf("%s: layer %q", group.where, l.Name),
+			where:    &part{group.where, "layer", l.Name},
 			collides: group.collides || l.Properties.isTrue("collides") || meansWalls(l.Name),
 			hidden:   group.hidden || (l.Visible != nil && !*l.Visible),
 		})
@@ -38,7 +37,7 @@ func (r *reader) readLayer(l layer, is inherited) {
 	switch kind {
 	case "imagelayer":
 		if !is.hidden {
-			r.refuse(is.where, "the page does not draw image layers: hide it, or paint it with tiles")
+			r.refuse(is.where, "image layers are not supported: hide it, or paint it with tiles")
 		}
 	case "group":
 		r.readLayers(l.Layers, is)
@@ -59,6 +58,9 @@ func (r *reader) readTiles(l layer, is inherited) {
 		return
 	}
 
+	if !r.spend(tileSteps * len(r.result.walls)) {
+		return
+	}
 	gids, err := l.gids(len(r.result.walls))
 	if err != nil {
 		r.refuse(is.where, "%w", err)
@@ -71,10 +73,10 @@ func (r *reader) readTiles(l layer, is inherited) {
 			continue
 		}
 
-		at := Tile{int32(i % r.file.Width), int32(i / r.file.Width)}
+		at := Tile{X: int32(i % r.file.Width), Y: int32(i / r.file.Width)}
 		if tile, ok := r.stampOf(gid); !ok {
 			unknown = append(unknown, at)
-		} else if is.collides || tile.collides() {
+		} else if is.collides || tile.collides {
 			r.blockTile(tile, at)
 		}
 	}
@@ -86,18 +88,32 @@ func (r *reader) readTiles(l layer, is inherited) {
 
 // blockTile adds the walls of a layer's tile. A large one extends up and to the right from its place.
 func (r *reader) blockTile(tile stamp, at Tile) {
-	if r.fitsGrid(tile.set) {
+	if tile.size() == (point{r.side, r.side}) {
 		r.result.walls[int(at.Y)*r.file.Width+int(at.X)] = true
 		return
 	}
 
 	left := float64(at.X) * r.side
 	top := float64(at.Y+1)*r.side - tile.size().Y
-	r.result.block(moved(tile.shapes(), func(p point) point { return point{left + p.X, top + p.Y} }), r.side)
+	r.blockStamp(tile, func(p point) point { return point{left + p.X, top + p.Y} })
+}
+
+// blockStamp adds the walls of a tile's shapes. place moves a point of the tile's picture to the map.
+func (r *reader) blockStamp(tile stamp, place func(point) point) {
+	if r.spend(cornerSteps * max(tile.corners, 4)) {
+		r.block(moved(tile.shapes(), place))
+	}
+}
+
+// isWall returns the object's own property collides, or else what it inherits.
+func (o object) isWall(inherited bool) bool {
+	if o.Properties.has("collides") {
+		return o.Properties.isTrue("collides")
+	}
+	return inherited
 }
 
 func (r *reader) readObject(o object, is inherited) {
-	is.collides = is.collides || o.Properties.isTrue("collides")
 	if o.Template != "" {
 		r.refuse(is.where, "object %d is made from a template: right-click it, and choose Detach", o.ID)
 		return
@@ -110,12 +126,12 @@ func (r *reader) readObject(o object, is inherited) {
 	class := cmp.Or(o.Type, o.Class)
 	r.mark(o.Name, class, o.place(point{o.Width / 2, o.Height / 2}))
 
-	if is.collides || meansWalls(class) {
+	if o.isWall(meansWalls(class) || (is.collides && o.Text == nil)) {
 		shapes := o.shapes()
 		if len(shapes) == 0 {
 			r.refuse(is.where, "object %d cannot be a wall, since it has no size: resize or remove it", o.ID)
 		}
-		r.result.block(shapes, r.side)
+		r.block(shapes)
 	}
 }
 
@@ -132,23 +148,28 @@ func (r *reader) readTileObject(o object, is inherited) {
 		r.refuse(is.where, "object %d is not filled by its tile: set the tileset's Fill Mode to Stretch", o.ID)
 	}
 
+	// Any number of objects may inherit these strings.
+	class := cmp.Or(o.Type, o.Class, tile.Type, tile.Class)
+	if !r.spend(len(class) + len(tile.set.ObjectAlignment)) {
+		return
+	}
+
 	size, origin := tile.size(), tile.origin()
 	width, height := cmp.Or(o.Width, size.X), cmp.Or(o.Height, size.Y)
 	place := func(p point) point {
 		return o.place(point{(p.X/size.X - origin.X) * width, (p.Y/size.Y - origin.Y) * height})
 	}
 
-	class := cmp.Or(o.Type, o.Class, tile.Type, tile.Class)
 	r.mark(o.Name, class, place(point{size.X / 2, size.Y / 2}))
 
-	if is.collides || meansWalls(class) || tile.collides() {
-		r.result.block(moved(tile.shapes(), place), r.side)
+	if o.isWall(is.collides || meansWalls(class) || tile.collides) {
+		r.blockStamp(tile, place)
 	}
 }
 
 // mark adds the tile under the middle of an object to the markers.
 func (r *reader) mark(name, class string, middle point) {
-	at := Tile{int32(math.Floor(middle.X / r.side)), int32(math.Floor(middle.Y / r.side))}
+	at := Tile{X: int32(math.Floor(middle.X / r.side)), Y: int32(math.Floor(middle.Y / r.side))}
 	for _, key := range slices.Compact([]string{strings.ToLower(name), strings.ToLower(class)}) {
 		if key != "" {
 			r.result.Markers[key] = append(r.result.Markers[key], at)

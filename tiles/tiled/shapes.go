@@ -2,8 +2,8 @@ package tiled
 
 import "math"
 
-// This file finds the tiles under a shape. web/shapes.ts does the same for the page: change both together.
-// Both round their numbers so that sums and products are exact, and every machine finds the same walls.
+// This file finds the tiles under a shape. clients/typescript/src/tiled/shapes.ts does the same for pages: change both
+// together. Both round their numbers so that sums and products are exact, and every machine finds the same walls.
 
 // point is a position in pixels.
 type point struct{ X, Y float64 }
@@ -23,8 +23,10 @@ func rectangle(x, y, width, height float64) shape {
 	return shape{{x, y}, {x + width, y}, {x + width, y + height}, {x, y + height}}
 }
 
+const ellipseCorners = 36
+
 func ellipse(width, height float64) (s shape) {
-	for degrees := 0.0; degrees < 360; degrees += 10 {
+	for degrees := 0.0; degrees < 360; degrees += 360 / ellipseCorners {
 		sin, cos := sincos(degrees)
 		s = append(s, point{(1 + cos) * width / 2, (1 + sin) * height / 2})
 	}
@@ -68,8 +70,16 @@ func (o object) shapes() (shapes []shape) {
 	return moved(shapes, o.place)
 }
 
-// block makes a wall of each tile that a shape reaches into. A tile has side pixels.
-func (m *Map) block(shapes []shape, side float64) {
+// corners returns how many corners the outline of an object has, at most.
+func (o object) corners() int {
+	if o.Ellipse {
+		return max(ellipseCorners, len(o.Polygon), 2*len(o.Polyline))
+	}
+	return max(4, len(o.Polygon), 2*len(o.Polyline))
+}
+
+// block makes a wall of each tile that a shape reaches into.
+func (r *reader) block(shapes []shape) {
 	for _, s := range moved(shapes, func(p point) point { return point{round(p.X, 1), round(p.Y, 1)} }) {
 		low, high := s.bounds()
 		if low.X == high.X || low.Y == high.Y { // a line between two tiles would reach into neither
@@ -77,9 +87,16 @@ func (m *Map) block(shapes []shape, side float64) {
 			low, high = s.bounds()
 		}
 
-		for y := max(math.Floor(low.Y/side), 0); y < min(high.Y/side, float64(m.Height)); y++ {
-			for x := max(math.Floor(low.X/side), 0); x < min(high.X/side, float64(m.Width)); x++ {
-				if s.overlaps(point{(x + 0.5) * side, (y + 0.5) * side}, side/2) {
+		m := r.result
+		left, right := max(math.Floor(low.X/r.side), 0), min(high.X/r.side, float64(m.Width))
+		top, bottom := max(math.Floor(low.Y/r.side), 0), min(high.Y/r.side, float64(m.Height))
+
+		var edges []edge
+		for y := top; y < bottom && r.spend(len(s)); y++ {
+			edges = s.appendEdges(edges[:0], y*r.side, (y+1)*r.side)
+
+			for x := left; x < right && r.spend(len(edges)+1); x++ {
+				if overlaps(edges, point{(x + 0.5) * r.side, (y + 0.5) * r.side}, r.side/2) {
 					m.walls[int(y)*m.Width+int(x)] = true
 				}
 			}
@@ -96,16 +113,29 @@ func (s shape) bounds() (low, high point) {
 	return low, high
 }
 
-// overlaps reports whether an edge of s passes through a square, or s surrounds it. half is half of the square's side.
-func (s shape) overlaps(middle point, half float64) bool {
+type edge struct{ from, to point }
+
+// appendEdges appends the edges that reach between two heights. No others matter to the squares of that row.
+func (s shape) appendEdges(edges []edge, top, bottom float64) []edge {
+	from := s[len(s)-1]
+	for _, to := range s {
+		if min(from.Y, to.Y) < bottom && max(from.Y, to.Y) > top {
+			edges = append(edges, edge{from, to})
+		}
+		from = to
+	}
+	return edges
+}
+
+// overlaps reports whether an edge passes through a square, or the edges surround it. half is half of its side.
+func overlaps(edges []edge, middle point, half float64) bool {
 	inside := false
-	for i, from := range s {
-		to := s[(i+1)%len(s)]
-		ax, ay := from.X-middle.X, from.Y-middle.Y
-		bx, by := to.X-middle.X, to.Y-middle.Y
+	for _, e := range edges {
+		ax, ay := e.from.X-middle.X, e.from.Y-middle.Y
+		bx, by := e.to.X-middle.X, e.to.Y-middle.Y
 		cross := ax*by - ay*bx
 
-		near := min(ax, bx) < half && max(ax, bx) > -half && min(ay, by) < half && max(ay, by) > -half
+		near := min(ax, bx) < half && max(ax, bx) > -half
 		if near && math.Abs(cross) < half*(math.Abs(bx-ax)+math.Abs(by-ay)) {
 			return true
 		}

@@ -1,34 +1,58 @@
 // Package tiled reads the walls and markers of a map that was made with Tiled (https://www.mapeditor.org).
 //
-// The page reads the same files with web/tiled.ts, and must find the same walls. Load refuses a map that the page
-// cannot show, and says what to change.
+// A page reads the same files with @otpd/client/tiled, and finds the same walls. These are walls:
+//
+//   - a tile that has the bool property collides, or a collision shape
+//   - an object that has the class collision, or is such a tile
+//   - all tiles and objects, except for text, of a layer or group that has collides or is named Collision or Collisions
+//
+// An object's own collides, true or false, overrides its tile, its class and its layer. Case does not matter in these
+// names. Walls are whole squares of the map's grid: a shape blocks each square that it reaches into by a pixel.
+//
+// The map must be finite and orthogonal, with square tiles. [Load] refuses what either reader does not support, and
+// says what to change in Tiled. docs/games/tiled.md has the list.
 package tiled
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
+	"image"
 	"io/fs"
 	"slices"
+	"strings"
 )
 
-// MaxSide is the most columns and rows of a map. Phaser keeps an object in memory for each tile of each layer.
+// MaxSide is the most columns and rows of a map.
 const MaxSide = 1024
+
+// These limits keep a damaged file from using up time or memory.
+const (
+	maxFileSize = 256 << 20
+	maxProblems = 100 // that an error lists
+
+	// A step is the work of comparing one edge of a shape with one square, which takes a few nanoseconds.
+	// clients/typescript/src/tiled/walls.ts has the same limit, and must never count more steps than this package.
+	maxSteps    = 1 << 30
+	tileSteps   = 4  // to read a tile of a layer
+	cornerSteps = 16 // to put a corner of a tile's shape in its place
+)
 
 // Tile is a column and a row, counted from the top left corner.
 type Tile struct{ X, Y int32 }
 
-// Map is what the rules need to know about a map.
+// Map is what a game's rules need to know about a map. Several goroutines may read it at once.
 type Map struct {
-	Width, Height int
+	Width, Height int // in tiles
 
-	// Markers has the tiles on which objects stand, by the objects' names and classes in lower case.
+	// Markers has the tiles under the middles of the objects, by the objects' names and classes in lower case. A tile
+	// object without a class has the class of its tile. A marker may be in a wall, or outside of the map.
 	Markers map[string][]Tile
 
 	walls []bool
 }
 
 // Wall reports whether a tile cannot be entered. Everything outside of the map is a wall.
+// Use tiles.Walls(m.Wall) to slide, cast rays and find paths on the map.
 func (m *Map) Wall(t Tile) bool {
 	x, y := int(t.X), int(t.Y)
 	return x < 0 || y < 0 || x >= m.Width || y >= m.Height || m.walls[y*m.Width+x]
@@ -37,27 +61,35 @@ func (m *Map) Wall(t Tile) bool {
 // HasWalls reports whether any tile of the map is a wall.
 func (m *Map) HasWalls() bool { return slices.Contains(m.walls, true) }
 
-// Load reads a map, whose tilesets and images must be in files too. Its error has a line for each thing to change.
-func Load(files fs.FS, name string) (*Map, error) {
-	r := reader{files: files, result: &Map{Markers: map[string][]Tile{}}}
-	where := "map " + name
+// Load reads a map in XML or JSON. Its tilesets and images must be in files, too. The error has a line for each thing
+// to change.
+//
+// Load refuses a file of more than 256 MiB, and a map whose walls would take more than several seconds to find.
+func Load(files fs.FS, name string) (*Map, error) { return load(files, name, maxSteps) }
+
+func load(files fs.FS, name string, steps int) (*Map, error) {
+	r := reader{
+		files:    files,
+		steps:    steps,
+		external: map[string]*tileset{},
+		images:   map[string]image.Point{},
+		result:   &Map{Markers: map[string][]Tile{}},
+	}
+	where := &part{kind: "map", name: name}
 	if err := decodeFile(files, name, &r.file); err != nil {
 		return nil, fmt.Errorf("%s: %w", where, err)
 	}
 
 	r.readGrid(where)
-	for i := range r.file.Tilesets {
-		set := &r.file.Tilesets[i]
-		inSet := fmt.Sprintf("%s: tileset %q", where, cmp.Or(set.Source, set.Name))
-		if err := r.readTileset(set, name); err != nil {
-			r.refuse(inSet, "%w", err)
-			set.TileCount = anyCount
-		}
-		r.checkDrawing(set, inSet)
-	}
-	slices.SortStableFunc(r.file.Tilesets, func(a, b tileset) int { return cmp.Compare(a.FirstGID, b.FirstGID) })
+	r.readTilesets(where)
 	r.readLayers(r.file.Layers, inherited{where: where})
 
+	if r.steps < 0 {
+		r.refuse(where, "it has too many layers or shapes: merge layers, use fewer corners, or split the map")
+	}
+	if r.unlisted > 0 {
+		r.problems = append(r.problems, fmt.Errorf("%s: it has %d more problems", where, r.unlisted))
+	}
 	if len(r.problems) > 0 {
 		return nil, errors.Join(r.problems...)
 	}
@@ -65,19 +97,53 @@ func Load(files fs.FS, name string) (*Map, error) {
 }
 
 type reader struct {
-	files    fs.FS
-	file     mapFile
-	side     float64 // of a tile, in pixels
-	result   *Map    // has no tiles if the map's size is refused
+	files  fs.FS
+	file   mapFile
+	side   float64 // of a tile, in pixels
+	steps  int     // that are left; negative once the reader has given up
+	result *Map    // has no tiles if the map's size is refused
+
+	// By their paths, so that a file is read once, however often it is named.
+	external map[string]*tileset
+	images   map[string]image.Point
+
 	problems []error
+	unlisted int // the problems beyond maxProblems
+}
+
+// part names a map, or something in it, in messages.
+type part struct {
+	outer      *part // nil for the map
+	kind, name string
+}
+
+func (p *part) String() string {
+	var names []string
+	for ; p.outer != nil; p = p.outer {
+		names = append(names, fmt.Sprintf("%s %q", p.kind, p.name))
+	}
+	names = append(names, p.kind+" "+p.name)
+
+	slices.Reverse(names)
+	return strings.Join(names, ": ")
 }
 
 // refuse notes a problem. Reading goes on, to find the others.
-func (r *reader) refuse(where, format string, args ...any) {
+func (r *reader) refuse(where *part, format string, args ...any) {
+	if len(r.problems) == maxProblems {
+		r.unlisted++
+		return
+	}
 	r.problems = append(r.problems, fmt.Errorf("%s: %w", where, fmt.Errorf(format, args...)))
 }
 
-func (r *reader) readGrid(where string) {
+// spend pays for work before it is done, and reports whether the budget allows it.
+func (r *reader) spend(steps int) bool {
+	r.steps = max(r.steps-steps, -1)
+	return r.steps >= 0
+}
+
+func (r *reader) readGrid(where *part) {
 	f := &r.file
 	if f.Orientation != "orthogonal" {
 		r.refuse(where, "its orientation is %q: in Map > Map Properties, choose Orthogonal", f.Orientation)

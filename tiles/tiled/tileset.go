@@ -9,9 +9,9 @@ import (
 	_ "image/jpeg"
 	_ "image/png"
 	"io/fs"
-	"math"
 	"path"
 	"slices"
+	"sort"
 	"strings"
 )
 
@@ -23,59 +23,171 @@ const (
 	flippedDiagonal = 0x2000_0000
 )
 
-// anyCount is the tile count of a tileset that cannot be read, so that its tiles are not reported as well.
-const anyCount = math.MaxUint32
-
 // resolve returns the path of a file that the file from refers to.
 func (r *reader) resolve(from, reference string) (string, error) {
-	name := path.Join(path.Dir(from), reference)
-	if _, err := fs.Stat(r.files, name); err != nil || path.IsAbs(reference) {
+	slashed := strings.ReplaceAll(reference, `\`, "/")
+	name := path.Join(path.Dir(from), slashed)
+	if _, err := fs.Stat(r.files, name); err != nil || path.IsAbs(slashed) {
 		return "", fmt.Errorf("%s is not in the folder of the maps: "+
 			"move it there, and choose it again in Tiled. Upper and lower case matter", reference)
 	}
-	return name, nil
+	return name, checkFile(r.files, name)
 }
 
-// readTileset completes a tileset that the file from lists. It fails if it cannot tell which tiles there are.
-func (r *reader) readTileset(set *tileset, from string) (err error) {
-	if set.Source != "" {
-		from, err = r.resolve(from, set.Source)
-		if err != nil {
-			return err
+// readTilesets completes the tilesets that the map lists, and sorts them.
+func (r *reader) readTilesets(inMap *part) {
+	for i := range r.file.Tilesets {
+		set := &r.file.Tilesets[i]
+		where := &part{inMap, "tileset", cmp.Or(set.Source, set.Name)}
+
+		if set.Source == "" {
+			r.readTileset(set, inMap.name)
+		} else {
+			first := set.FirstGID
+			*set = *r.externalTileset(inMap.name, set.Source)
+			set.FirstGID = first
 		}
 
-		first := set.FirstGID
-		if err := decodeFile(r.files, from, set); err != nil {
-			return err
+		for _, err := range set.problems {
+			r.refuse(where, "%w", err)
 		}
-		set.FirstGID = first
+		r.checkDrawing(set, where)
 	}
 
-	set.byID = map[uint32]*tileInfo{}
-	for i, tile := range set.Tiles {
-		set.byID[tile.ID] = &set.Tiles[i]
-	}
+	slices.SortStableFunc(r.file.Tilesets, func(a, b tileset) int { return cmp.Compare(a.FirstGID, b.FirstGID) })
+}
 
-	source := cmp.Or(set.Image, set.XMLImage.Source)
-	if source == "" {
-		return errors.New("it is a collection of images: replace it by a tileset that is based on one image")
-	}
+// externalTileset reads a tileset that has a file of its own.
+func (r *reader) externalTileset(from, source string) *tileset {
 	name, err := r.resolve(from, source)
+	if err != nil {
+		return &tileset{problems: []error{err}}
+	}
+	if set, ok := r.external[name]; ok {
+		return set
+	}
+
+	set := &tileset{}
+	r.external[name] = set
+
+	err = decodeFile(r.files, name, set)
+	switch {
+	case err != nil:
+		set.problems = []error{err}
+	case cmp.Or(set.Type, set.XMLName.Local) == "map":
+		set.problems = []error{errors.New("it is a map: choose the tileset again in Tiled")}
+	default:
+		r.readTileset(set, name)
+	}
+	return set
+}
+
+// readTileset finds out which tiles a tileset has. It is in the file from.
+func (r *reader) readTileset(set *tileset, from string) {
+	set.collection = !set.hasImage()
+	set.byID = map[uint32]*tileInfo{}
+
+	for i := range set.Tiles {
+		tile := &set.Tiles[i]
+		set.byID[tile.ID] = tile
+
+		tile.collides = len(tile.ObjectGroup.Objects) > 0 || tile.Properties.isTrue("collides")
+		for _, o := range tile.ObjectGroup.Objects {
+			tile.corners += o.corners()
+		}
+	}
+
+	if set.collection {
+		r.readCollection(set, from)
+	} else if err := r.readSheet(set, from); err != nil {
+		set.problems = []error{err}
+	}
+}
+
+// readSheet counts the tiles of a tileset that is based on one image.
+func (r *reader) readSheet(set *tileset, from string) error {
+	set.fitsGrid = set.TileWidth == r.file.TileWidth && set.TileHeight == r.file.TileHeight
+
+	name, size, err := r.findImage(set.imageFile, from)
 	if err != nil {
 		return err
 	}
-	return r.countTiles(set, r.imageSize(set, name))
+	return r.countTiles(set, cmp.Or(r.imageSize(name), size))
 }
 
-// imageSize prefers the image's own size, as Tiled does: it may have grown since the tileset was saved.
-func (r *reader) imageSize(set *tileset, name string) image.Point {
-	if file, err := r.files.Open(name); err == nil {
-		defer file.Close()
-		if header, _, err := image.DecodeConfig(file); err == nil {
-			return image.Pt(header.Width, header.Height)
+// readCollection measures the tiles of a collection of images.
+func (r *reader) readCollection(set *tileset, from string) {
+	set.fitsGrid = true
+
+	for i := range set.Tiles {
+		tile := &set.Tiles[i]
+		if !tile.hasImage() {
+			continue
+		}
+
+		err := r.measure(tile, from)
+		if err != nil && len(set.problems) < maxProblems {
+			set.problems = append(set.problems, fmt.Errorf("tile %d: %w", tile.ID, err))
+		}
+		if tile.Width != r.file.TileWidth || tile.Height != r.file.TileHeight {
+			set.fitsGrid = false
 		}
 	}
-	return image.Pt(cmp.Or(set.ImageWidth, set.XMLImage.Width), cmp.Or(set.ImageHeight, set.XMLImage.Height))
+}
+
+// measure sets the size of a tile in a collection, unless the tile is a part of its image and has one.
+func (r *reader) measure(tile *tileInfo, from string) error {
+	name, size, err := r.findImage(tile.imageFile, from)
+	if err != nil {
+		return err
+	}
+
+	// A browser can measure more formats than Go. Both readers go by the extension, so that they find the same walls.
+	switch strings.ToLower(path.Ext(name)) {
+	case ".png", ".gif", ".jpg", ".jpeg":
+		size = cmp.Or(r.imageSize(name), size)
+	}
+
+	if tile.Width == 0 && tile.Height == 0 {
+		tile.Width = size.X
+		tile.Height = size.Y
+	}
+	if min(tile.Width, tile.Height) < 1 {
+		return errors.New("it has no size: check its image, and save the tileset again with Tiled")
+	}
+	return nil
+}
+
+// findImage returns the path of an image, and the size that the file from declares for it.
+func (r *reader) findImage(file imageFile, from string) (name string, size image.Point, err error) {
+	source, size := file.declared()
+	if source == "" {
+		return "", size, errors.New("its image is embedded: save the image as a file, and choose that in Tiled")
+	}
+
+	name, err = r.resolve(from, source)
+	return name, size, err
+}
+
+// imageSize returns an image's own size, or zero if Go cannot read it. Tiled prefers this size to the declared one,
+// since the image may have changed after the tileset was saved.
+func (r *reader) imageSize(name string) image.Point {
+	if size, ok := r.images[name]; ok {
+		return size
+	}
+
+	file, err := r.files.Open(name)
+	if err != nil {
+		return image.Point{}
+	}
+	defer file.Close()
+
+	var size image.Point
+	if header, _, err := image.DecodeConfig(file); err == nil {
+		size = image.Pt(header.Width, header.Height)
+	}
+	r.images[name] = size
+	return size
 }
 
 func (r *reader) countTiles(set *tileset, size image.Point) error {
@@ -102,21 +214,14 @@ func (r *reader) countTiles(set *tileset, size image.Point) error {
 	return nil
 }
 
-// checkDrawing refuses the settings of a tileset that the page does not draw.
-func (r *reader) checkDrawing(set *tileset, where string) {
-	if set.TransparentColor != "" || set.XMLImage.Trans != "" {
-		r.refuse(where, "it has a transparent color: turn that off, and use an image with an alpha channel")
-	}
+// checkDrawing refuses the settings of a tileset that change where its tiles are.
+func (r *reader) checkDrawing(set *tileset, where *part) {
 	if set.TileOffset.X != 0 || set.TileOffset.Y != 0 {
 		r.refuse(where, "it has a drawing offset: set that to 0 in Tileset > Tileset Properties")
 	}
-	if set.TileRenderSize == "grid" && !r.fitsGrid(set) {
+	if set.TileRenderSize == "grid" && !set.fitsGrid {
 		r.refuse(where, "it scales its tiles: in Tileset > Tileset Properties, set Tile Render Size to Tile Size")
 	}
-}
-
-func (r *reader) fitsGrid(set *tileset) bool {
-	return set.TileWidth == r.file.TileWidth && set.TileHeight == r.file.TileHeight
 }
 
 // stamp is a tile of a tileset, flipped as a layer or an object shows it.
@@ -131,24 +236,35 @@ var plainTile = &tileInfo{}
 
 // stampOf looks up a tile by its number in the map.
 func (r *reader) stampOf(gid uint32) (s stamp, ok bool) {
-	for i := range slices.Backward(r.file.Tilesets) {
-		if set := &r.file.Tilesets[i]; set.FirstGID <= gid&^flags {
-			id := gid&^flags - set.FirstGID
-			return stamp{cmp.Or(set.byID[id], plainTile), set, gid}, id < set.TileCount
-		}
+	sets := r.file.Tilesets
+	after := sort.Search(len(sets), func(i int) bool { return sets[i].FirstGID > gid&^flags })
+	if after == 0 {
+		return stamp{}, false
 	}
-	return stamp{}, false
-}
 
-func (s stamp) collides() bool {
-	return len(s.ObjectGroup.Objects) > 0 || s.Properties.isTrue("collides")
+	set := &sets[after-1]
+	id := gid&^flags - set.FirstGID
+	s = stamp{cmp.Or(set.byID[id], plainTile), set, gid}
+
+	switch {
+	case len(set.problems) > 0: // the tileset is reported, and its tiles need not be
+		return s, true
+	case set.collection:
+		return s, s.hasImage()
+	}
+	return s, id < set.TileCount
 }
 
 func (s stamp) size() point {
-	if s.gid&flippedDiagonal != 0 {
-		return point{float64(s.set.TileHeight), float64(s.set.TileWidth)}
+	size := point{float64(s.set.TileWidth), float64(s.set.TileHeight)}
+	if s.set.collection {
+		size = point{float64(s.Width), float64(s.Height)}
 	}
-	return point{float64(s.set.TileWidth), float64(s.set.TileHeight)}
+
+	if s.gid&flippedDiagonal != 0 {
+		return point{size.Y, size.X}
+	}
+	return size
 }
 
 // shapes returns the tile's collision shapes, or else its whole picture, from the picture's top left corner.

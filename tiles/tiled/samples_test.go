@@ -1,0 +1,79 @@
+package tiled
+
+import (
+	"path"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"github.com/stretchr/testify/require"
+)
+
+const samples = "testdata/samples"
+
+// wallsOf returns the picture that is expected of a sample.
+func wallsOf(files fstest.MapFS, name string) string {
+	text := files[strings.TrimSuffix(name, path.Ext(name))+".txt"].Data
+	return strings.Join(strings.Fields(string(text)), " ")
+}
+
+func TestSamplesHaveTheirWalls(t *testing.T) {
+	files, maps := filesOf(t, samples)
+	for _, name := range maps {
+		t.Run(name, func(t *testing.T) {
+			m, err := Load(files, name)
+			require.NoError(t, err)
+			require.Equal(t, wallsOf(files, name), picture(m))
+		})
+	}
+}
+
+func TestObjectHasTheClassAndAlignmentOfItsTile(t *testing.T) {
+	files, _ := filesOf(t, samples)
+	for name, want := range map[string]map[string][]Tile{
+		"trees":  {"slime": {{X: 1, Y: 8}}},
+		"houses": {"flower": {{X: 1, Y: 5}}},
+		"parts":  {"flower": {{X: 1, Y: 5}}},
+	} {
+		for _, format := range []string{".tmx", ".tmj"} {
+			m, err := Load(files, name+format)
+			require.NoError(t, err)
+			require.Equal(t, want, m.Markers, name+format)
+		}
+	}
+}
+
+// An image may have changed since its tileset was saved. The size in the tileset counts for formats that Go cannot read.
+func TestImageOfACollectionHasItsOwnSize(t *testing.T) {
+	const tileset = "images/houses.tsx"
+	files, _ := filesOf(t, samples)
+	want := wallsOf(files, "houses.tmx")
+
+	edit(t, files, tileset, `width="48" height="32"`, `width="16" height="16"`)
+	m, err := Load(files, "houses.tmx")
+	require.NoError(t, err)
+	require.Equal(t, want, picture(m))
+
+	files["images/house.webp"] = files["images/house.png"]
+	edit(t, files, tileset, "house.png", "house.webp")
+	m, err = Load(files, "houses.tmx")
+	require.NoError(t, err)
+	require.Regexp(t, `^\.\.\.\S+ #\.\.`, picture(m))
+}
+
+func TestRefusalsOfCollections(t *testing.T) {
+	for _, c := range []struct{ file, old, changed, message string }{
+		{"parts.tmx", "\n1,0,", "\n2,0,", "the tile at 0, 1 is in no tileset"},
+		{"parts.tmx", `gid="21"`, `gid="20"`, "object 4 is a tile that is in no tileset"},
+		{"images/parts.tsx", "atlas.png", "gone.png", "tile 0: gone.png is not in the folder of the maps"},
+		{"images/parts.tsx", `source="atlas.png"`, `format="png"`, "tile 0: its image is embedded"},
+		{"images/parts.tsx", `width="8"`, `width="-8"`, "tile 20: it has no size"},
+		{"images/parts.tsx", `"48" tileheight="48"`, `"16" tileheight="16" tilerendersize="grid"`, "scales its tiles"},
+	} {
+		files, _ := filesOf(t, samples)
+		edit(t, files, c.file, c.old, c.changed)
+
+		_, err := Load(files, "parts.tmx")
+		require.ErrorContains(t, err, c.message, "%+v", c)
+	}
+}
