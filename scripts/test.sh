@@ -331,6 +331,7 @@ stage_release() {
 	npm install --silent --no-audit --no-fund --offline --prefix . ./otpd-client-*.tgz
 	node --input-type=module -e "import { connect } from '@otpd/client'; import '@otpd/client/predict'"
 	node --input-type=module -e "import { ray, slide } from '@otpd/client/tiles'"
+	node --input-type=module -e "import { loadMap } from '@otpd/client/tiled'"
 }
 
 # A failure prints the command that repeats it.

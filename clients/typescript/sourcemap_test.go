@@ -24,5 +24,5 @@ func TestStackTracesOfThePackageNameItsSources(t *testing.T) {
 }
 
 func TestServedModulesNameNoSourceMap(t *testing.T) {
-	require.NotContains(t, string(Client)+string(Predict)+string(Tiles), "sourceMappingURL")
+	require.NotContains(t, string(Client)+string(Predict)+string(Tiles)+string(Tiled), "sourceMappingURL")
 }

@@ -124,7 +124,7 @@ type ClientInfo struct {
 }
 
 // Pages serves browsers what they need to connect: /client.json, /schema.json, which has the game's classes, and /otpd.js, the
-// client, with /otpd-predict.js and /otpd-tiles.js. Pages of any site may read them.
+// client, with /otpd-predict.js, /otpd-tiles.js and /otpd-tiled.js. Pages of any site may read them.
 func Pages(info func(*http.Request) ClientInfo, schema func() *do.Schema) *http.ServeMux {
 	mux := http.NewServeMux()
 	serve := func(path string, page http.HandlerFunc) {
@@ -152,6 +152,7 @@ func Pages(info func(*http.Request) ClientInfo, schema func() *do.Schema) *http.
 		"/otpd.js":         typescript.Client,
 		"/otpd-predict.js": typescript.Predict,
 		"/otpd-tiles.js":   typescript.Tiles,
+		"/otpd-tiled.js":   typescript.Tiled,
 	} {
 		module := sync.OnceValue(func() *pageFile { return newPageFile("text/javascript", text) })
 		serve(path, func(w http.ResponseWriter, r *http.Request) { module().ServeHTTP(w, r) })

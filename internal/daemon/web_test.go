@@ -71,7 +71,7 @@ func TestPagesAreCompressedAndCached(t *testing.T) {
 		require.Equal(t, "*", w.Header().Get("Access-Control-Allow-Origin"))
 		return w
 	}
-	for _, path := range []string{"/otpd.js", "/otpd-predict.js", "/otpd-tiles.js", "/schema.json"} {
+	for _, path := range []string{"/otpd.js", "/otpd-predict.js", "/otpd-tiles.js", "/otpd-tiled.js", "/schema.json"} {
 		plain, zipped := get(path, "br, gzip;q=0", ""), get(path, "br, gzip", "")
 		require.Empty(t, plain.Header().Get("Content-Encoding"))
 		require.Equal(t, "gzip", zipped.Header().Get("Content-Encoding"))

@@ -20,6 +20,8 @@ import (
 	"io/fs"
 	"slices"
 	"strings"
+
+	"github.com/otpd/otpd/tiles"
 )
 
 // MaxSide is the most columns and rows of a map.
@@ -38,7 +40,7 @@ const (
 )
 
 // Tile is a column and a row, counted from the top left corner.
-type Tile struct{ X, Y int32 }
+type Tile = tiles.Tile
 
 // Map is what a game's rules need to know about a map. Several goroutines may read it at once.
 type Map struct {

@@ -53,6 +53,7 @@ tracing             : ai internal/repository internal/rules/... wire do # OpenTe
 client              : internal/repository/... internal/link internal/sys/... wire do fields # a game client carries no bus and no server
 uberdog/...         : ai internal/operator/... internal/repository internal/stored/... internal/sys/... wire do fields # global objects, served by an AI process
 tiles               :                                   # geometry, for a game's server and its Go clients
+tiles/tiled         : tiles                             # reads maps with the standard library
 migrate             : internal/stored/... do            # a game's steps: links no database
 server              : ai messagedirector internal/daemon/... internal/repository internal/web/... internal/stored/... internal/sys/... do # a game's main, and the daemon in its process
 otpdtest/internal/... : wire do                         # what chaos needs of a world
@@ -62,8 +63,8 @@ otpdtest            : ai client database stateserver internal/rig/... internal/o
 clients/...         :                                   # carry files
 
 # The programs.
-examples/...        : link server do migrate tiles ai ai/jobs ai/groups client clients/typescript uberdog/...  # a game needs only what games import
-cmd/otpd/internal/scaffold/templates/... : do ai server tiles uberdog/... # a game needs only what games import
+examples/...        : link server do migrate tiles/... ai ai/jobs ai/groups client clients/typescript uberdog/...  # a game needs only what games import
+cmd/otpd/internal/scaffold/templates/... : do ai server tiles/... uberdog/... # a game needs only what games import
 cmd/...             : *                                 # the commands
 bench/...           : *                                 # the comparison with Colyseus
 `

@@ -10,7 +10,8 @@ import (
 
 // ownPaths are those of the daemon on the players' port.
 var ownPaths = []string{
-	"/agent", "/agents", "/client.json", "/json", "/otpd.js", "/otpd-predict.js", "/otpd-tiles.js", "/schema.json",
+	"/agent", "/agents", "/client.json", "/json", "/schema.json",
+	"/otpd.js", "/otpd-predict.js", "/otpd-tiles.js", "/otpd-tiled.js",
 }
 
 // reserved reports whether a path is otpd's, and never that of a route.

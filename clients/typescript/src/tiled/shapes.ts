@@ -1,7 +1,7 @@
-// Finds the tiles under a shape. tiled/shapes.go does the same for the server: change both together.
+// Finds the tiles under a shape. tiles/tiled/shapes.go does the same for the server: change both together.
 // Both round their numbers so that sums and products are exact, and every machine finds the same walls.
 
-import type { MapObject, Pixel } from './tiled'
+import type { MapObject, Pixel } from './format.js'
 
 /** The corners of a polygon, or the two ends of a line. */
 export type Shape = Pixel[]
@@ -13,7 +13,7 @@ function round(x: number, steps: number) {
   return floor(x * steps + 0.5) / steps
 }
 
-function sincos(degrees: number) {
+function sincos(degrees: number): [number, number] {
   const angle = degrees * Math.PI / 180
   return [round(Math.sin(angle), 1 << 20), round(Math.cos(angle), 1 << 20)]
 }
@@ -46,19 +46,26 @@ export function shapesOf(object: MapObject): Shape[] {
   const placed = (shapes: Shape[]) => moved(shapes, p => place(object, p))
 
   if (polygon?.length) return placed([polygon])
-  if (polyline?.length) return placed(polyline.slice(1).map((end, i) => [polyline[i], end]))
+  if (polyline?.length) return placed(polyline.slice(1).map((end, i) => [polyline[i]!, end]))
   if (!width && !height) return []
   return placed([object.ellipse ? ellipse(width, height) : rectangle(0, 0, width, height)])
 }
 
-/** Yields the index of each tile of a map that a shape reaches into. A tile has side pixels. */
-export function* tilesUnder(shapes: Shape[], side: number, columns: number, rows: number) {
+/**
+ * Yields the index of each tile of a map that a shape reaches into. A tile has side pixels. spend is told of the work
+ * before it is done.
+ */
+export function* tilesUnder(shapes: Shape[], side: number, columns: number, rows: number, spend: (n: number) => void) {
   for (const shape of moved(shapes, p => ({ x: round(p.x, 1), y: round(p.y, 1) })).map(thickened)) {
     const { left, top, right, bottom } = bounds(shape)
 
     for (let y = max(floor(top / side), 0); y < min(bottom / side, rows); y++) {
+      spend(shape.length)
+      const edges = edgesBetween(shape, y * side, (y + 1) * side)
+
       for (let x = max(floor(left / side), 0); x < min(right / side, columns); x++) {
-        if (overlaps(shape, { x: (x + 0.5) * side, y: (y + 0.5) * side }, side / 2)) yield y * columns + x
+        spend(edges.length + 1)
+        if (overlaps(edges, { x: (x + 0.5) * side, y: (y + 0.5) * side }, side / 2)) yield y * columns + x
       }
     }
   }
@@ -71,20 +78,41 @@ function thickened(shape: Shape) {
 }
 
 function bounds(shape: Shape) {
-  const xs = shape.map(p => p.x), ys = shape.map(p => p.y)
-  return { left: min(...xs), top: min(...ys), right: max(...xs), bottom: max(...ys) }
+  let left = Infinity, top = Infinity, right = -Infinity, bottom = -Infinity
+  for (const { x, y } of shape) {
+    left = min(left, x)
+    top = min(top, y)
+    right = max(right, x)
+    bottom = max(bottom, y)
+  }
+  return { left, top, right, bottom }
 }
 
-/** Reports whether an edge passes through a square, or the shape surrounds it. half is half of the square's side. */
-function overlaps(shape: Shape, middle: Pixel, half: number) {
+interface Edge {
+  from: Pixel
+  to: Pixel
+}
+
+/** Returns the edges that reach between two heights. No others matter to the squares of that row. */
+function edgesBetween(shape: Shape, top: number, bottom: number) {
+  const edges: Edge[] = []
+  let from = shape.at(-1)!
+  for (const to of shape) {
+    if (min(from.y, to.y) < bottom && max(from.y, to.y) > top) edges.push({ from, to })
+    from = to
+  }
+  return edges
+}
+
+/** Reports whether an edge passes through a square, or the edges surround it. half is half of the square's side. */
+function overlaps(edges: Edge[], middle: Pixel, half: number) {
   let inside = false
-  for (const [i, from] of shape.entries()) {
-    const to = shape[(i + 1) % shape.length]
+  for (const { from, to } of edges) {
     const ax = from.x - middle.x, ay = from.y - middle.y
     const bx = to.x - middle.x, by = to.y - middle.y
     const cross = ax * by - ay * bx
 
-    const near = min(ax, bx) < half && max(ax, bx) > -half && min(ay, by) < half && max(ay, by) > -half
+    const near = min(ax, bx) < half && max(ax, bx) > -half
     if (near && abs(cross) < half * (abs(bx - ax) + abs(by - ay))) return true
 
     const passesRight = (ay > 0) !== (by > 0) && (cross > 0) === (by > 0)

@@ -1,0 +1,2 @@
+// What otpd serves as /otpd-tiled.js.
+export * from '@otpd/client/tiled'
