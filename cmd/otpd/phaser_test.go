@@ -1,9 +1,6 @@
 package main
 
 import (
-	"fmt"
-	"os"
-	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -67,7 +64,6 @@ func TestTemplatePhaser(t *testing.T) {
 	tier.Integration(t)
 	t.Parallel()
 	p := newProject(t, "phaser")
-	require.NoDirExists(t, filepath.Join(p.dir, "tiled/testdata"))
 
 	// This is all that a build server does. otpd dev has never run.
 	p.sh("npm install --prefer-offline --no-audit --no-fund").succeeds()
@@ -88,7 +84,7 @@ func TestTemplatePhaser(t *testing.T) {
 	screenshots(t, page, "phaser")
 
 	page.Until("renders > 0 && !(renders = player.corrections = 0)")
-	require.InDelta(t, 21.65, pushAgainst(page, "ArrowDown").Y, 0.001)
+	require.InDelta(t, 21.69, pushAgainst(page, "ArrowDown").Y, 0.001)
 	require.InDelta(t, 5, pushAgainst(page, "ArrowLeft").X, 4)
 	var counts []int
 	page.Eval("[renders, player.corrections]", &counts)
@@ -107,7 +103,7 @@ func TestTemplatePhaser(t *testing.T) {
 	proxy.serve(map[string]string{"/game/": p.url})
 	page = checkSecondVisit(t, b, openPhaser(b, proxy.url+"/game/"), proxy.url+"/game/")
 	page.Until("world.all('Fence').length === 1")
-	page.Until("game.textures.exists('sprites') && game.textures.exists('tileset 1')")
+	page.Until("game.textures.exists('sprites') && game.textures.exists('map 0')")
 	page.Key("Space", true)
 	page.Shows("#wood", "6 wood")
 	keepsRegisteredPlayer(t, page)
@@ -118,28 +114,9 @@ func TestTemplatePhaser(t *testing.T) {
 }
 
 func editMapUnderDev(t *testing.T, p *project, b *browser.Browser) {
-	const samples = "../../tiles/tiled/testdata"
-	require.NoError(t, os.CopyFS(filepath.Join(p.dir, "web/public/samples"), os.DirFS(samples)))
 	p.develop("otpd dev")
 	p.dev.says("Vite is running")
 	page := openPhaser(b, p.url)
-
-	// The page finds the walls that the server finds, and Phaser takes each format, with its flipped tiles.
-	maps, err := filepath.Glob(samples + "/*.tm?")
-	require.NoError(t, err)
-	require.NotEmpty(t, maps)
-	for _, name := range maps {
-		var got []any
-		page.Eval(fmt.Sprintf(`(async () => {
-			const { wall, json } = await (await import('/tiled.ts')).loadMap('samples/%s')
-			game.cache.tilemap.add('sample', { format: 1, data: json })
-			const { layers } = game.scene.getScene('world').make.tilemap({ key: 'sample' })
-			const rows = [0, 1, 2].map(y => [0, 1, 2, 3].map(x => wall(x, y) ? '#' : '.').join(''))
-			const image = new URL(json.tilesets[1].image).pathname
-			return [rows.join(' '), layers[0].data[0][2].flipX, layers[1].visible, image]
-		})()`, filepath.Base(name)), &got)
-		require.Equal(t, []any{"#.#. .#.# #..#", true, false, "/samples/tile%20sets/tiles%20%231.png"}, got, name)
-	}
 
 	const village = "web/public/maps/village.tmx"
 	page.Eval("window.stale = true", nil)
@@ -151,4 +128,19 @@ func editMapUnderDev(t *testing.T, p *project, b *browser.Browser) {
 	page.Until(ownAvatar + ".Health < 5")
 	leave(page)
 	p.interrupt()
+}
+
+func TestTemplatePhaserComparesItsStep(t *testing.T) {
+	tier.Integration(t)
+	t.Parallel()
+	p := newProject(t, "phaser")
+
+	p.sh("npm install --prefer-offline --no-audit --no-fund").succeeds()
+	const command = "go test -vet=off -v -run TestPagePredictsTheSameStep ."
+	require.Contains(t, p.sh(command).succeeds().out.String(), "--- PASS: TestPagePredictsTheSameStep/web/rules.test.ts")
+
+	p.edit("web/rules.ts", "halfWidth = 0.3", "halfWidth = 0.31")
+	test := p.sh(command)
+	require.NotZero(t, test.wait())
+	require.Contains(t, test.out.String(), "and the server differ")
 }

@@ -28,12 +28,12 @@ async function load(url: URL): Promise<TiledMap> {
   const file = await readMap(url)
   const budget = new Budget()
 
+  const count = file.width * file.height
+  const listed = flatten(file.layers ?? [])
+  budget.spendOnTiles(count * listed.filter(layer => layer.type === 'tilelayer').length)
+
   const layers: Layer[] = []
-  for (const layer of flatten(file.layers ?? [])) {
-    const count = layer.type === 'tilelayer' ? file.width * file.height : 0
-    budget.spendOnTiles(count)
-    layers.push({ ...layer, gids: await unpack(layer, count) })
-  }
+  for (const layer of listed) layers.push({ ...layer, gids: await unpack(layer, count) })
 
   const tilesets = await Tilesets.read(file, url)
   const images = await tilesets.loadImages(layers)

@@ -92,8 +92,8 @@ export declare function meansWalls(name?: string): boolean;
 export declare function readMap(url: URL): Promise<MapFile>;
 /** Returns the layers of all groups, with what they inherit. */
 export declare function flatten(layers: LayerFile[], group?: Partial<LayerFile>): LayerFile[];
-/** Returns the tiles of a layer, with their flags. It must have count of them. */
-export declare function unpack({ name, data, compression }: LayerFile, count: number): Promise<Uint32Array<ArrayBuffer>>;
+/** Returns the tiles of a layer, with their flags. A layer of tiles must have count of them. */
+export declare function unpack({ type, name, data, compression }: LayerFile, count: number): Promise<Uint32Array<ArrayBuffer>>;
 /** Returns the address of a file that the file at url refers to. */
 export declare function beside(url: URL, file: string): URL;
 /** Reads a map or a tileset, in XML or JSON. */

@@ -137,9 +137,9 @@ export function flatten(layers: LayerFile[], group: Partial<LayerFile> = {}): La
   })
 }
 
-/** Returns the tiles of a layer, with their flags. It must have count of them. */
-export async function unpack({ name = '', data = [], compression }: LayerFile, count: number) {
-  if (!count) return new Uint32Array()
+/** Returns the tiles of a layer, with their flags. A layer of tiles must have count of them. */
+export async function unpack({ type, name = '', data = [], compression }: LayerFile, count: number) {
+  if (type !== 'tilelayer') return new Uint32Array()
   if (typeof data === 'string' && compression && compression !== 'gzip' && compression !== 'zlib') {
     throw new Error(`the layer "${name}" has the compression ${compression}. Use CSV or zlib.`)
   }

@@ -1,48 +1,76 @@
 // Replaces the template's web/main.tsx in TestPhaserPageAgreesOnMaps.
 
+import { loadMap, type Area, type TiledMap } from '@otpd/client/tiled'
 import Phaser from 'phaser'
-import { drawMap } from './scenery'
-import { loadMap } from './tiled'
+import { Scenery } from './scenery'
 
-async function walls(path: string) {
-  const { wall, json } = await loadMap(path)
-  const row = (y: number) => Array.from({ length: json.width }, (_, x) => wall(x, y) ? '#' : '.').join('')
-  return Array.from({ length: json.height }, (_, y) => row(y))
+/** Returns the rows of a map with a border of one tile, or else why the map cannot be loaded. */
+function walls(path: string) {
+  return loadMap(path).then(({ wall, width, height }) => {
+    const row = (y: number) => Array.from({ length: width + 2 }, (_, x) => wall(x - 1, y) ? '#' : '.').join('')
+    return Array.from({ length: height + 2 }, (_, y) => row(y - 1)).join('\n')
+  }, error => error.message)
 }
 
-/** Draws the top left part of a map, and counts the pixels that differ from a picture. */
-async function differences(path: string, picture: string, renderer: 'CANVAS' | 'WEBGL', width: number, height: number) {
-  const map = await loadMap(path)
+// docs/games/tiled.md shows this function.
+function draw(context: CanvasRenderingContext2D, map: TiledMap, view: Area) {
+  for (const sprite of map.layers.flatMap(layer => layer.sprites(view))) {
+    const { image, frame, width, height } = sprite
+    context.save()
+    context.translate(sprite.x - view.x, sprite.y - view.y)
+    context.rotate(sprite.rotation)
+    context.scale(sprite.flipX ? -1 : 1, sprite.flipY ? -1 : 1)
+    context.globalAlpha = sprite.opacity
+    context.drawImage(image, frame.x, frame.y, frame.width, frame.height, -width / 2, -height / 2, width, height)
+    context.restore()
+  }
+}
+
+/** Returns a black canvas, which is what Phaser starts with. */
+function blank({ width, height }: Area) {
+  const context = Object.assign(document.createElement('canvas'), { width, height }).getContext('2d')!
+  context.imageSmoothingEnabled = false
+  context.fillRect(0, 0, width, height)
+  return context
+}
+
+/** The camera has been at two other places before, so that images are used again. */
+async function drawInPhaser(type: number, map: TiledMap, view: Area) {
   const game = await new Promise<Phaser.Game>(created => new Phaser.Game({
-    type: Phaser[renderer], width, height, pixelArt: true, audio: { noAudio: true },
+    type, width: view.width, height: view.height, pixelArt: true, audio: { noAudio: true },
     scene: {
-      preload() {
-        this.load.image('expected', picture)
-        for (const { name, image } of map.json.tilesets) this.load.image(name, image)
-      },
       create() {
-        this.cameras.main.roundPixels = false // or a plain canvas makes each image half a pixel larger
-        drawMap(this, map)
+        const camera = this.cameras.main, scenery = new Scenery(this, map)
+        camera.roundPixels = false // or a plain canvas makes each image half a pixel larger
+
+        scenery.draw(camera.centerOn(100, 40))
+        scenery.draw(camera.centerOn(-1000, 0))
+        scenery.draw(camera.centerOn(view.x + view.width / 2, view.y + view.height / 2))
         created(this.game)
       },
     },
   }))
 
-  function pixels(image: unknown) {
-    const context = new OffscreenCanvas(width, height).getContext('2d')!
-    context.fillRect(0, 0, width, height)
-    context.drawImage(image as CanvasImageSource, 0, 0)
-    return context.getImageData(0, 0, width, height).data
-  }
-  const got = pixels(await new Promise(taken => game.renderer.snapshot(taken)))
-  const expected = pixels(game.textures.get('expected').getSourceImage())
+  const picture = await new Promise(taken => game.renderer.snapshot(taken))
   game.loop.stop()
+  return picture as HTMLImageElement
+}
 
+/** Draws a part of a map, and counts the pixels that differ from that part of a picture. */
+async function differences(path: string, picture: string, renderer: 'plain' | 'CANVAS' | 'WEBGL', view: Area) {
+  const map = await loadMap(path)
+  const drawn = blank(view), expected = blank(view)
+
+  if (renderer === 'plain') draw(drawn, map, view)
+  else drawn.drawImage(await drawInPhaser(Phaser[renderer], map, view), 0, 0)
+  expected.drawImage(await createImageBitmap(await (await fetch(picture)).blob()), -view.x, -view.y)
+
+  const [got, want] = [drawn, expected].map(context => context.getImageData(0, 0, view.width, view.height).data)
   let count = 0
   for (let i = 0; i < got.length; i += 4) {
-    if ([i, i + 1, i + 2].some(at => Math.abs(got[at] - expected[at]) > 8)) count++
+    if ([i, i + 1, i + 2].some(at => Math.abs(got[at] - want[at]) > 8)) count++
   }
   return count
 }
 
-Object.assign(window, { walls, differences })
+Object.assign(window, { loadMap, walls, differences })

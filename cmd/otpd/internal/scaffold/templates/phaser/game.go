@@ -3,12 +3,11 @@ package main
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/tiles/tiled"
+	"github.com/otpd/otpd/tiles"
 	"github.com/otpd/otpd/uberdog/auth/accounts"
 )
 
@@ -16,7 +15,7 @@ import (
 const (
 	stride         = 0.15 // for each input
 	diagonalStride = 0.11
-	halfWidth      = 0.305 // of an avatar. Positions are hundredths, so its edge is never exactly between two tiles
+	halfWidth      = 0.3 // of an avatar
 	fullHealth     = 5
 )
 
@@ -34,7 +33,7 @@ type Avatar struct {
 	Body      Body                      `do:"required,broadcast,position,predicted,timed"`
 	Stick     do.Input[Stick]           `do:"rate=30"`
 	Rename    do.Call[struct{}, string] `do:"ownsend,rate=1"`
-	Build     do.Call[tiled.Tile, bool] `do:"ownsend,rate=10"`
+	Build     do.Call[tiles.Tile, bool] `do:"ownsend,rate=10"`
 }
 
 // Stick is what the player presses. Clients send inputs, never positions, so they cannot walk through walls.
@@ -52,33 +51,18 @@ type Body struct {
 	Teleports uint8
 }
 
-func (b Body) tile() tiled.Tile { return Point{b.X, b.Y}.tile() }
+func (b Body) pos() tiles.Point { return tiles.Point{X: b.X, Y: b.Y} }
 
-// footprint returns the tiles under the four corners of an avatar.
-func footprint(x, y float64) []tiled.Tile {
-	return []tiled.Tile{
-		Point{x - halfWidth, y - halfWidth}.tile(), Point{x + halfWidth, y - halfWidth}.tile(),
-		Point{x - halfWidth, y + halfWidth}.tile(), Point{x + halfWidth, y + halfWidth}.tile(),
-	}
-}
-
-// step applies one input. It moves along each axis by itself, so that an avatar slides along a wall. An avatar can
-// always leave an obstacle that it already touches. web/rules.ts predicts the same step.
-func step(b Body, in Stick, blocked func(tiled.Tile) bool) Body {
+// step applies one input. web/rules.ts predicts the same step, and a test compares the two.
+func step(b Body, in Stick, walls tiles.Walls) Body {
 	length := stride
 	if in.X != 0 && in.Y != 0 {
 		length = diagonalStride
 	}
 
-	before := footprint(b.X, b.Y)
-	stops := func(t tiled.Tile) bool { return blocked(t) && !slices.Contains(before, t) }
-
-	if x := b.X + float64(in.X)*length; !slices.ContainsFunc(footprint(x, b.Y), stops) {
-		b.X = x
-	}
-	if y := b.Y + float64(in.Y)*length; !slices.ContainsFunc(footprint(b.X, y), stops) {
-		b.Y = y
-	}
+	by := tiles.Point{X: float64(in.X) * length, Y: float64(in.Y) * length}
+	to := walls.Slide(b.pos(), by, halfWidth)
+	b.X, b.Y = to.X, to.Y
 	return b
 }
 
@@ -90,7 +74,7 @@ type AvatarAI struct {
 
 // OnGenerate runs at a login, and after an update of the game, whose new map may have a wall where the avatar stands.
 func (a *AvatarAI) OnGenerate() error {
-	if a.Health == 0 || a.game.tiles.Wall(a.Body.tile()) {
+	if a.Health == 0 || a.game.terrain.Wall(a.Body.pos().Tile()) {
 		return a.respawn()
 	}
 	return nil
@@ -98,7 +82,7 @@ func (a *AvatarAI) OnGenerate() error {
 
 // respawn puts the avatar at the start. With Teleport, pages draw a jump instead of a slide across the map.
 func (a *AvatarAI) respawn() error {
-	start := middle(a.game.startTile())
+	start := a.game.startTile().Center()
 	a.Body.X, a.Body.Y = start.X, start.Y
 	a.Health = fullHealth
 	return a.game.repo.Teleport(&a.Object)
@@ -117,19 +101,19 @@ func (a *AvatarAI) OnStick(in Stick) error {
 
 // OnBuild builds a fence, or takes down the one that is there. Anybody may do that, so nobody can be fenced in. The
 // wood and the fence are stored in one transaction. The result is whether the tile has a fence now.
-func (a *AvatarAI) OnBuild(at tiled.Tile) (bool, error) {
-	if distance(at, a.Body.tile()) > reach {
+func (a *AvatarAI) OnBuild(at tiles.Tile) (bool, error) {
+	if distance(at, a.Body.pos().Tile()) > reach {
 		return false, errors.New("that is too far away")
 	}
 
 	for _, fence := range ai.Near[Fence](a.game.repo, &a.Object, 2*reach) {
-		if fence.Pos.tile() == at {
+		if fence.Pos.Tile() == at {
 			a.Wood++
 			return false, fence.Delete()
 		}
 	}
 
-	if a.game.tiles.Wall(at) || at == a.game.startTile() {
+	if a.game.terrain.Wall(at) || at == a.game.startTile() {
 		return false, errors.New("you cannot build there")
 	}
 	if a.Wood < 1 {
@@ -138,7 +122,7 @@ func (a *AvatarAI) OnBuild(at tiled.Tile) (bool, error) {
 
 	a.Wood--
 	fence := do.New[Fence]()
-	fence.Pos = middle(at)
+	fence.Pos = at.Center()
 	return true, a.game.create(fence, fence.Pos)
 }
 

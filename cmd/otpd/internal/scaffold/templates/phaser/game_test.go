@@ -2,6 +2,8 @@ package main
 
 import (
 	"context"
+	"math/rand/v2"
+	"slices"
 	"testing"
 	"testing/fstest"
 	"time"
@@ -12,7 +14,8 @@ import (
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/otpdtest"
-	"github.com/otpd/otpd/tiles/tiled"
+	"github.com/otpd/otpd/otpdtest/steptest"
+	"github.com/otpd/otpd/tiles"
 	"github.com/otpd/otpd/uberdog/auth"
 )
 
@@ -34,7 +37,7 @@ const testMap = `<map orientation="orthogonal" width="5" height="4" tilewidth="1
 </map>`
 
 // gap is the only way around the wall.
-var gap = tiled.Tile{X: 2, Y: 3}
+var gap = tiles.Tile{X: 2, Y: 3}
 
 func newWorld(t *testing.T) *otpdtest.World {
 	g := &game{maps: fstest.MapFS{mapName: {Data: []byte(testMap)}, "wall.png": {}}}
@@ -75,8 +78,26 @@ func TestAvatarPicksUpWoodAndStopsAtAWall(t *testing.T) {
 		require.NoError(t, stick.Input(Stick{X: 1}))
 		w.Advance(time.Second / 30)
 	}
-	require.InDelta(t, 2-halfWidth, me.Body.X, stride)
+	require.InDelta(t, 2-halfWidth, me.Body.X, 0.02)
 	require.EqualValues(t, 6, me.Wood)
+}
+
+// TestPagePredictsTheSameStep fails if you change step on one side only. It is skipped until you have run npm install.
+func TestPagePredictsTheSameStep(t *testing.T) {
+	classes := do.NewRegistry()
+	require.NoError(t, newGame().classes(classes))
+
+	free := []tiles.Tile{{X: 0, Y: 0}, {X: 1, Y: 0}, {X: 2, Y: 0}, {X: 0, Y: 1}, {X: 2, Y: 1}, {X: 2, Y: 2}}
+	walls := func(t tiles.Tile) bool { return !slices.Contains(free, t) }
+
+	steptest.Compare(t, steptest.Rule[Body, Stick]{
+		Classes: classes,
+		Class:   "Avatar",
+		Step:    func(b Body, in Stick) Body { return step(b, in, walls) },
+		Input:   func(r *rand.Rand) Stick { return Stick{X: int8(r.IntN(3) - 1), Y: int8(r.IntN(3) - 1)} },
+		Starts:  []Body{{X: 0.5, Y: 0.5}, {X: 1.5, Y: 1.5}}, // the second is in a wall, as under a new fence
+		Data:    free,
+	}, "web/rules.test.ts")
 }
 
 func TestSlimeFindsItsWayAroundAWall(t *testing.T) {
@@ -84,10 +105,10 @@ func TestSlimeFindsItsWayAroundAWall(t *testing.T) {
 	c, me := join(t, w, "prey")
 	slime := client.FindAll[Slime](c)[0]
 
-	var path []tiled.Tile
-	for range 11 {
+	var path []tiles.Tile
+	for range 10 {
 		w.Advance(hopTime)
-		path = append(path, slime.Pos.tile())
+		path = append(path, slime.Pos.Tile())
 	}
 	require.Contains(t, path, gap)
 	require.Less(t, me.Health, int32(fullHealth))
@@ -96,12 +117,45 @@ func TestSlimeFindsItsWayAroundAWall(t *testing.T) {
 	require.Positive(t, me.Health, "the player starts again")
 }
 
+func TestSlimeFindsItsWayAroundAFence(t *testing.T) {
+	w := newWorld(t)
+	c, me := join(t, w, "prey")
+	slime := client.FindAll[Slime](c)[0]
+
+	fence := tiles.Tile{X: 1, Y: 2}
+	_, err := otpdtest.Call(c, &me.Build, fence)
+	require.NoError(t, err)
+
+	var path []tiles.Tile
+	for range 10 {
+		w.Advance(hopTime)
+		path = append(path, slime.Pos.Tile())
+	}
+	require.Subset(t, path, []tiles.Tile{{X: 0, Y: 3}, {X: 0, Y: 2}}, "it cuts no corner of the fence")
+	require.Less(t, me.Health, int32(fullHealth))
+}
+
+func TestSlimeGoesHomeIfItCannotReachAnybody(t *testing.T) {
+	w := newWorld(t)
+	c, me := join(t, w, "builder")
+	slime := client.FindAll[Slime](c)[0]
+	home := slime.Pos
+
+	w.Advance(2 * hopTime)
+	require.NotEqual(t, home, slime.Pos)
+	_, err := otpdtest.Call(c, &me.Build, gap)
+	require.NoError(t, err)
+
+	w.Advance(3 * hopTime)
+	require.Equal(t, home, slime.Pos)
+}
+
 func TestFenceKeepsSlimesOutAndSurvivesACrash(t *testing.T) {
 	w := newWorld(t)
 	c, me := join(t, w, "builder")
-	_, err := otpdtest.Call(c, &me.Build, tiled.Tile{X: 2})
+	_, err := otpdtest.Call(c, &me.Build, tiles.Tile{X: 2})
 	require.ErrorContains(t, err, "cannot build there")
-	_, err = otpdtest.Call(c, &me.Build, tiled.Tile{X: 4})
+	_, err = otpdtest.Call(c, &me.Build, tiles.Tile{X: 4})
 	require.ErrorContains(t, err, "too far")
 	_, err = otpdtest.Call(c, &me.Build, gap)
 	require.NoError(t, err)

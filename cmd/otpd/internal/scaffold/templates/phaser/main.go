@@ -23,9 +23,9 @@ func main() { server.Main(newGame().server()) }
 
 // game is what handlers share. The repository has all objects of this process.
 type game struct {
-	maps  fs.FS
-	tiles *tiled.Map
-	repo  *ai.Repository
+	maps    fs.FS
+	terrain *tiled.Map
+	repo    *ai.Repository
 }
 
 func newGame() *game {
@@ -55,11 +55,11 @@ func (g *game) classes(r *do.Registry) error {
 }
 
 func (g *game) start(repo *ai.Repository) error {
-	tiles, err := loadMap(g.maps)
+	terrain, err := loadMap(g.maps)
 	if err != nil {
 		return err
 	}
-	g.tiles = tiles
+	g.terrain = terrain
 	g.repo = repo
 
 	repo.Every(15*time.Second, g.populate)
@@ -71,7 +71,7 @@ func (g *game) start(repo *ai.Repository) error {
 
 // login says what a player has in the world: an avatar, which is stored at the first login.
 func (g *game) login(ctx context.Context, who auth.Identity) ([]ai.Place, error) {
-	at, err := cellAt(middle(g.startTile()))
+	at, err := cellAt(g.startTile().Center())
 	if err != nil {
 		return nil, err
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/tiles/tiled"
+	"github.com/otpd/otpd/tiles"
 )
 
 const (
@@ -14,22 +14,26 @@ const (
 	territory = 7                      // how many tiles a slime goes from its home
 )
 
+// searchLimit is how many tiles a search for a path looks at: a whole territory. That is little enough for the game's
+// loop. Give a search over a whole map to repo.Compute.
+const searchLimit = (2*territory + 1) * (2*territory + 1)
+
 // Slime is a monster. It hops from tile to tile, and hunts the players in its territory.
 type Slime struct {
 	do.Object
-	Pos  Point      `do:"required,broadcast,position"`
-	Home tiled.Tile `do:"required"`
+	Pos  tiles.Point `do:"required,broadcast,position"`
+	Home tiles.Tile  `do:"required"`
 }
 
 // spawnSlimes gives each marker a slime, and removes the slimes that no longer fit the map.
 func (g *game) spawnSlimes() error {
-	vacant := map[tiled.Tile]bool{}
-	for _, home := range g.tiles.Markers["slime"] {
+	vacant := map[tiles.Tile]bool{}
+	for _, home := range g.terrain.Markers["slime"] {
 		vacant[home] = true
 	}
 
 	for _, slime := range ai.FindAll[Slime](g.repo) {
-		if vacant[slime.Home] && !g.tiles.Wall(slime.Pos.tile()) {
+		if vacant[slime.Home] && !g.terrain.Wall(slime.Pos.Tile()) {
 			delete(vacant, slime.Home)
 		} else if err := slime.Delete(); err != nil {
 			return err
@@ -39,7 +43,7 @@ func (g *game) spawnSlimes() error {
 	for home := range vacant {
 		slime := do.New[Slime]()
 		slime.Home = home
-		slime.Pos = middle(home)
+		slime.Pos = home.Center()
 		if err := g.create(slime, slime.Pos); err != nil {
 			return err
 		}
@@ -51,35 +55,35 @@ func (g *game) spawnSlimes() error {
 func (g *game) hunt(ctx context.Context, s *Slime, _ time.Duration) error {
 	const sight = 3 * territory // from one corner of the territory to the other
 
-	here := s.Pos.tile()
 	players := ai.Near[AvatarAI](g.repo, &s.Object, sight)
-	if len(players) == 0 && here == s.Home {
+	if len(players) == 0 && s.Pos.Tile() == s.Home {
 		return nil
 	}
 
 	blocked := g.obstacles(&s.Object, sight)
-	toward := firstHops(here, func(t tiled.Tile) bool { return distance(t, s.Home) > territory || blocked(t) })
+	walls := tiles.Walls(func(t tiles.Tile) bool { return distance(t, s.Home) > territory || blocked(t) })
 
-	goal := s.Home
 	for _, player := range players {
-		at := player.Body.tile()
-		next, reachable := toward[at]
-		if !reachable {
+		path := walls.Path(s.Pos, player.Body.pos(), searchLimit)
+		if path == nil {
 			continue
 		}
-		if next == at {
+
+		if path[0].Tile() == player.Body.pos().Tile() {
 			return bite(ctx, player)
 		}
-
-		goal = at
-		break
+		return g.hop(s, path[0])
 	}
 
-	next, reachable := toward[goal]
-	if !reachable {
-		return nil
+	if path := walls.Path(s.Pos, s.Home.Center(), searchLimit); path != nil {
+		return g.hop(s, path[0])
 	}
-	s.Pos = middle(next)
+	return nil
+}
+
+// hop moves a slime. Walk puts it into the cell of its new position.
+func (g *game) hop(s *Slime, to tiles.Point) error {
+	s.Pos = to
 	return g.repo.Walk(&s.Object)
 }
 
@@ -92,28 +96,4 @@ func bite(ctx context.Context, player *AvatarAI) error {
 		}
 		return nil
 	})
-}
-
-// firstHops searches breadth first. For each tile that can be reached, it returns the first hop of a shortest path.
-//
-// A territory is small, so this runs on the game's loop. Give a search over a whole map to repo.Compute.
-func firstHops(from tiled.Tile, blocked func(tiled.Tile) bool) map[tiled.Tile]tiled.Tile {
-	first := map[tiled.Tile]tiled.Tile{from: from}
-
-	for queue := []tiled.Tile{from}; len(queue) > 0; queue = queue[1:] {
-		t := queue[0]
-		for _, way := range []tiled.Tile{{X: 1}, {X: -1}, {Y: 1}, {Y: -1}} {
-			next := tiled.Tile{X: t.X + way.X, Y: t.Y + way.Y}
-			if _, seen := first[next]; seen || blocked(next) {
-				continue
-			}
-
-			first[next] = first[t]
-			if t == from {
-				first[next] = next
-			}
-			queue = append(queue, next)
-		}
-	}
-	return first
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/tiles"
 	"github.com/otpd/otpd/tiles/tiled"
 )
 
@@ -33,32 +34,21 @@ type World struct {
 // Log lies on a marker named wood, until an avatar walks over it.
 type Log struct {
 	do.Object
-	Pos Point `do:"required,broadcast,position"`
+	Pos tiles.Point `do:"required,broadcast,position"`
 }
 
 // Fence is a wall that a player has built. It is persistent, so it comes back with the world after a restart.
 type Fence struct {
 	do.Object `do:"persistent"`
-	Pos       Point `do:"required,db,broadcast,position"`
-}
-
-// Point is a position. Its unit is the tile.
-type Point struct{ X, Y float64 }
-
-func (p Point) tile() tiled.Tile {
-	return tiled.Tile{X: int32(math.Floor(p.X)), Y: int32(math.Floor(p.Y))}
-}
-
-func middle(t tiled.Tile) Point {
-	return Point{float64(t.X) + 0.5, float64(t.Y) + 0.5}
+	Pos       tiles.Point `do:"required,db,broadcast,position"`
 }
 
 // distance counts the tiles between a and b, along the axis on which they are further apart.
-func distance(a, b tiled.Tile) float64 {
+func distance(a, b tiles.Tile) float64 {
 	return max(math.Abs(float64(a.X)-float64(b.X)), math.Abs(float64(a.Y)-float64(b.Y)))
 }
 
-func cellAt(p Point) (do.Location, error) {
+func cellAt(p tiles.Point) (do.Location, error) {
 	zone, ok := ground.ZoneAt(p.X, p.Y)
 	if !ok {
 		return do.Location{}, fmt.Errorf("%g, %g is outside of the grid, whose middle is 0, 0", p.X, p.Y)
@@ -92,19 +82,19 @@ func loadMap(maps fs.FS) (*tiled.Map, error) {
 	return m, errors.Join(problems...)
 }
 
-func (g *game) startTile() tiled.Tile { return g.tiles.Markers["start"][0] }
+func (g *game) startTile() tiles.Tile { return g.terrain.Markers["start"][0] }
 
-// obstacles returns a function that reports walls, and the fences within a radius of an object.
-func (g *game) obstacles(around *do.Object, radius float64) func(tiled.Tile) bool {
-	fenced := map[tiled.Tile]bool{}
+// obstacles returns the walls of the map, and the fences within a radius of an object.
+func (g *game) obstacles(around *do.Object, radius float64) tiles.Walls {
+	fenced := map[tiles.Tile]bool{}
 	for _, fence := range ai.Near[Fence](g.repo, around, radius) {
-		fenced[fence.Pos.tile()] = true
+		fenced[fence.Pos.Tile()] = true
 	}
-	return func(t tiled.Tile) bool { return g.tiles.Wall(t) || fenced[t] }
+	return func(t tiles.Tile) bool { return g.terrain.Wall(t) || fenced[t] }
 }
 
 // create puts a new object into the cell of its position.
-func (g *game) create(object any, pos Point) error {
+func (g *game) create(object any, pos tiles.Point) error {
 	at, err := cellAt(pos)
 	if err != nil {
 		return err
@@ -140,18 +130,18 @@ func (g *game) populate(context.Context) error {
 }
 
 func (g *game) dropLogs() error {
-	taken := map[tiled.Tile]bool{}
+	taken := map[tiles.Tile]bool{}
 	for _, log := range ai.FindAll[Log](g.repo) {
-		taken[log.Pos.tile()] = true
+		taken[log.Pos.Tile()] = true
 	}
 
-	for _, t := range g.tiles.Markers["wood"] {
+	for _, t := range g.terrain.Markers["wood"] {
 		if taken[t] {
 			continue
 		}
 
 		log := do.New[Log]()
-		log.Pos = middle(t)
+		log.Pos = t.Center()
 		if err := g.create(log, log.Pos); err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 // Connects to the server, and starts Phaser and the HUD.
 
 import { connect } from '@otpd/client'
+import { loadMap } from '@otpd/client/tiled'
 import Phaser from 'phaser'
 import { createRoot } from 'react-dom/client'
 import { schema } from '../gen/game'
@@ -9,7 +10,6 @@ import { Hud } from './hud'
 import { isRefusal, logIn, server } from './login'
 import { Player } from './player'
 import { WorldScene } from './scene'
-import { loadMap } from './tiled'
 
 const mapPath = 'maps/village.tmx' // as in world.go
 const hud = createRoot(document.querySelector('#hud')!)

@@ -2,9 +2,10 @@
 
 import type { World } from '@otpd/client'
 import { predict, type Predictor } from '@otpd/client/predict'
+import type { TiledMap } from '@otpd/client/tiled'
+import type { Point } from '@otpd/client/tiles'
 import type { AvatarBody, Game } from '../gen/game'
-import { step, tileAhead, type Point } from './rules'
-import type { TiledMap } from './tiled'
+import { step, tileAhead } from './rules'
 
 export class Player {
   facing: Point = { X: 0, Y: 1 }
@@ -24,7 +25,7 @@ export class Player {
       enter: avatar => {
         if (!avatar.owned) return
 
-        const walk = (body: Point, stick: Point) => step(body, stick, tile => this.blocked(tile))
+        const walk = (body: Point, stick: Point) => step(body, stick, (x, y) => this.blocked(x, y))
         this.predictor = predict(world, avatar, 'Body', walk, { corrected: () => this.corrections++ })
       },
     })
@@ -54,8 +55,8 @@ export class Player {
     return me.Build(this.target)
   }
 
-  private blocked({ X, Y }: Point) {
+  private blocked(x: number, y: number) {
     this.fenced ??= new Set(this.world.all('Fence').map(({ Pos }) => `${Math.floor(Pos.X)},${Math.floor(Pos.Y)}`))
-    return this.map.wall(X, Y) || this.fenced.has(`${X},${Y}`)
+    return this.map.wall(x, y) || this.fenced.has(`${x},${y}`)
   }
 }

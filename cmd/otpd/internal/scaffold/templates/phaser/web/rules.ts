@@ -1,31 +1,17 @@
 // The rules that the page shares with game.go and slime.go. Change both sides together. Lengths are in tiles.
 
-export interface Point {
-  X: number
-  Y: number
-}
+import { slide, type Point, type Walls } from '@otpd/client/tiles'
 
 const stride = 0.15
 const diagonalStride = 0.11
-const halfWidth = 0.305
+const halfWidth = 0.3
 export const fullHealth = 5
 export const hopTime = 500
 
-/** Returns the tiles under the four corners of an avatar. */
-function footprint(x: number, y: number): Point[] {
-  const sides = [-halfWidth, halfWidth]
-  return sides.flatMap(dx => sides.map(dy => ({ X: Math.floor(x + dx), Y: Math.floor(y + dy) })))
-}
-
 /** Applies one input, exactly as the server will. */
-export function step({ X, Y }: Point, stick: Point, blocked: (tile: Point) => boolean): Point {
+export function step(body: Point, stick: Point, walls: Walls): Point {
   const length = stick.X && stick.Y ? diagonalStride : stride
-  const before = footprint(X, Y)
-  const stops = (tile: Point) => blocked(tile) && !before.some(old => old.X === tile.X && old.Y === tile.Y)
-
-  if (!footprint(X + stick.X * length, Y).some(stops)) X += stick.X * length
-  if (!footprint(X, Y + stick.Y * length).some(stops)) Y += stick.Y * length
-  return { X, Y }
+  return slide(walls, body, { X: stick.X * length, Y: stick.Y * length }, halfWidth)
 }
 
 /** Returns the first tile in a direction that an avatar does not touch. */

@@ -2,12 +2,13 @@
 
 import type { World } from '@otpd/client'
 import { timelineOf } from '@otpd/client/predict'
+import type { TiledMap } from '@otpd/client/tiled'
+import type { Point } from '@otpd/client/tiles'
 import Phaser from 'phaser'
 import type { Avatar, Game } from '../gen/game'
 import type { Player } from './player'
-import { hopTime, type Point } from './rules'
-import { depth, drawMap } from './scenery'
-import type { TiledMap } from './tiled'
+import { hopTime } from './rules'
+import { depth, Scenery } from './scenery'
 
 /** sprites.png has a row of things, and then a row for each outfit: three frames each of front, side and back. */
 const sheet = { size: 16, columns: 9, outfits: 4, Log: 0, Fence: 1, Slime: 2, target: 4 }
@@ -26,6 +27,7 @@ export class WorldScene extends Phaser.Scene {
   private sprites = new Map<string, Phaser.GameObjects.Sprite>()
   /** By the timeline's keys. */
   private figures = new Map<number, Figure>()
+  private scenery!: Scenery
   private target!: Phaser.GameObjects.Sprite
   private held = new Set<string>()
   /** The side of a tile in pixels. */
@@ -33,16 +35,15 @@ export class WorldScene extends Phaser.Scene {
 
   constructor(private world: World<Game>, private map: TiledMap, private player: Player) {
     super('world')
-    this.tile = map.json.tilewidth
+    this.tile = map.tileSize
   }
 
   preload() {
     this.load.spritesheet('sprites', 'sprites.png', { frameWidth: sheet.size })
-    for (const { name, image } of this.map.json.tilesets) this.load.image(name, image)
   }
 
   create() {
-    drawMap(this, this.map)
+    this.scenery = new Scenery(this, this.map)
     this.target = this.add.sprite(0, 0, 'sprites', sheet.target).setOrigin(0).setScale(this.tile / sheet.size)
 
     // The world outlives a scene that restarts, so the scene takes its handlers along.
@@ -62,6 +63,7 @@ export class WorldScene extends Phaser.Scene {
     this.cameras.main.setZoom(zoom > 1 ? Math.ceil(zoom) : zoom).centerOn(shown.X * this.tile, shown.Y * this.tile)
     this.target.setPosition(target.X * this.tile, target.Y * this.tile)
 
+    this.scenery.draw(this.cameras.main)
     this.drawAvatars()
   }
 

@@ -1,96 +1,52 @@
-// Draws the tiles and tile objects of a map where Tiled draws them.
+// Draws the part of the map that is around the camera, so a large map costs no more than a small one.
 
+import type { Sprite, TiledMap } from '@otpd/client/tiled'
 import Phaser from 'phaser'
-import type { Layer, TiledMap, Tileset } from './tiled'
-import { flipped, originOf, stampOf } from './tileset'
+
+const { Rectangle } = Phaser.Geom
 
 /** Sprites are sorted by their row, between these two. */
 export const depth = { ground: -1, above: 10_000 }
 
-/** The scene must have loaded each tileset's image under the tileset's name. */
-export function drawMap(scene: Phaser.Scene, map: TiledMap) {
-  const tilemap = makeTilemap(scene, map)
+/** How many tiles beyond the view are drawn, so that most frames have nothing to change. */
+const margin = 2
 
-  for (const layer of map.layers.filter(layer => layer.visible)) {
-    const drawn = layer.type === 'tilelayer' ? [drawTiles(tilemap, layer, map)] : drawObjects(tilemap, layer, map)
-    for (const part of drawn) part.setDepth(layer.above ? depth.above : depth.ground)
-  }
-}
+export class Scenery {
+  /** One for each layer of the map. Their images are used again as the camera moves. */
+  private pools: Phaser.GameObjects.Layer[]
+  private drawn = new Rectangle()
 
-function makeTilemap(scene: Phaser.Scene, { json }: TiledMap) {
-  const tilesets = json.tilesets.map(set => measured(set, scene.textures.get(set.name).getSourceImage()))
-
-  // Phaser fails on a tile that is no longer in its image.
-  function exists(gid: number) {
-    const tile = stampOf(tilesets, gid)
-    return tile && tile.id < tile.set.tilecount!
-  }
-  const layers = json.layers.map(layer => ({ ...layer, data: layer.data.map(gid => exists(gid) ? gid : 0) }))
-
-  scene.cache.tilemap.add('map', { format: Phaser.Tilemaps.Formats.TILED_JSON, data: { ...json, tilesets, layers } })
-  const tilemap = scene.make.tilemap({ key: 'map', insertNull: true })
-  for (const set of tilesets) tilemap.addTilesetImage(set.name)!.updateTileData(set.imagewidth, set.imageheight)
-  return tilemap
-}
-
-/** Counts the tiles in an image as Tiled does. The numbers in the tileset's file may be missing or out of date. */
-function measured(set: Tileset, image: { width: number; height: number }) {
-  const { margin = 0, spacing = 0 } = set
-  const columns = Math.floor((image.width - margin + spacing) / (set.tilewidth + spacing))
-  const rows = Math.floor((image.height - margin + spacing) / (set.tileheight + spacing))
-
-  return {
-    ...set,
-    tilecount: columns * rows,
-    imagewidth: columns * (set.tilewidth + spacing) - spacing + 2 * margin,
-    imageheight: rows * (set.tileheight + spacing) - spacing + 2 * margin,
-  }
-}
-
-function drawTiles(tilemap: Phaser.Tilemaps.Tilemap, layer: Layer, { json }: TiledMap) {
-  const drawn = tilemap.createLayer(layer.name, tilemap.tilesets) as Phaser.Tilemaps.TilemapLayer
-  const side = json.tilewidth
-  let longest = side
-
-  // Tiled aligns a tile's lower left corner. Phaser aligns the upper one, and then turns the tile around its middle.
-  for (const tile of drawn.layer.data.flat().filter(Boolean)) {
-    const { set, width, height } = stampOf(json.tilesets, layer.data[tile.y * json.width + tile.x])!
-    tile.pixelX = tile.x * side + (width - set.tilewidth) / 2
-    tile.pixelY = (tile.y + 1) * side - (height + set.tileheight) / 2
-    longest = Math.max(longest, width, height)
+  constructor(private scene: Phaser.Scene, private map: TiledMap) {
+    this.pools = map.layers.map(layer => scene.add.layer().setDepth(layer.above ? depth.above : depth.ground))
   }
 
-  // A large tile can be in view while its place is not.
-  const padding = Math.ceil(longest / side)
-  return drawn.setCullPadding(padding, padding).setRenderOrder(json.renderorder)
-}
+  /** Call this in each frame, after the camera has moved. */
+  draw({ midPoint, displayWidth, displayHeight }: Phaser.Cameras.Scene2D.Camera) {
+    const view = Rectangle.CenterOn(new Rectangle(0, 0, displayWidth, displayHeight), midPoint.x, midPoint.y)
+    if (Rectangle.ContainsRect(this.drawn, view)) return
+    this.drawn = Rectangle.Inflate(view, margin * this.map.tileSize, margin * this.map.tileSize)
 
-function drawObjects(tilemap: Phaser.Tilemaps.Tilemap, layer: Layer, { json }: TiledMap) {
-  const objects = layer.objects.filter(object => object.gid && (object.visible ?? true))
-  if (layer.draworder !== 'index') objects.sort((a, b) => (a.y ?? 0) - (b.y ?? 0))
+    for (const [i, pool] of this.pools.entries()) {
+      const sprites = this.map.layers[i].sprites(this.drawn)
+      while (pool.length < sprites.length) pool.add(this.scene.make.image({}, false))
 
-  return objects.flatMap(({ gid = 0, x = 0, y = 0, width, height, rotation, opacity = 1 }) => {
-    const tile = stampOf(json.tilesets, gid)
-    const frame = tile && frameOf(tilemap.getTileset(tile.set.name)!, tile.id)
-    if (!tile || !frame) return []
+      for (const [n, image] of (pool.list as Phaser.GameObjects.Image[]).entries()) {
+        image.setVisible(n < sprites.length)
+        if (image.visible) this.show(image, sprites[n])
+      }
+    }
+  }
 
-    const origin = originOf(tile.set)
-    return tilemap.scene.add.image(x, y, tile.set.name, frame)
-      .setOrigin(origin.x, origin.y)
-      .setDisplaySize(width || tile.set.tilewidth, height || tile.set.tileheight)
-      .setFlip(!!(gid & flipped.x), !!(gid & flipped.y))
-      .setAngle(rotation)
-      .setAlpha(layer.opacity * opacity)
-  })
-}
+  private show(image: Phaser.GameObjects.Image, sprite: Sprite) {
+    const { textures } = this.scene
+    const key = `map ${this.map.images.indexOf(sprite.image)}`
+    if (!textures.exists(key)) textures.addImage(key, sprite.image as HTMLImageElement) // it takes a canvas, too
 
-/** Adds a frame for a tile to its tileset's texture, and returns the frame's name. */
-function frameOf(set: Phaser.Tilemaps.Tileset, id: number) {
-  const corner = set.getTileTextureCoordinates(set.firstgid + id) as { x: number; y: number } | null
-  if (!corner) return undefined
+    const { x, y, width, height } = sprite.frame
+    const frame = `${x},${y},${width},${height}`
+    textures.get(key).add(frame, 0, x, y, width, height) // does nothing if the frame exists
 
-  const texture = set.image!, name = `tile ${id}`
-  texture.add(name, 0, corner.x, corner.y, set.tileWidth, set.tileHeight)
-  texture.firstFrame = '__BASE' // tile layers need the whole image to stay the default frame
-  return name
+    image.setTexture(key, frame).setPosition(sprite.x, sprite.y).setDisplaySize(sprite.width, sprite.height)
+    image.setFlip(sprite.flipX, sprite.flipY).setRotation(sprite.rotation).setAlpha(sprite.opacity)
+  }
 }
