@@ -130,13 +130,14 @@ func editMapUnderDev(t *testing.T, p *project, b *browser.Browser) {
 	p.interrupt()
 }
 
+// All tests of a new game pass, and one fails if only the page's step changes.
 func TestTemplatePhaserComparesItsStep(t *testing.T) {
 	tier.Integration(t)
 	t.Parallel()
 	p := newProject(t, "phaser")
 
 	p.sh("npm install --prefer-offline --no-audit --no-fund").succeeds()
-	const command = "go test -vet=off -v -run TestPagePredictsTheSameStep ."
+	const command = "go test -vet=off -v ."
 	require.Contains(t, p.sh(command).succeeds().out.String(), "--- PASS: TestPagePredictsTheSameStep/web/rules.test.ts")
 
 	p.edit("web/rules.ts", "halfWidth = 0.3", "halfWidth = 0.31")
