@@ -32,7 +32,7 @@ const (
 	maxFileSize = 256 << 20
 	maxProblems = 100 // that an error lists
 
-	// A step is the work of comparing one edge of a shape with one square, which takes a few nanoseconds.
+	// A step is the work of comparing one edge of a shape with one square.
 	// clients/typescript/src/tiled/walls.ts has the same limit, and must never count more steps than this package.
 	maxSteps    = 1 << 30
 	tileSteps   = 4  // to read a tile of a layer
@@ -66,7 +66,8 @@ func (m *Map) HasWalls() bool { return slices.Contains(m.walls, true) }
 // Load reads a map in XML or JSON. Its tilesets and images must be in files, too. The error has a line for each thing
 // to change.
 //
-// Load refuses a file of more than 256 MiB, and a map whose walls would take more than several seconds to find.
+// Time and memory are limited: Load refuses a file of more than 256 MiB, and a map whose layers and shapes are more
+// work than 256 layers of the largest size.
 func Load(files fs.FS, name string) (*Map, error) { return load(files, name, maxSteps) }
 
 func load(files fs.FS, name string, steps int) (*Map, error) {
