@@ -70,14 +70,17 @@ func TestSmallFileCannotTakeLong(t *testing.T) {
 			<tile id="0"><objectgroup>` + shapes + `</objectgroup></tile></tileset>` + packedLayer(t, 1, 1<<20)
 	}
 
+	longClass := `<tileset firstgid="1"><tile id="0" type="` + strings.Repeat("x", 100_000) + `">
+		<image source="a.webp" width="1" height="1"/></tile></tileset>`
+
 	for name, content := range map[string]string{
-		"many layers":                strings.Repeat(packedLayer(t, 0, 1<<20), 10),
-		"many large shapes":          wallLayer(strings.Repeat(`<object width="1e9" height="1e9"/>`, 100)),
-		"a polygon with long edges":  wallLayer(polygon(1000, zigzag)),
-		"a tall polygon":             wallLayer(polygon(20_000, func(i float64) (x, y float64) { return 1e6 + i, i })),
-		"a tile with many corners":   forest(polygon(1000, outside)),
-		"a tile with many points":    forest(strings.Repeat("<object/>", 1000)),
-		"an object with many shapes": forest(polygon(1000, outside)) + wallLayer(strings.Repeat(`<object gid="1"/>`, 9)),
+		"many layers":               strings.Repeat(packedLayer(t, 0, 1<<20), 10),
+		"many large shapes":         wallLayer(strings.Repeat(`<object width="1e9" height="1e9"/>`, 100)),
+		"a polygon with long edges": wallLayer(polygon(1000, zigzag)),
+		"a tall polygon":            wallLayer(polygon(20_000, func(i float64) (x, y float64) { return 1e6 + i, i })),
+		"a tile with many corners":  forest(polygon(1000, outside)),
+		"a tile with many points":   forest(strings.Repeat("<object/>", 1000)),
+		"a long class":              longClass + wallLayer(strings.Repeat(`<object gid="1"/>`, 1000)),
 	} {
 		_, err := load(largestMap(content), "a.tmx", fewSteps)
 		require.ErrorContains(t, err, "too many layers or shapes", name)
@@ -115,6 +118,26 @@ func TestSmallFileCannotTakeMuchMemory(t *testing.T) {
 		require.ErrorContains(t, err, c.message, name)
 		require.Less(t, bytes, uint64(32<<20), name)
 	}
+}
+
+// countingFS counts how often each file is opened.
+type countingFS struct {
+	fstest.MapFS
+	opened map[string]int
+}
+
+func (c countingFS) Open(name string) (fs.File, error) {
+	c.opened[name]++
+	return c.MapFS.Open(name)
+}
+
+func TestImageOfManyTilesIsMeasuredOnce(t *testing.T) {
+	files, _ := filesOf(t, samples)
+	counting := countingFS{files, map[string]int{}}
+
+	_, err := Load(counting, "parts.tmx")
+	require.NoError(t, err)
+	require.Equal(t, 1, counting.opened["images/atlas.png"])
 }
 
 func TestOnlyRegularFilesOfLimitedSizeAreRead(t *testing.T) {

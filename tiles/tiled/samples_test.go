@@ -49,22 +49,65 @@ func TestImageOfACollectionHasItsOwnSize(t *testing.T) {
 	files, _ := filesOf(t, samples)
 	want := wallsOf(files, "houses.tmx")
 
-	edit(t, files, tileset, `width="48" height="32"`, `width="16" height="16"`)
+	files["images/house.PNG"] = files["images/house.png"]
+	edit(t, files, tileset, `width="48" height="32" source="house.png"`, `width="16" height="16" source="house.PNG"`)
 	m, err := Load(files, "houses.tmx")
 	require.NoError(t, err)
 	require.Equal(t, want, picture(m))
 
 	files["images/house.webp"] = files["images/house.png"]
-	edit(t, files, tileset, "house.png", "house.webp")
+	edit(t, files, tileset, "house.PNG", "house.webp")
 	m, err = Load(files, "houses.tmx")
 	require.NoError(t, err)
 	require.Regexp(t, `^\.\.\.\S+ #\.\.`, picture(m))
+}
+
+func TestWallsOfSmallMaps(t *testing.T) {
+	const (
+		open    = `<properties><property name="collides" value="false"/></properties>`
+		pebble  = `<objectgroup><object x="-9" width="4" height="4"/></objectgroup>`
+		rock    = `<tile id="0"><image source="images/rock.png"/>` + pebble + `</tile>`
+		house   = `<tile id="1"><image source="images/house.png"/></tile>`
+		painted = `<layer><data encoding="csv">0,1,0,0,0,0</data></layer>`
+	)
+
+	for name, c := range map[string]struct{ content, want string }{
+		"a tile object opts out of its layer": {
+			`<tileset firstgid="1">` + house + `</tileset>` + wallLayer(`<object gid="2" y="32">`+open+`</object>`),
+			"... ...",
+		},
+		"a painted tile of the grid's size blocks its own square": {
+			`<tileset firstgid="1">` + rock + house + `</tileset>` + painted,
+			".#. ...",
+		},
+		"tiles of the grid's size are not scaled": {
+			`<tileset firstgid="1" tilerendersize="grid">` + rock + `</tileset>` + painted,
+			".#. ...",
+		},
+		"a corner touches a square": {
+			wallLayer(`<object><polygon points="0,0 8,0 8,24 24,16 40,32 0,32"/></object>`),
+			"#.. ###",
+		},
+		"a step's edge runs along a square": {
+			wallLayer(`<object><polygon points="0,0 48,0 48,16 16,16 16,32 0,32"/></object>`),
+			"### #..",
+		},
+	} {
+		files, _ := filesOf(t, samples)
+		text := `<map orientation="orthogonal" width="3" height="2" tilewidth="16" tileheight="16">` + c.content + `</map>`
+		files["a.tmx"] = &fstest.MapFile{Data: []byte(text)}
+
+		m, err := Load(files, "a.tmx")
+		require.NoError(t, err, name)
+		require.Equal(t, c.want, picture(m), name)
+	}
 }
 
 func TestRefusalsOfCollections(t *testing.T) {
 	for _, c := range []struct{ file, old, changed, message string }{
 		{"parts.tmx", "\n1,0,", "\n2,0,", "the tile at 0, 1 is in no tileset"},
 		{"parts.tmx", `gid="21"`, `gid="20"`, "object 4 is a tile that is in no tileset"},
+		{"images/parts.tsx", "<image ", "<grid ", "the tile at 0, 1 is in no tileset"},
 		{"images/parts.tsx", "atlas.png", "gone.png", "tile 0: gone.png is not in the folder of the maps"},
 		{"images/parts.tsx", `source="atlas.png"`, `format="png"`, "tile 0: its image is embedded"},
 		{"images/parts.tsx", `width="8"`, `width="-8"`, "tile 20: it has no size"},

@@ -39,8 +39,8 @@ const testMap = `<map orientation="orthogonal" width="5" height="4" tilewidth="1
 // gap is the only way around the wall.
 var gap = tiles.Tile{X: 2, Y: 3}
 
-func newWorld(t *testing.T) *otpdtest.World {
-	g := &game{maps: fstest.MapFS{mapName: {Data: []byte(testMap)}, "wall.png": {}}}
+func newWorld(t *testing.T, mapText string) *otpdtest.World {
+	g := &game{maps: fstest.MapFS{mapName: {Data: []byte(mapText)}, "wall.png": {}}}
 	classes := do.NewRegistry()
 	require.NoError(t, g.classes(classes))
 
@@ -63,21 +63,26 @@ func join(t *testing.T, w *otpdtest.World, name string) (*client.Repository, *Av
 	return c, me
 }
 
+func walkRight(t *testing.T, w *otpdtest.World, c *client.Repository, me *Avatar, steps int) {
+	stick, err := client.Predict(c, &me.Stick, func(b Body, _ Stick) Body { return b })
+	require.NoError(t, err)
+
+	for range steps {
+		require.NoError(t, stick.Input(Stick{X: 1}))
+		w.Advance(time.Second / 30)
+	}
+}
+
 func TestTheRealMapLoads(t *testing.T) {
 	_, err := loadMap(newGame().maps)
 	require.NoError(t, err)
 }
 
 func TestAvatarPicksUpWoodAndStopsAtAWall(t *testing.T) {
-	w := newWorld(t)
+	w := newWorld(t, testMap)
 	c, me := join(t, w, "walker")
-	stick, err := client.Predict(c, &me.Stick, func(b Body, _ Stick) Body { return b })
-	require.NoError(t, err)
 
-	for range 30 {
-		require.NoError(t, stick.Input(Stick{X: 1}))
-		w.Advance(time.Second / 30)
-	}
+	walkRight(t, w, c, me, 30)
 	require.InDelta(t, 2-halfWidth, me.Body.X, 0.02)
 	require.EqualValues(t, 6, me.Wood)
 }
@@ -101,7 +106,7 @@ func TestPagePredictsTheSameStep(t *testing.T) {
 }
 
 func TestSlimeFindsItsWayAroundAWall(t *testing.T) {
-	w := newWorld(t)
+	w := newWorld(t, testMap)
 	c, me := join(t, w, "prey")
 	slime := client.FindAll[Slime](c)[0]
 
@@ -118,7 +123,7 @@ func TestSlimeFindsItsWayAroundAWall(t *testing.T) {
 }
 
 func TestSlimeFindsItsWayAroundAFence(t *testing.T) {
-	w := newWorld(t)
+	w := newWorld(t, testMap)
 	c, me := join(t, w, "prey")
 	slime := client.FindAll[Slime](c)[0]
 
@@ -136,7 +141,7 @@ func TestSlimeFindsItsWayAroundAFence(t *testing.T) {
 }
 
 func TestSlimeGoesHomeIfItCannotReachAnybody(t *testing.T) {
-	w := newWorld(t)
+	w := newWorld(t, testMap)
 	c, me := join(t, w, "builder")
 	slime := client.FindAll[Slime](c)[0]
 	home := slime.Pos
@@ -151,7 +156,7 @@ func TestSlimeGoesHomeIfItCannotReachAnybody(t *testing.T) {
 }
 
 func TestFenceKeepsSlimesOutAndSurvivesACrash(t *testing.T) {
-	w := newWorld(t)
+	w := newWorld(t, testMap)
 	c, me := join(t, w, "builder")
 	_, err := otpdtest.Call(c, &me.Build, tiles.Tile{X: 2})
 	require.ErrorContains(t, err, "cannot build there")
