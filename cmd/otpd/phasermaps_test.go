@@ -178,6 +178,7 @@ func (m mapProbe) drawsAsTiledDoes() {
 		}
 	}
 	check("houses.tmx", "houses.png", "CANVAS", "{ x: 160, y: 100, width: 64, height: 44 }")
+	check("houses.tmx", "houses.png", "CANVAS", "{ x: 0, y: 112, width: 32, height: 32 }")
 }
 
 func (m mapProbe) drawsInOrder() {

@@ -34,7 +34,7 @@ function blank({ width, height }: Area) {
   return context
 }
 
-/** The camera has been at two other places before, so that images are used again. */
+/** The camera has seen the whole map before, and then none of it, so that images are used again or left over. */
 async function drawInPhaser(type: number, map: TiledMap, view: Area) {
   const game = await new Promise<Phaser.Game>(created => new Phaser.Game({
     type, width: view.width, height: view.height, pixelArt: true, audio: { noAudio: true },
@@ -43,8 +43,8 @@ async function drawInPhaser(type: number, map: TiledMap, view: Area) {
         const camera = this.cameras.main, scenery = new Scenery(this, map)
         camera.roundPixels = false // or a plain canvas makes each image half a pixel larger
 
-        scenery.draw(camera.centerOn(100, 40))
-        scenery.draw(camera.centerOn(-1000, 0))
+        scenery.draw(camera.setZoom(0.1).centerOn(100, 40))
+        scenery.draw(camera.setZoom(1).centerOn(-10_000, 0))
         scenery.draw(camera.centerOn(view.x + view.width / 2, view.y + view.height / 2))
         created(this.game)
       },
