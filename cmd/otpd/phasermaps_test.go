@@ -106,7 +106,8 @@ func (m mapProbe) agreesOnSamples() {
 func (m mapProbe) agreesOnEditedFiles() {
 	require.NoError(m.t, os.CopyFS(filepath.Join(m.dir, "größe 森"), os.DirFS(filepath.Join(m.dir, "tile sets"))))
 	m.edited("csv.tmx", "windows.tmx", "<?xml", "\ufeff<?xml", "\n", "\r\n", "tile sets/", `.\größe 森\`)
-	m.edited("zlib.tmj", "windows.tmj", "\n", "\r\n", `tile sets\/`, `größe 森\\`, `{ "compressionl`, "\ufeff"+`{ "compressionl`)
+	m.edited("zlib.tmj", "windows.tmj", "\n", "\r\n",
+		`tile sets\/`, `größe 森\\`, `{ "compressionl`, "\ufeff"+`{ "compressionl`)
 	m.agreesOn("windows.tmx")
 	m.agreesOn("windows.tmj")
 
@@ -123,7 +124,9 @@ func (m mapProbe) agreesOnEditedFiles() {
 func (m mapProbe) agreesOnRandomMaps() {
 	random := rand.New(rand.NewPCG(1, 2))
 	pick := func(choices ...string) string { return choices[random.IntN(len(choices))] }
-	number := func(limit int) float64 { return float64(random.IntN(limit)) + float64(random.IntN(4)/3)*random.Float64() }
+	number := func(limit int) float64 { // mostly whole, as with Snap to Grid
+		return float64(random.IntN(limit)) + float64(random.IntN(4)/3)*random.Float64()
+	}
 
 	for i := range 100 {
 		var objects strings.Builder
@@ -158,7 +161,8 @@ func (m mapProbe) drawsAsTiledDoes() {
 	const whole = "{ x: 0, y: 0, width: 224, height: 144 }"
 	check := func(name, picture, renderer, view string) {
 		var pixels int
-		m.page.Eval(fmt.Sprintf("differences('samples/%s', 'samples/%s', %q, %s)", name, picture, renderer, view), &pixels)
+		call := fmt.Sprintf("differences('samples/%s', 'samples/%s', %q, %s)", name, picture, renderer, view)
+		m.page.Eval(call, &pixels)
 		require.Zero(m.t, pixels, "%s with %s in %s", name, renderer, view)
 	}
 
@@ -192,7 +196,8 @@ func (m mapProbe) drawsInOrder() {
 	check("csv.tmx", names, "Ground false,Markers false")
 	check("samples/houses.tmx", names, "Houses false,Things false,Keyed true")
 
-	m.edited("samples/houses.tmx", "samples/order.tmx", "right-down", "left-up", `"Things"`, `"Things" draworder="index"`)
+	m.edited("samples/houses.tmx", "samples/order.tmx",
+		"right-down", "left-up", `"Things"`, `"Things" draworder="index"`)
 	check("samples/order.tmx", "layers[2].sprites().map(({ x }) => x)", "8,40,24")
 	check("samples/order.tmx", "layers[1].sprites().map(({ width }) => width)", "48,32,16,8,16,48,16")
 }
