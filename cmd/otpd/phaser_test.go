@@ -138,7 +138,8 @@ func TestTemplatePhaserComparesItsStep(t *testing.T) {
 
 	p.sh("npm install --prefer-offline --no-audit --no-fund").succeeds()
 	const command = "go test -vet=off -v ."
-	require.Contains(t, p.sh(command).succeeds().out.String(), "--- PASS: TestPagePredictsTheSameStep/web/rules.test.ts")
+	passed := p.sh(command).succeeds().out.String()
+	require.Contains(t, passed, "--- PASS: TestPagePredictsTheSameStep/web/rules.test.ts")
 
 	p.edit("web/rules.ts", "halfWidth = 0.3", "halfWidth = 0.31")
 	test := p.sh(command)

@@ -43,7 +43,7 @@ func TestObjectHasTheClassAndAlignmentOfItsTile(t *testing.T) {
 	}
 }
 
-// An image may have changed since its tileset was saved. The size in the tileset counts for formats that Go cannot read.
+// An image may have changed since its tileset was saved. The declared size counts only where Go cannot measure it.
 func TestImageOfACollectionHasItsOwnSize(t *testing.T) {
 	const tileset = "images/houses.tsx"
 	files, _ := filesOf(t, samples)
@@ -94,7 +94,8 @@ func TestWallsOfSmallMaps(t *testing.T) {
 		},
 	} {
 		files, _ := filesOf(t, samples)
-		text := `<map orientation="orthogonal" width="3" height="2" tilewidth="16" tileheight="16">` + c.content + `</map>`
+		text := `<map orientation="orthogonal" width="3" height="2" tilewidth="16" tileheight="16">` +
+			c.content + `</map>`
 		files["a.tmx"] = &fstest.MapFile{Data: []byte(text)}
 
 		m, err := Load(files, "a.tmx")
