@@ -17,7 +17,7 @@ namespace Otpd.Tests
     internal sealed partial class Driver : IDisposable
     {
         private static readonly string[] Abilities =
-            { "cancel", "patient", "send-rate", "draw", "ahead", "visit", "timeline" };
+            { "cancel", "patient", "send-rate", "draw", "ahead", "visit", "timeline", "timing" };
 
         private readonly GameClient client = new();
         private readonly ClientWebSocket suite = new();
@@ -143,12 +143,13 @@ namespace Otpd.Tests
                 case "input":
                     foreach (var pedal in Get<IReadOnlyList<KartPedalInput>>("inputs")) predictor!.Input(pedal);
                     break;
+                case "due": return UseDueInputs();
                 case "predicted" or "frame":
                     if (c["do"]!.Text == "frame") predictor!.Due();
                     return new { predictor!.Value.X, used = ((Kart)Target()).Ride.Value.Input, corrections };
                 case "smooth": return Smooth(Get<IReadOnlyList<IReadOnlyList<double>>>("samples"), Get<IReadOnlyList<double>>("at"));
                 case "draw": return Draw(Get<IReadOnlyList<IReadOnlyList<double>>>("events"), Get<bool>("fixed"), c["ahead"] is null ? 0 : Get<double>("ahead"));
-                case "shoot": Shoot((Archer)Target()); break;
+                case "shoot": Shoot((Archer)Target(), (int)(c["arrows"]?.Number ?? 1)); break;
                 case "drawn": return Drawn(Get<bool>("advance"));
                 case "playback": return Replay(c["cues"]!);
                 default: throw new NotSupportedException($"The driver has no command {c["do"]!.Text}.");

@@ -31,6 +31,12 @@ namespace Otpd.Tests
                 TimelineTests.ActionsSurroundTheFrames, TimelineTests.PollAdvancesForAGameThatDoesNot,
                 TimelineTests.OwnWriteIsDrawnAtOnce, TimelineTests.OnlyAMissingSeenIsFilledIn,
                 TimelineTests.PredictorSnapsWithoutATimeline,
+                TimingTests.OnlyAClassWithRewindKeepsItsLead, TimingTests.FanKeepsItsPathsAndKeys,
+                TimingTests.FanSurvivesObjectsThatNeverStep, TimingTests.ServerMayMakeMoreObjects,
+                TimingTests.ShownObjectStaysWithItsKey, TimingTests.FlightMayThrow,
+                TimingTests.LateTimelineGetsTheIntervals, TimingTests.OnlyEnterResetsTheInterval,
+                TimingTests.GapsCountUnlessIntervalsAreComplete, TimingTests.IntervalCountsWithoutAPosition,
+                TimingTests.QueuedStepsAreLeftOutOnce,
             };
             int failed = 0;
             foreach (var test in tests)

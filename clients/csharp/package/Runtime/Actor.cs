@@ -36,6 +36,9 @@ namespace Otpd
         /// <summary>Takes in the object's position and parent, if they have changed.</summary>
         public abstract void Update();
 
+        /// <summary>Takes in the object's interval, if the server tells those.</summary>
+        public abstract void TakeInterval();
+
         public abstract void Leave();
     }
 
@@ -54,6 +57,8 @@ namespace Otpd
             (this.timeline, this.position, motion) = (timeline, position, position.Motion);
             track = timeline.Playback.Enter(timeline.Clocks, Object.Location.Parent, Take(), launched as Track<T>);
             track.Actor = this;
+            track.Leads = launched != null && Object.Class.Own.Named.ContainsKey("Rewind");
+            TakeInterval();
         }
 
         public override DistributedObject Object => position.Object;
@@ -62,10 +67,17 @@ namespace Otpd
 
         public override void Update()
         {
-            var c = timeline.Clocks;
-            if (position.IsSet && !position.Shown.SequenceEqual(newest.Span)) timeline.Playback.Add(c, track, Take());
-            track.Move(c, Object.Location.Parent);
+            if (position.IsSet && !position.Shown.SequenceEqual(newest.Span))
+            {
+                // The choice within a volley runs the game's flights, whose exceptions must not end the session.
+                if (track.Undecided) Object.Session.Loop.Tell(Add);
+                else Add();
+            }
+            track.Move(timeline.Clocks, Object.Location.Parent);
         }
+
+        public override void TakeInterval() =>
+            track.Interval = Object.Session.View.KnowsIntervals ? Object.Interval : null;
 
         public override void Leave() => timeline.Playback.Leave(timeline.Clocks, track);
 
@@ -80,6 +92,8 @@ namespace Otpd
             if (Object.Owned && position.Spec.Send != null) return (Object.Location.Parent, position.Value);
             return track.At(now, motion.Between);
         }
+
+        private void Add() => timeline.Playback.Add(timeline.Clocks, track, Take(), motion.Apart);
 
         private Track<T>.Sample Take()
         {

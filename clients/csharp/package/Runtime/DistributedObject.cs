@@ -56,6 +56,12 @@ namespace Otpd
         /// <summary>Null unless a timeline follows the object.</summary>
         internal Mover? Mover { get; set; }
 
+        /// <summary>How many milliseconds apart its positions come, if the server says they are rare; else 0.</summary>
+        internal double Interval { get; private set; }
+
+        /// <summary>For how long the server has last said that its inputs wait there, and when it said so.</summary>
+        internal (double Wait, double At) InputQueue { get; set; }
+
         internal bool Seen { get; set; }
 
         internal bool Declared { get; set; }
@@ -100,6 +106,12 @@ namespace Otpd
             Mover?.Leave();
             Mover = null;
             if (known) Session.Loop.Tell(Left, deleted);
+        }
+
+        internal void HearInterval(double interval)
+        {
+            Interval = interval;
+            Mover?.TakeInterval();
         }
 
         internal void HearLocation(Location at)

@@ -20,19 +20,28 @@ namespace Otpd
         private double start; // the time on the server's path at which the age is 0
         private double age;
 
-        public Flight(Reading c, DoId parent, Func<double, T> path, Func<bool> used)
+        public Flight(Reading c, DoId parent, Func<double, T> path, Func<bool> used, object volley)
         {
             (Parent, this.path, this.used) = (parent, path, used);
+            Volley = volley;
             launched = c.Local;
             expires = c.Local + LongestFlight;
         }
 
         public DoId Parent { get; }
 
+        /// <summary>It is equal for the projectiles that one object may turn out to be.</summary>
+        public object Volley { get; }
+
+        /// <summary>It is one of a volley, and no step of an object has shown which.</summary>
+        public bool Undecided { get; set; }
+
         public T Position => path(age);
 
         /// <summary>The weight of the server's path, from 0 to 1.</summary>
         public double Merged { get; private set; }
+
+        public T PositionAt(double atAge) => path(atAge);
 
         /// <summary>Flies on without the server's object. Returns false if that is no longer expected.</summary>
         public bool FlyAlone(Reading c)
@@ -59,6 +68,7 @@ namespace Otpd
         {
             if (Merged > 0 || ready)
             {
+                Undecided = false;
                 Merged += elapsed / MergeTime;
                 at = Math.Min(at, known);
             }

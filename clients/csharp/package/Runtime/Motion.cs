@@ -21,10 +21,14 @@ namespace Otpd
             teleports = type.IndexOf("Teleports", "uint8");
             input = field.Spec.Predicted ? type.IndexOf("Input", "uint32") : -1;
             Between = Interpolate;
+            Apart = Distance;
         }
 
         /// <summary>Interpolates the floats, and turns angles the short way. Other members are the first's.</summary>
         public Func<T, T, float, T> Between { get; }
+
+        /// <summary>Returns the distance between two positions, by their members X and Y.</summary>
+        public Func<T, T, double> Apart { get; }
 
         public Track<T>.Sample Decode(ReadOnlySpan<byte> value) => new()
         {
@@ -43,6 +47,24 @@ namespace Otpd
         }
 
         private int TeleportsIn(ReadOnlySpan<byte> value) => (int)new Reader(type.Member(value, teleports)).Int();
+
+        private double Distance(T a, T b)
+        {
+            double x = Coordinate(b, "X") - Coordinate(a, "X");
+            double y = Coordinate(b, "Y") - Coordinate(a, "Y");
+            return Math.Sqrt(x * x + y * y);
+        }
+
+        private double Coordinate(T value, string name)
+        {
+            codec.Write(ends.Clear(), value);
+            var r = new Reader(ends.Span);
+            _ = type.Row ? r.Bin() : r.Array();
+
+            int index = Array.IndexOf(type.Names, name);
+            for (int i = 0; i < index; i++) Skip(type.Parts[i], ref r);
+            return type.Parts[index].Packing != null || type.Parts[index].IsFloat ? r.Float() : r.Int();
+        }
 
         private T Interpolate(T a, T b, float f)
         {

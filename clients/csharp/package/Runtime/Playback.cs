@@ -76,6 +76,7 @@ namespace Otpd
             if (!Started) AdvanceTime(c, 0);
 
             var track = new Track<T>(++keys, flight);
+            track.JoinVolley(Tracks);
             Tracks.Add(track);
             return track;
         }
@@ -95,15 +96,17 @@ namespace Otpd
             return track;
         }
 
-        public void Add<T>(Reading c, Track<T> track, Track<T>.Sample next)
+        /// <summary>Takes in a position. apart returns the distance between two of them.</summary>
+        public void Add<T>(Reading c, Track<T> track, Track<T>.Sample next, Func<T, T, double> apart)
         {
             next.At = Dated(c, next.At);
             double gap = next.At - track.Newest.At;
+            if (gap > 0 && track.Undecided) track.ChooseFlight(Now, next, Tracks, apart);
             track.Add(c, Now, next);
 
-            if (gap is > 0 and <= Track.RareFrom && track.Interval > 0)
+            if (gap is > 0 and <= Track.RareFrom && track.Measured > 0)
             {
-                gauge.Add(c, c.Server - next.At, track.Interval);
+                gauge.Add(c, c.Server - next.At, track.Measured);
             }
         }
 

@@ -13,9 +13,11 @@ namespace Otpd
     {
         /// <summary>The most time that <see cref="Due"/> makes up for.</summary>
         private const double LongestFrame = 250;
+        /// <summary>Over how long the client leaves out the steps that the server says are queued there.</summary>
+        private const double QueueTime = 1250;
         /// <summary>
-        /// How much longer than a round trip inputs may stay unconfirmed. Beyond that they wait in the game's server, which is no faster than the
-        /// rate, so the client slows down to CatchUpPace until they are gone.
+        /// How much longer than a round trip inputs may stay unconfirmed. Beyond that they wait in a server that is too
+        /// old to say so, and the client slows down to CatchUpPace until they are gone.
         /// </summary>
         private const double Slack = 200, CatchUpPace = 0.9;
         /// <summary>After how long unconfirmed inputs are sent again without a new one. The last set may have been refused.</summary>
@@ -107,6 +109,7 @@ namespace Otpd
         /// <summary>
         /// Returns how many inputs the rate allows now. Call it in each frame. While nothing is pressed and nothing moves, a game need not use
         /// them. It is 0 while the inputs of a second are unconfirmed, and when the object has left or is not owned.
+        /// If the server says that inputs are queued there, fewer are due until the queue is gone.
         /// </summary>
         public int Due()
         {
@@ -153,7 +156,12 @@ namespace Otpd
         /// <summary>
         /// Shows the projectile of the last input at once: the <see cref="Timeline"/> draws it among the objects of the
         /// class T. It becomes the server's object whose field Origin names that input, or disappears if none comes.
+        /// For a fan of projectiles, call it once for each.
         /// </summary>
+        /// <remarks>
+        /// If the object has a field Rewind, the server is taken to test its hits that far in the past, and the
+        /// projectile follows its flight to the end. Otherwise it slows down until it is drawn as late as the others.
+        /// </remarks>
         /// <param name="flight">Returns its position at an age, below the parent of the predicted object.</param>
         public void Launch<T, TPosition>(Func<TimeSpan, TPosition> flight) where T : DistributedObject
         {
@@ -162,11 +170,17 @@ namespace Otpd
         }
 
         /// <summary>The number of steps between the last Due and now.</summary>
-        private double StepsUntil(double now)
+        private double StepsUntil(double now) =>
+            Math.Min(now - dueAt, LongestFrame) * (stick.Spec.Rate / 1000) * Pace(now);
+
+        /// <summary>The share of the rate at which steps are due. It is below 1 while inputs are queued.</summary>
+        private double Pace(double now)
         {
-            double rate = stick.Spec.Rate / 1000;
-            bool waiting = unused.Count - PacketSize > (body.Session.Line.Clock.RoundTrip + Slack) * rate;
-            return Math.Min(now - dueAt, LongestFrame) * rate * (waiting ? CatchUpPace : 1);
+            var (wait, at) = body.Object.InputQueue;
+            if (wait > 0 && now - at < QueueTime) return 1 - Math.Min(1, wait / QueueTime);
+
+            double? onTheirWay = (body.Session.Line.Clock.RoundTrip + Slack) * (stick.Spec.Rate / 1000);
+            return unused.Count - PacketSize > onTheirWay ? CatchUpPace : 1;
         }
 
         private void Send(double now)

@@ -169,7 +169,10 @@ namespace Otpd
         {
             switch (frame)
             {
-                case Frame.Welcome: LogIn(Gate.Sessions, 1); break;
+                case Frame.Welcome:
+                    View.KnowIntervals(false);
+                    LogIn(Gate.Sessions, 1);
+                    break;
                 case Frame.Schema: HearSchema(Encoding.UTF8.GetString(r.Bytes())); break;
                 case Frame.State: (Gate.Established, Account) = (r.Int() >= Established, r.Id()); break;
                 case Frame.Ground: grids.Hear(ref r); break;
@@ -229,7 +232,7 @@ namespace Otpd
         private void Greet(bool early)
         {
             int reads = Reads.Token | Reads.Successor | Reads.Moving | Reads.JsonSchema | Reads.SchemaChanges | Reads.Patches | Reads.LongerTypes
-                | Reads.LatestBatch | Reads.Heirs | Reads.Small | Reads.Maintenance | Reads.Invite
+                | Reads.LatestBatch | Reads.Heirs | Reads.Small | Reads.Maintenance | Reads.Invite | Reads.Timing
                 | (game.HearsDraining ? Reads.Draining : 0);
             Line.Greet(Line.Begin(Frame.Hello, 6).Text(game.Version, 1000).Bytes(Classes.Own.Hash).Text(game.Meta, 1000).Bool(early).Bool(false).Int(reads));
         }

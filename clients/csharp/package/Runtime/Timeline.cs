@@ -73,7 +73,7 @@ namespace Otpd
 
                 double now = Playback.Now;
                 var (parent, position) = actor is Mover<TPosition> mover ? mover.At(now) : track.At(now, null);
-                into.Add(new(track.Key, actor.Object as T, parent, position));
+                into.Add(new(track.Key, track.Undecided ? null : actor.Object as T, parent, position));
             }
             return into;
         }
@@ -84,7 +84,8 @@ namespace Otpd
             DistributedObject by, uint input, Func<TimeSpan, TPosition> path, Func<bool> used)
         {
             var c = Clocks;
-            var flight = new Flight<TPosition>(c, by.Mover?.Parent ?? by.Location.Parent, age => path(Span(age)), used);
+            var parent = by.Mover?.Parent ?? by.Location.Parent;
+            var flight = new Flight<TPosition>(c, parent, age => path(Span(age)), used, (typeof(T), by.Id, input));
             Playback.Launch(c, flight).Actor = new Projectile<T>(by.Id, input);
         }
 
@@ -147,8 +148,8 @@ namespace Otpd
 
 #pragma warning disable CA1720 // It has this name in all client libraries.
         /// <summary>
-        /// It has the newest fields, and may have left already. It is null for a launched projectile until the
-        /// server's object arrives.
+        /// It has the newest fields, and may have left already. It is null for a launched projectile until it is
+        /// known which of the server's objects that is.
         /// </summary>
         public T? Object { get; }
 #pragma warning restore CA1720

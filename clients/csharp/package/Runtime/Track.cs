@@ -1,5 +1,6 @@
 #nullable enable
 using System;
+using System.Collections.Generic;
 
 namespace Otpd
 {
@@ -9,12 +10,23 @@ namespace Otpd
         /// <summary>The Teleports of a position without such a member.</summary>
         public const int Unmarked = -1;
 
-        // Samples are rare after three gaps in a row between RareFrom and RareTo. Their lag is RareLag intervals.
+        // Samples are rare if the server tells an interval. One that tells none leaves it to the client, which takes
+        // three gaps in a row between RareFrom and RareTo for that. Their lag is RareLag intervals.
         public const double RareFrom = 240, RareTo = 1250, RareLag = 1.5;
 
         protected Track(int key) => Key = key;
 
-        public int Key { get; }
+        /// <summary>The tracks of a volley exchange their keys together with their flights.</summary>
+        public int Key { get; protected set; }
+
+        /// <summary>As the server tells it: 0 unless samples are rare. Null if the server tells none.</summary>
+        public double? Interval { get; set; }
+
+        /// <summary>The server rewinds for this projectile, so it stays as far ahead as it was at its launch.</summary>
+        public bool Leads { get; set; }
+
+        /// <summary>Its object may still turn out to be another projectile of its volley.</summary>
+        public abstract bool Undecided { get; }
 
         /// <summary>Belongs to the timeline. The playback does not read it.</summary>
         public Actor Actor { get; set; } = null!;
@@ -36,6 +48,8 @@ namespace Otpd
     {
         // After a gap of more than Pause, an object has stood still until FirstStep before its next sample.
         private const double Pause = 250, FirstStep = 50;
+        // After a gap of more than RarePause intervals, the object has stood still. A lost sample leaves a shorter one.
+        private const double RarePause = 2.5;
         // What a change of parent adds to Teleports.
         private const int Boarding = 16;
         // ParentSlack and three round trips are how long a new parent and its first position wait for each other.
@@ -48,6 +62,7 @@ namespace Otpd
         private double lag; // how much later than the others it is drawn; negative for the player's own projectile
         private DoId parent; // the last that the server has named
         private double changed; // the local time at which parent changed, or orphans began
+        private int ahead; // 1: a position has announced a parent that has not come; -1: a parent has come without one
         private Flight<T>? flight; // null once the server's path alone counts
 
         public Track(int key, Flight<T>? flight) : base(key) => this.flight = flight;
@@ -55,15 +70,55 @@ namespace Otpd
         public ref Sample Newest => ref samples[count - 1];
 
         /// <summary>The time between samples without losses and stops, or 0 if that is unknown.</summary>
-        public double Interval => Math.Min(gaps.A, Math.Min(gaps.B, gaps.C));
+        public double Measured => Math.Min(gaps.A, Math.Min(gaps.B, gaps.C));
 
-        private double WantedLag => Interval > RareFrom ? RareLag * Interval : 0;
+        public override bool Undecided => flight is { Undecided: true };
+
+        /// <summary>The time between samples if they are rare, and else 0.</summary>
+        private double RareInterval => Interval ?? (Measured > RareFrom ? Measured : 0);
+
+        private double WantedLag => RareLag * RareInterval;
+
+        /// <summary>Forms a volley with the projectiles of the same input whose objects are not shown yet.</summary>
+        public void JoinVolley(List<Track> others)
+        {
+            foreach (var track in others)
+            {
+                if (track is not Track<T> other || !SharesVolley(other)) continue;
+                if (other.count > 0 && !other.Undecided) continue;
+
+                other.flight!.Undecided = true;
+                flight!.Undecided = true;
+            }
+        }
+
+        /// <summary>
+        /// Takes the flight of its volley that is nearest to its first step, and that flight's key. The objects of a
+        /// volley enter in any order, and usually at one point.
+        /// </summary>
+        public void ChooseFlight(double now, Sample step, List<Track> others, Func<T, T, double> apart)
+        {
+            double Miss(Track<T> t) => apart(t.flight!.PositionAt(step.At - samples[0].At), step.Value);
+
+            var best = this;
+            foreach (var track in others)
+            {
+                if (track is not Track<T> { Undecided: true } other || !SharesVolley(other)) continue;
+                if (Miss(other) < Miss(best)) best = other;
+            }
+
+            (Key, best.Key) = (best.Key, Key);
+            (flight, best.flight) = (best.flight, flight);
+            flight!.Undecided = false;
+            JoinFlight(now);
+            best.JoinFlight(now);
+        }
 
         public void Begin(double now, DoId below, Sample first)
         {
             parent = first.Parent = below;
             Append(first);
-            if (flight != null) lag = flight.Match(now, first.At);
+            JoinFlight(now);
         }
 
         public void Add(Reading c, double now, Sample next)
@@ -74,6 +129,7 @@ namespace Otpd
             next.At = Math.Max(next.At, last.At);
             next.Parent = jumps > 0 ? parent : last.Parent;
             next.Orphan = last.Orphan;
+            if (jumps >= Boarding) ahead = Math.Min(ahead + 1, 1);
             if (jumps >= Boarding && parent == last.Parent)
             {
                 next.Orphan = true;
@@ -81,13 +137,14 @@ namespace Otpd
             }
 
             bool walked = next.At > last.At && jumps == 0;
-            // If no step is missing, a long gap was a stop: the player has tapped a key, or was pushed.
-            bool stood = next.Input - last.Input <= 1 && next.At - last.At > RareFrom;
+            // A long gap is no sign of rare samples if the server would tell that, or if no input is missing.
+            bool stood = (Interval != null || next.Input - last.Input <= 1) && next.At - last.At > RareFrom;
             if (walked) NoteGap(stood ? 0 : next.At - last.At);
-            next.Rare = walked ? Interval > RareFrom : last.Rare;
+            next.Rare = walked ? RareStep(next.At - last.At) : last.Rare;
             if (now - lag > last.At && lag >= 0) // it stands at its last sample, so a change of its lag does not show
             {
-                lag = walked && next.Rare ? now - last.At : Math.Min(lag, WantedLag);
+                lag = Math.Min(lag, WantedLag);
+                if (walked && next.Rare > 0) lag = Math.Max(lag, now - (next.At - next.Rare));
             }
 
             if (next.At == last.At && next.Orphan == last.Orphan) Newest = next;
@@ -102,7 +159,8 @@ namespace Otpd
 
             parent = to;
             changed = c.Local;
-            if (Newest.Orphan || Newest.Teleports == Unmarked) Adopt();
+            ahead = Math.Max(ahead - 1, -1);
+            if (ahead == 0 || Newest.Orphan || Newest.Teleports == Unmarked) Adopt();
         }
 
         public override void Advance(Reading c, double now, double elapsed)
@@ -114,7 +172,7 @@ namespace Otpd
             }
 
             EndWait(c);
-            lag += Math.Min(Math.Max(WantedLag - lag, -elapsed), elapsed / 2);
+            if (flight == null || !Leads) lag += Math.Min(Math.Max(WantedLag - lag, -elapsed), elapsed / 2);
             if (flight == null) return;
 
             if (Left && flight.HasReached(Newest.At))
@@ -123,8 +181,10 @@ namespace Otpd
                 return;
             }
 
-            // The server's path is ready once it is known as far as the projectile has flown, or has ended.
-            flight.Merge(now - lag, Newest.At, elapsed, Left || Newest.At >= now - lag || Newest.At < now);
+            // The server's path is ready once it is known as far as the projectile has flown, or has ended. One
+            // that leads waits for the end: its object has left, or has stopped as in a wall.
+            bool ready = Leads ? Newest.At < now - Pause : Newest.At >= now - lag || Newest.At < now;
+            flight.Merge(now - lag, Newest.At, elapsed, Left || ready);
             if (flight.Merged >= 1) flight = null;
         }
 
@@ -157,7 +217,7 @@ namespace Otpd
             if (i == count - 1) return (a.Parent, a.Value);
 
             ref var b = ref samples[i + 1];
-            double start = b.At - a.At > Pause && !b.Rare ? b.At - FirstStep : a.At;
+            double start = b.Rare > 0 ? b.At - b.Rare : b.At - a.At > Pause ? b.At - FirstStep : a.At;
             bool stands = at <= start || b.Orphan || a.Teleports != b.Teleports || a.Parent != b.Parent;
             return (a.Parent, stands ? a.Value : between(a.Value, b.Value, (float)((at - start) / (b.At - start))));
         }
@@ -176,8 +236,23 @@ namespace Otpd
 
         private void NoteGap(double gap)
         {
-            bool stopped = gap > Math.Max(RareTo, 2.5 * Math.Min(Interval, RareTo)); // more than one lost sample
+            bool stopped = gap > Math.Max(RareTo, RarePause * Math.Min(Measured, RareTo));
             gaps = (gaps.B, gaps.C, stopped ? 0 : gap);
+        }
+
+        /// <summary>How much of a gap the step after it has taken, or 0 unless samples are rare.</summary>
+        private double RareStep(double gap)
+        {
+            bool rested = Interval is { } told && gap > RarePause * told;
+            return RareInterval == 0 || rested ? RareInterval : gap;
+        }
+
+        private bool SharesVolley(Track<T> other) => flight!.Volley.Equals(other.flight?.Volley);
+
+        /// <summary>Has the server's path go on from where the projectile is drawn.</summary>
+        private void JoinFlight(double now)
+        {
+            if (flight != null && count > 0) lag = flight.Match(now, samples[0].At);
         }
 
         /// <summary>Gives the present parent to the newest sample and all orphans.</summary>
@@ -207,7 +282,7 @@ namespace Otpd
             // Set by the track.
             public DoId Parent;
             public bool Orphan; // its parent has not arrived yet, so it is not drawn. Only orphans follow an orphan
-            public bool Rare;
+            public double Rare; // how long the step to it has taken, if it is rare; else 0
         }
     }
 }

@@ -34,6 +34,9 @@ namespace Otpd
 
         public Dictionary<DoId, DistributedObject> UberDogs { get; } = new();
 
+        /// <summary>The server tells the intervals of all objects.</summary>
+        public bool KnowsIntervals { get; private set; }
+
         public DistributedObject? ByAlias(long alias) => aliases.TryGetValue(alias, out var o) ? o : null;
 
         public IEnumerable<T> All<T>() => Objects.Values.Where(o => o.Entered).OfType<T>();
@@ -55,6 +58,14 @@ namespace Otpd
             subscriptions = subscriptions.Append(added).ToArray();
             foreach (var o in All<DistributedObject>().ToList()) added.Tell(o);
             return added;
+        }
+
+        public void KnowIntervals(bool complete)
+        {
+            if (complete == KnowsIntervals) return;
+
+            KnowsIntervals = complete;
+            foreach (var o in Objects.Values) o.Mover?.TakeInterval();
         }
 
         /// <summary>All objects leave.</summary>
@@ -91,6 +102,10 @@ namespace Otpd
                 case Frame.Declare: Declare(r.Int(), r.Id(), classes.Find(r.Int())); break;
                 case Frame.Aliases: Rename(ref r); break;
                 case Frame.Returned: DropSmallBases(); break;
+                case Frame.Intervals: Intervals(ref r); break;
+                case Frame.InputsWait:
+                    if (ByAlias(r.Int()) is { } steered) steered.InputQueue = (r.Int(), loop.Now);
+                    break;
                 case Frame.Small:
                     r.Int(); // only datagrams need the frame's number
                     small.Read(new Reader(r.Bytes()));
@@ -134,6 +149,14 @@ namespace Otpd
         private void DropSmallBases()
         {
             foreach (var o in Objects.Values) o.SmallBases = null;
+        }
+
+        private void Intervals(ref Reader r)
+        {
+            KnowIntervals(r.Bool());
+
+            long interval = r.Int();
+            for (int n = r.Array(); n > 0; n--) ByAlias(r.Int())?.HearInterval(interval);
         }
 
         private void Batch(long field, Reader r)
@@ -211,6 +234,7 @@ namespace Otpd
             if (old?.Session.Requests.Over != null) return; // its handler has closed the client
             var o = Name(alias, id, bound);
             (o.Life, o.Seen, o.Owned) = (life, o.Seen || !asOwner, o.Owned || owned);
+            if (!asOwner) o.HearInterval(0);
             o.HearLocation(at);
             Snapshot(o, serial, asOwner, ref r);
             if (o.Entered || !o.Here) return;
