@@ -141,6 +141,16 @@ asks for the cluster at [0, 10, 30, 70, 370]
 `)
 }
 
+func TestGodotTimesObjectsAndProjectiles(t *testing.T) {
+	g := newGodotProject(t)
+	g.write("game.gd", generateGD(t, schemaGDCmd{Schema: godotSource + "/test/timing.dc"}))
+	g.check("scripted.gd", "timing.gd")
+
+	out := g.run(g.command("-s", "timing.gd")...).out.String()
+	require.Contains(t, out, "\nall tests have run\n")
+	require.NotContains(t, out, "FAIL")
+}
+
 func TestGodotTemplateHasTwoPlayers(t *testing.T) {
 	g, p := newGodotProject(t), newProject(t, "godot")
 	p.develop("otpd dev")

@@ -47,7 +47,7 @@ func _process(_delta: float) -> void:
 		queue_free()
 	elif _socket.get_ready_state() == WebSocketPeer.STATE_OPEN and not _greeted:
 		_greeted = true
-		_say({"can": ["cancel", "patient", "send-rate", "draw", "ahead", "visit", "timeline"]})
+		_say({"can": ["cancel", "patient", "send-rate", "draw", "ahead", "visit", "timeline", "timing"]})
 	while _socket.get_available_packet_count() > 0:
 		_answer(Form.parse(_socket.get_packet().get_string_from_utf8()))
 
@@ -118,6 +118,8 @@ func _run(c: Dictionary) -> Variant:
 				var error := _predictor.input(Game.KartPedalInputsItem.new(int(pedal.X)))
 				if error:
 					return error
+		"due":
+			return _use_due_inputs()
 		"predicted", "frame":
 			if c.do == "frame":
 				_predictor.due()
@@ -125,7 +127,7 @@ func _run(c: Dictionary) -> Variant:
 		"drawn":
 			return _drawn(c.advance)
 		"shoot":
-			return _shoot(o)
+			return _shoot(o, int(c.get("arrows", 1)))
 		"playback":
 			return _replay(c.cues)
 		"smooth":
@@ -298,22 +300,44 @@ func _drawn(advance: bool) -> Variant:
 	return figures
 
 
-func _shoot(archer: Game.Archer) -> OtpdError:
+func _use_due_inputs() -> Variant:
+	var due := _predictor.due()
+	for i in due:
+		var error := _predictor.input(Game.KartPedalInputsItem.new())
+		if error:
+			return error
+	return due
+
+
+func _shoot(archer: Game.Archer, arrows: int) -> OtpdError:
 	if not _bow:
 		_bow = OtpdPredictor.new(archer, func(stance: OtpdStruct, _shot: OtpdStruct) -> OtpdStruct: return stance)
 		_bow.ease_time = 3600
 
 	var error := _bow.input(Game.ArcherShotInputsItem.new())
-	if not error:
-		_bow.launch(Game.Arrow, func(_age: float) -> Game.ArrowStance: return Game.ArrowStance.new(-1))
-	return error
+	if error:
+		return error
+
+	for i in arrows:
+		_bow.launch(Game.Arrow, func(_age: float) -> Game.ArrowStance: return Game.ArrowStance.new(-1 - i))
+	return null
+
+
+## Returns the flight of a cue, whose position is its age times its speed. All launches are one volley.
+func _flight_of(cue: Dictionary) -> Playback.Flight:
+	var flight := Playback.Flight.new()
+	flight.path = func(age: float) -> float: return age * float(cue.get("speed", 1))
+	flight.used = func() -> bool: return true
+	flight.apart = func(a: float, b: float) -> float: return absf(a - b)
+	flight.leads = cue.get("leads", false)
+	return flight
 
 
 ## Drives the core of a timeline with the suite's clock.
 func _replay(cues: Array) -> Array:
 	var play := Playback.new()
 	var track: Playback.Track = null
-	var launched: Playback.Track = null
+	var launched: Array[Playback.Track] = [] # that have no object yet
 	var frames := []
 	var ran := []
 
@@ -328,14 +352,14 @@ func _replay(cues: Array) -> Array:
 		sample.teleports = int(cue.teleports)
 		sample.input = int(cue.input) if int(cue.input) else -1
 		sample.value = float(cue.x)
+		if track and cue.has("interval"):
+			track.interval = float(cue.interval)
 
 		match cue.do:
 			"launch":
-				var path := func(age: float) -> float: return age
-				launched = play.launch(c, cue.parent, path, func() -> bool: return true)
+				launched.append(play.launch(c, cue.parent, _flight_of(cue)))
 			"enter":
-				track = play.enter(c, cue.parent, sample, launched)
-				launched = null
+				track = play.enter(c, cue.parent, sample, launched.pop_front())
 			"add":
 				play.add(c, track, sample)
 			"move":
@@ -347,7 +371,7 @@ func _replay(cues: Array) -> Array:
 			"frame":
 				play.advance(c)
 				var frame := [play.now, ran.size()]
-				for t: Playback.Track in play.tracks.values():
+				for t: Playback.Track in play.tracks:
 					var x: float = t.at(play.now, lerpf)
 					frame.append_array([t.key, int(t.drawn_parent), x])
 				frames.append(frame)

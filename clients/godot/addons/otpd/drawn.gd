@@ -2,7 +2,9 @@ class_name OtpdDrawn
 extends RefCounted
 ## An object as an [OtpdTimeline] shows it. It is the same instance in every frame, so a scene can keep it.
 
-## The server's [member object] has arrived for a projectile of [method OtpdPredictor.launch].
+## A projectile of [method OtpdPredictor.launch] has got its [member object]. That happens once, when the server's
+## object arrives. In a fan it happens when the object's first step shows which projectile it is, or when it has
+## stood still or left instead.
 @warning_ignore("unused_signal")
 signal confirmed
 
@@ -22,7 +24,7 @@ var position: OtpdStruct:
 ## The members X and Y of [member position]. In a crowd it is faster, because it makes no struct.
 var point: Vector2:
 	get:
-		if _track.flight or object._entry.owned:
+		if _track.flight or not object or object._entry.owned:
 			return _shape.sample(position).point
 		return _track.point_at(_play.now)
 ## The id of the object to which [member position] is relative.

@@ -20,7 +20,10 @@ const _Values = preload("internal/values.gd")
 
 ## All times are seconds. This is the most that [method due] makes up for.
 const _LONGEST_FRAME = 0.25
-## How much longer than a round trip inputs may stay unconfirmed. Beyond that they are waiting in the server, so the client slows down.
+## Over how long the client leaves out the steps that the server says are queued there.
+const _QUEUE_TIME = 1.25
+## How much longer than a round trip inputs may stay unconfirmed. Beyond that they wait in a server that is too old to
+## say so, and the client slows down until they are gone.
 const _SLACK = 0.2
 const _CATCH_UP_PACE = 0.9
 ## After how long unconfirmed inputs are sent again without a new one. The last set may have been refused.
@@ -96,6 +99,7 @@ func _init(object: OtpdObject, step: Callable) -> void:
 
 ## Returns how many inputs the rate allows now. Call it in each frame. A game need not use them: while nothing is pressed and nothing moves,
 ## it can send none. It is 0 while the inputs of a second are unconfirmed, and when the object has left or is not owned.
+## If the server says that inputs are queued there, fewer are due until the queue is gone.
 func due() -> int:
 	var now := _reconcile()
 	_credit = 1.0 if _credit >= 1 else _credit + _steps_until(now)
@@ -133,7 +137,9 @@ func input(next: Variant) -> OtpdError:
 ## Shows the projectile of the last input at once, among the objects of the client's [OtpdTimeline]. [param type] is its
 ## class, such as [code]Game.Arrow[/code]. [param flight] takes an age in seconds, and returns the position below the
 ## parent of the predicted object. The projectile becomes the server's object whose field Origin names that input, or
-## disappears if the server makes none.
+## disappears if the server makes none. For a fan of projectiles, call it once for each.
+## [br]If the class has a field Rewind, the server is taken to test its hits that far in the past, and the projectile
+## follows [param flight] to its end. Otherwise it slows down until it is drawn as late as everything else.
 func launch(type: GDScript, flight: Callable) -> void:
 	var number := _last
 	var used := func() -> bool: return (_number_of(_object._values[_body.name]) - number) & _NUMBERS < 1 << 31
@@ -179,9 +185,18 @@ func _number_of(body: OtpdStruct) -> int:
 
 ## The number of steps between the last due and now.
 func _steps_until(now: float) -> float:
+	return minf(now - _at, _LONGEST_FRAME) * _stick.input * _pace(now)
+
+
+## The share of the rate at which steps are due. It is below 1 while inputs are queued in the server.
+func _pace(now: float) -> float:
+	var e := _object._entry
+	if e.input_wait > 0 and now - e.input_wait_at < _QUEUE_TIME:
+		return 1 - minf(1, e.input_wait / _QUEUE_TIME)
+
 	var round_trip := _object._session.line.clock.round_trip
 	var waiting := round_trip >= 0 and _unused.size() - _packet_size() > (round_trip + _SLACK) * _stick.input
-	return minf(now - _at, _LONGEST_FRAME) * _stick.input * (_CATCH_UP_PACE if waiting else 1.0)
+	return _CATCH_UP_PACE if waiting else 1.0
 
 
 ## Adds an input, and sends its packet if that is full.

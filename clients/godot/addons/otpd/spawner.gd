@@ -17,7 +17,7 @@ signal despawning(node: Node, object: OtpdObject)
 @export var spawn_parent: Node
 ## Objects with a position have their scenes for as long as the client's [OtpdTimeline] draws them, and so do launched
 ## projectiles. The spawner also sets the property [code]drawn[/code] of these scenes, to an [OtpdDrawn]. The object of
-## a projectile is null until the server's arrives, also in the signals. Set this before the spawner is ready.
+## a projectile is null until [signal OtpdDrawn.confirmed], also in the signals. Set this before the spawner is ready.
 @export var use_timeline := false
 
 var _nodes: Dictionary[OtpdObject, Node]

@@ -39,10 +39,12 @@ var _play := _Playback.new()
 var _shapes: Dictionary[_Schema.Kind, _Shape]
 ## Everything that is drawn or about to be, by the key of its track.
 var _by_key: Dictionary[int, OtpdDrawn]
-## Those of them whose object is here.
-var _by_entry: Dictionary[_Entry, OtpdDrawn]
+## The tracks of the objects that are here.
+var _by_entry: Dictionary[_Entry, _Track]
 ## The projectiles without an object, and the members By and Input of the Origin that each waits for.
-var _launched: Dictionary[OtpdDrawn, Array]
+var _launched: Dictionary[_Track, Array]
+## The projectiles whose object has entered and is not shown yet, because it may turn out to be another of its volley.
+var _unconfirmed: Dictionary[_Track, OtpdObject]
 ## The server time of the picture on the screen, in milliseconds.
 var _seen := 0.0
 
@@ -64,8 +66,10 @@ func _init(session: _Session) -> void:
 	_session = session
 	_play.appeared.connect(_on_appeared)
 	_play.ended.connect(_on_ended)
+	_play.exchanged.connect(_on_exchanged)
 	session.view.entered.connect(_on_entered)
 	session.view.leaving.connect(_on_leaving)
+	session.view.interval_changed.connect(_take_interval)
 
 	for e: _Entry in session.view.objects.values():
 		_on_entered(e.object)
@@ -75,9 +79,10 @@ func _init(session: _Session) -> void:
 func all(type: GDScript = OtpdObject) -> Array[OtpdDrawn]:
 	var kind := _kind_of(type)
 	var found: Array[OtpdDrawn] = []
-	for key in _play.tracks:
-		if type == OtpdObject or (kind and kind.name in _by_key[key]._kind.lineage):
-			found.append(_by_key[key])
+	for track in _play.tracks:
+		var drawn := _by_key[track.key]
+		if type == OtpdObject or (kind and kind.name in drawn._kind.lineage):
+			found.append(drawn)
 	return found
 
 
@@ -105,6 +110,10 @@ func _step() -> void:
 			_update(e)
 	_play.advance(_read_clock())
 
+	for track: _Track in _unconfirmed.keys():
+		if not track.is_undecided():
+			_confirm(track)
+
 
 func _mark_seen() -> void:
 	_seen = _play.now
@@ -115,6 +124,7 @@ func _release() -> void:
 	_by_key.clear()
 	_by_entry.clear()
 	_launched.clear()
+	_unconfirmed.clear()
 
 
 func _launch(type: GDScript, by: OtpdObject, input: int, flight: Callable, used: Callable) -> OtpdError:
@@ -125,14 +135,21 @@ func _launch(type: GDScript, by: OtpdObject, input: int, flight: Callable, used:
 	if not is_instance_of(start, kind.position.type._class):
 		return OtpdError.new("The flight must return a value for %s." % kind.position.title, OtpdError.CONSTRAINT)
 
-	var shooter: OtpdDrawn = _by_entry.get(by._entry)
 	var drawn := _new_drawn(kind)
 	drawn._flight = flight
 	drawn._flown = start
-	drawn._track = _play.launch(_read_clock(), shooter._track.newest.parent if shooter else by.parent, drawn._fly, used)
 
+	var predicted := _Track.Flight.new()
+	predicted.path = drawn._fly
+	predicted.used = used
+	predicted.apart = drawn._shape.apart
+	predicted.leads = kind.by_name.has(&"rewind")
+	predicted.volley = "%s %s %d" % [kind.name, by.id, input]
+
+	var shooter: _Track = _by_entry.get(by._entry)
+	drawn._track = _play.launch(_read_clock(), shooter.newest.parent if shooter else by.parent, predicted)
 	_by_key[drawn._track.key] = drawn
-	_launched[drawn] = [by.id, input]
+	_launched[drawn._track] = [by.id, input]
 	appeared.emit(drawn)
 	return null
 
@@ -149,7 +166,7 @@ func _on_entered(object: OtpdObject) -> void:
 
 func _on_leaving(e: _Entry) -> void:
 	if _by_entry.has(e):
-		_play.leave(_read_clock(), _by_entry[e]._track)
+		_play.leave(_read_clock(), _by_entry[e])
 		_by_entry.erase(e)
 
 
@@ -159,9 +176,21 @@ func _on_appeared(track: _Track) -> void:
 
 func _on_ended(track: _Track) -> void:
 	var drawn := _by_key[track.key]
+	_confirm(track) # its object may have left before its first step
+
 	_by_key.erase(track.key)
-	_launched.erase(drawn)
+	_launched.erase(track)
 	disappeared.emit(drawn)
+
+
+func _on_exchanged(a: _Track, b: _Track) -> void:
+	_by_key[a.key]._track = a
+	_by_key[b.key]._track = b
+
+
+func _take_interval(e: _Entry) -> void:
+	if _by_entry.has(e):
+		_by_entry[e].interval = e.interval if _session.view.knows_intervals else _Track.UNTOLD
 
 
 ## Takes in an object's position and parent.
@@ -170,40 +199,60 @@ func _update(e: _Entry) -> void:
 	if not e.entered or is_same(value, e.kind.position.zero): # that instance stands for no value
 		return
 
-	var drawn: OtpdDrawn = _by_entry.get(e)
-	if not drawn:
+	var track: _Track = _by_entry.get(e)
+	if not track:
 		_start(e, value)
 		return
 
 	var c := _read_clock()
-	if value != drawn._track.newest.value:
-		_play.add(c, drawn._track, drawn._shape.sample(value))
-	drawn._track.move(c, e.parent)
+	if value != track.newest.value:
+		_play.add(c, track, _by_key[track.key]._shape.sample(value))
+	track.move(c, e.parent)
+
+	if track.flight and not track.flight.undecided:
+		_confirm(track)
 
 
 func _start(e: _Entry, value: OtpdStruct) -> void:
 	var launched := _launched_for(e)
-	var drawn := launched if launched else _new_drawn(e.kind)
-	drawn.object = e.object
-	drawn._kind = e.kind
-	drawn._track = _play.enter(_read_clock(), e.parent, drawn._shape.sample(value), drawn._track)
+	var drawn := _by_key[launched.key] if launched else _new_drawn(e.kind)
+	drawn._track = _play.enter(_read_clock(), e.parent, drawn._shape.sample(value), launched)
 	_by_key[drawn._track.key] = drawn
-	_by_entry[e] = drawn
+	_by_entry[e] = drawn._track
+	_take_interval(e)
 
-	if launched:
-		_launched.erase(launched)
-		launched.confirmed.emit()
+	if not launched:
+		drawn.object = e.object
+		return
+
+	_launched.erase(launched)
+	_unconfirmed[launched] = e.object
+	if not launched.is_undecided():
+		_confirm(launched)
+
+
+## Shows the object of a projectile to the game, if it has one that is not shown yet.
+func _confirm(track: _Track) -> void:
+	if not _unconfirmed.has(track):
+		return
+
+	var drawn := _by_key[track.key]
+	drawn.object = _unconfirmed[track]
+	drawn._kind = drawn.object._entry.kind
+	_unconfirmed.erase(track)
+	drawn.confirmed.emit()
 
 
 ## Returns the projectile that has waited for this object, or null.
-func _launched_for(e: _Entry) -> OtpdDrawn:
+func _launched_for(e: _Entry) -> _Track:
 	if e.values.get(&"origin") is not OtpdStruct:
 		return null
 
 	var origin: OtpdStruct = e.values[&"origin"]
-	for drawn in _launched:
-		if drawn._kind.name in e.kind.lineage and _launched[drawn] == [origin.get(&"by"), origin.get(&"input")]:
-			return drawn
+	for track in _launched:
+		var fits := _by_key[track.key]._kind.name in e.kind.lineage
+		if fits and _launched[track] == [origin.get(&"by"), origin.get(&"input")]:
+			return track
 	return null
 
 

@@ -39,6 +39,11 @@ var values: Dictionary[StringName, Variant]
 var granted: Array[StringName]
 ## The OtpdPredictor of its position, if the game has made one.
 var predictor: WeakRef
+## How many milliseconds apart its positions come, if the server says they are rare; else 0.
+var interval := 0.0
+## For how many seconds the server has last said that its inputs wait there, and when by the local clock.
+var input_wait := 0.0
+var input_wait_at := 0.0
 var pending: Dictionary[StringName, Pending]
 ## By field number, the last maps and lists that came on the stream. Patches apply to these.
 var bases: Dictionary[int, Variant]

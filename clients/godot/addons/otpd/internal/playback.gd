@@ -5,10 +5,13 @@ extends RefCounted
 ## An entry is drawn. A launched track has none.
 signal appeared(track: Track)
 signal ended(track: Track)
+## Two tracks of a volley have exchanged their flights and keys.
+signal exchanged(a: Track, b: Track)
 
 const Gauge = preload("gauge.gd")
 const Track = preload("track.gd")
 const Reading = Gauge.Reading
+const Flight = Track.Flight
 const Sample = Track.Sample
 
 
@@ -37,8 +40,8 @@ var now := 0.0
 var delay := 0.0
 ## Counts up whenever the drawn positions may have changed.
 var revision := 0
-## What is drawn, by key and in the order of appearance.
-var tracks: Dictionary[int, Track]
+## The set of what is drawn, in the order of appearance.
+var tracks: Dictionary[Track, bool]
 
 var _started := false
 var _local := 0.0
@@ -65,7 +68,7 @@ func advance(c: Reading) -> void:
 		if next.run.is_valid():
 			next.run.call()
 
-	for t: Track in tracks.values():
+	for t: Track in tracks.keys():
 		if t.steady:
 			continue
 		t.advance(c, now, elapsed)
@@ -103,10 +106,12 @@ func enter(c: Reading, parent: String, s: Sample, launched: Track) -> Track:
 func add(c: Reading, t: Track, s: Sample) -> void:
 	_date(c, s)
 	var gap := s.at - t.newest.at
+	if gap > 0 and t.flight and t.flight.undecided:
+		_choose_flight(t, s)
 	t.add(c, now, s)
 
-	if gap > 0 and gap <= Track.RARE_FROM and t.interval > 0:
-		_gauge.add(c, c.server - s.at, t.interval)
+	if gap > 0 and gap <= Track.RARE_FROM and t.measured > 0:
+		_gauge.add(c, c.server - s.at, t.measured)
 
 
 ## Ends a track, once its last position has been drawn.
@@ -115,14 +120,20 @@ func leave(c: Reading, t: Track) -> void:
 	later(c, _end.bind(t), t.newest.at)
 
 
-## Draws a projectile before the server has made it. The functions are those of Track.Flight.
-func launch(c: Reading, parent: String, path: Callable, used: Callable) -> Track:
+## Draws a projectile before the server has made it.
+func launch(c: Reading, parent: String, flight: Flight) -> Track:
 	if not _started:
 		_advance_time(c, 0)
 
+	for other in tracks:
+		var open := other.newest == null or other.is_undecided() # an object that is shown stays with its key
+		if open and other.flight.volley == flight.volley:
+			other.flight.undecided = true
+			flight.undecided = true
+
 	var t := _new_track()
-	t.launch(c, parent, path, used)
-	tracks[t.key] = t
+	t.launch(c, parent, flight)
+	tracks[t] = true
 	return t
 
 
@@ -140,14 +151,37 @@ func _new_track() -> Track:
 	return t
 
 
+## Gives a track the flight of its volley that is nearest to its first step, and that flight's key. The objects of a
+## volley enter in any order, and usually at one point.
+func _choose_flight(t: Track, step: Sample) -> void:
+	var best := t
+	for other in tracks:
+		var sibling := other.is_undecided() and other.flight.volley == t.flight.volley
+		if sibling and t.miss(other.flight, step) < t.miss(best.flight, step):
+			best = other
+
+	var key := best.key
+	var flight := best.flight
+	best.key = t.key
+	best.flight = t.flight
+	t.key = key
+	t.flight = flight
+
+	flight.undecided = false
+	t.join_flight(now)
+	best.join_flight(now)
+	if best != t:
+		exchanged.emit(t, best)
+
+
 func _show_next() -> void:
 	var t: Track = _coming.pop_front()
-	tracks[t.key] = t
+	tracks[t] = true
 	appeared.emit(t)
 
 
 func _end(t: Track) -> void:
-	if tracks.erase(t.key): # a projectile can end before its leave is drawn
+	if tracks.erase(t): # a projectile can end before its leave is drawn
 		ended.emit(t)
 
 
@@ -174,7 +208,7 @@ func _forget_times() -> void:
 	for cue in _queue:
 		cue.at = 0
 		cue.after = 0
-	for t: Track in tracks.values() + _coming:
+	for t: Track in tracks.keys() + _coming:
 		t.forget_times()
 
 

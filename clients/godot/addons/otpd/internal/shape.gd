@@ -44,6 +44,10 @@ func sample(value: OtpdStruct) -> Sample:
 	return s
 
 
+func apart(a: OtpdStruct, b: OtpdStruct) -> float:
+	return sample(a).point.distance_to(sample(b).point)
+
+
 func teleported(a: OtpdStruct, b: OtpdStruct) -> bool:
 	return _teleports >= 0 and a._members()[_teleports] != b._members()[_teleports]
 

@@ -17,16 +17,26 @@ class Sample:
 	var parent: String
 	## Its parent has not arrived yet, so it is not drawn. Only orphans follow an orphan.
 	var orphan := false
-	var rare := false
+	## How long the step to it has taken, if it is rare; else 0.
+	var rare := 0.0
 
 
-## The predicted path of the player's own projectile.
+## The predicted path of the player's own projectile. The track sets the members from [member parent] on.
 class Flight:
 	## Returns the position at an age.
 	var path: Callable
 	## Returns whether the server has used the input.
 	var used: Callable
+	## Returns the distance between two positions.
+	var apart: Callable
+	## The server rewinds for it. It then stays as far ahead of the timeline as it was at its launch.
+	var leads := false
+	## It is the same for the projectiles that one object may turn out to be.
+	var volley := ""
+
 	var parent: String
+	## It is one of a volley, and no step of an object has shown which.
+	var undecided := false
 	## Both by the local clock.
 	var launched: float
 	var expires: float
@@ -39,13 +49,18 @@ class Flight:
 
 ## The teleports of a position without such a member.
 const UNMARKED = -1
+## The interval of a track whose server tells none.
+const UNTOLD = -1.0
 ## After a gap of more than PAUSE, an object has stood still until FIRST_STEP before its next sample.
 const PAUSE = 250.0
 const FIRST_STEP = 50.0
-## Samples are rare after three gaps in a row between RARE_FROM and RARE_TO. The object then lags by RARE_LAG intervals.
+## Samples are rare if the server tells an interval. One that tells none leaves it to the client, which takes three gaps
+## in a row between RARE_FROM and RARE_TO for that. The object then lags by RARE_LAG intervals.
 const RARE_FROM = 240.0
 const RARE_TO = 1250.0
 const RARE_LAG = 1.5
+## After a gap of more than so many intervals, the object has stood still. A lost sample leaves a shorter one.
+const RARE_PAUSE = 2.5
 ## What a change of parent adds to Teleports.
 const BOARDING = 16
 ## This and three round trips are how long a new parent and its first position wait for each other.
@@ -58,6 +73,7 @@ const LONGEST_FLIGHT = 2000.0
 ## How long a projectile takes from its flight to the server's path.
 const MERGE_TIME = 100.0
 
+## The tracks of a volley exchange their keys together with their flights.
 var key: int
 ## The object has left, which may not be drawn yet.
 var left := false
@@ -66,7 +82,13 @@ var expired := false
 ## Null while there is only a flight.
 var newest: Sample
 ## The time between samples without losses and stops, or 0 if that is unknown.
-var interval := 0.0
+var measured := 0.0
+## As the server tells it: 0 unless samples are rare, or UNTOLD.
+var interval := UNTOLD:
+	set(told):
+		interval = told
+		steady = false
+		_update_rare_interval()
 ## The parent of the position that [method at] has returned last.
 var drawn_parent: String
 ## Null unless it is the player's own projectile, and not on the server's path yet.
@@ -84,8 +106,12 @@ var _gap_before := 0.0
 ## How much later than the others the object is drawn; negative for the player's own projectile.
 var _lag := 0.0
 var _wanted_lag := 0.0
+## The time between samples if they are rare, and else 0.
+var _rare_interval := 0.0
 ## The local time at which the parent changed, or orphans began. INF once that wait is over.
 var _changed := INF
+## 1: a position has announced a parent that has not come; -1: a parent has come without one.
+var _ahead := 0
 
 ## The stretch of the path that was drawn last. From _start to _until it leads from _a to _b, which may be the same.
 ## _until is -INF if the samples have changed since.
@@ -95,10 +121,8 @@ var _start := 0.0
 var _until := -INF
 
 
-func launch(c: Reading, parent: String, path: Callable, used: Callable) -> void:
-	flight = Flight.new()
-	flight.path = path
-	flight.used = used
+func launch(c: Reading, parent: String, predicted: Flight) -> void:
+	flight = predicted
 	flight.parent = parent
 	flight.launched = c.local
 	flight.expires = c.local + LONGEST_FLIGHT
@@ -109,9 +133,23 @@ func begin(now: float, parent: String, s: Sample) -> void:
 	_parent = parent
 	_samples = [s]
 	newest = s
+	join_flight(now)
 
-	if flight:
-		_lag = minf(0, now - s.at - flight.age)
+
+## Whether its object may still turn out to be another projectile of its volley.
+func is_undecided() -> bool:
+	return flight != null and flight.undecided
+
+
+## Returns how far a flight is from a step of this track's object.
+func miss(other: Flight, step: Sample) -> float:
+	return other.apart.call(other.path.call(step.at - _samples[0].at), step.value)
+
+
+## Has the server's path go on from where the projectile is drawn.
+func join_flight(now: float) -> void:
+	if flight and newest:
+		_lag = minf(0, now - _samples[0].at - flight.age)
 		flight.start = now - _lag - flight.age
 
 
@@ -124,19 +162,25 @@ func add(c: Reading, now: float, s: Sample) -> void:
 	s.at = maxf(s.at, last.at)
 	s.parent = _parent if jumps else last.parent
 	s.orphan = last.orphan
-	if jumps >= BOARDING and _parent == last.parent:
-		s.orphan = true
-		_changed = c.local
+	if jumps >= BOARDING:
+		_ahead = mini(_ahead + 1, 1)
+		if _parent == last.parent:
+			s.orphan = true
+			_changed = c.local
 
 	var stepped := s.at > last.at and jumps == 0
 	s.rare = last.rare
 	if stepped:
-		# If no step is missing, a long gap was a stop: the player has tapped a key, or was pushed.
-		var stood := s.at - last.at > RARE_FROM and s.input >= 0 and ((s.input - last.input) & 0xffffffff) <= 1
-		_note_gap(0.0 if stood else s.at - last.at)
-		s.rare = interval > RARE_FROM
+		# A long gap is no sign of rare samples if the server would tell that, or if no input is missing.
+		var gap := s.at - last.at
+		var told := interval != UNTOLD
+		var stood := gap > RARE_FROM and (told or (s.input >= 0 and ((s.input - last.input) & 0xffffffff) <= 1))
+		_note_gap(0.0 if stood else gap)
+		s.rare = _rare_interval if _rare_interval == 0 or (told and gap > RARE_PAUSE * interval) else gap
 	if now - _lag > last.at and _lag >= 0: # it stands at its last sample, so a change of lag does not show
-		_lag = now - last.at if stepped and s.rare else minf(_lag, _wanted_lag)
+		_lag = minf(_lag, _wanted_lag)
+		if stepped and s.rare > 0:
+			_lag = maxf(_lag, now - (s.at - s.rare))
 
 	if s.at == last.at and s.orphan == last.orphan:
 		_samples.pop_back()
@@ -159,7 +203,8 @@ func move(c: Reading, parent: String) -> void:
 	_parent = parent
 	_changed = c.local
 	steady = false
-	if newest.orphan or newest.teleports == UNMARKED:
+	_ahead = maxi(_ahead - 1, -1)
+	if _ahead == 0 or newest.orphan or newest.teleports == UNMARKED:
 		_adopt()
 
 
@@ -180,7 +225,7 @@ func advance(c: Reading, now: float, elapsed: float) -> void:
 
 	if _changed < INF:
 		_end_wait(c)
-	if _lag != _wanted_lag:
+	if _lag != _wanted_lag and not (flight and flight.leads):
 		_lag += clampf(_wanted_lag - _lag, -elapsed, elapsed / 2)
 	if flight:
 		_merge(now, elapsed)
@@ -219,7 +264,10 @@ func _seek(time: float) -> float:
 			_a = s
 
 		_until = _b.at if _b.at > time else INF
-		_start = _b.at - FIRST_STEP if _b.at - _a.at > PAUSE and not _b.rare else _a.at
+		if _b.rare > 0:
+			_start = _b.at - _b.rare
+		else:
+			_start = _b.at - FIRST_STEP if _b.at - _a.at > PAUSE else _a.at
 		if _a == _b or _b.orphan or _a.teleports != _b.teleports or _a.parent != _b.parent:
 			_b = _a
 			_start = INF
@@ -227,13 +275,22 @@ func _seek(time: float) -> float:
 
 
 func _note_gap(gap: float) -> void:
-	if gap > maxf(RARE_TO, 2.5 * minf(interval, RARE_TO)): # a stop, and not one lost sample
+	if gap > maxf(RARE_TO, RARE_PAUSE * minf(measured, RARE_TO)):
 		gap = 0
 
-	interval = minf(gap, minf(_gap, _gap_before))
+	measured = minf(gap, minf(_gap, _gap_before))
 	_gap_before = _gap
 	_gap = gap
-	_wanted_lag = RARE_LAG * interval if interval > RARE_FROM else 0.0
+	if interval == UNTOLD:
+		_update_rare_interval()
+
+
+func _update_rare_interval() -> void:
+	if interval != UNTOLD:
+		_rare_interval = interval
+	else:
+		_rare_interval = measured if measured > RARE_FROM else 0.0
+	_wanted_lag = RARE_LAG * _rare_interval
 
 
 ## Gives the present parent to the newest sample and all orphans.
@@ -259,14 +316,17 @@ func _fly_alone(c: Reading) -> void:
 	expired = c.local > flight.expires
 
 
-## Fades to the server's path, once that is known as far as the projectile has flown, or has ended.
+## Fades to the server's path, once that is known as far as the projectile has flown, or has ended. One that leads
+## waits for the end: its object has left, or has stopped as in a wall.
 func _merge(now: float, elapsed: float) -> void:
 	if left and flight.age >= newest.at - flight.start:
 		expired = true
 		return
 
 	var reached: float = now - _lag
-	if flight.merged > 0 or left or newest.at >= reached or newest.at < now:
+	var ready := newest.at < now - PAUSE if flight.leads else (newest.at >= reached or newest.at < now)
+	if flight.merged > 0 or left or ready:
+		flight.undecided = false
 		flight.merged += elapsed / MERGE_TIME
 		reached = minf(reached, newest.at)
 	flight.age = maxf(flight.age, reached - flight.start)

@@ -9,7 +9,10 @@ signal leaving(e: Entry)
 signal left(object: OtpdObject, deleted: bool)
 ## The client owns an object that it may not have owned before.
 signal gained(object: OtpdObject)
+## The server has told an object's interval, or [member knows_intervals] has changed.
+signal interval_changed(e: Entry)
 
+const Clock = preload("clock.gd")
 const Entries = preload("entries.gd")
 const Entry = preload("entry.gd")
 const F = preload("frames.gd")
@@ -27,6 +30,8 @@ const DELETED = 3
 var objects: Dictionary[String, Entry]
 var uberdogs: Dictionary[String, Entry]
 var aliases: Dictionary[int, Entry]
+## The server tells the intervals of all objects.
+var knows_intervals := false
 
 var _line: Line
 var _schema: Schema
@@ -50,8 +55,11 @@ func _init(line: Line, schema: Schema) -> void:
 		F.LATEST_BATCH: _on_latest_batch,
 		F.ALIASES: _on_aliases,
 		F.SMALL: _on_small,
+		F.INTERVALS: _on_intervals,
+		F.INPUTS_WAIT: _on_inputs_wait,
 	})
 	line.carried.connect(_drop_small_bases)
+	line.welcomed.connect(_know_intervals.bind(false))
 
 
 ## UberDOGs never enter or leave.
@@ -181,6 +189,8 @@ func _on_enter(r: Reader, as_owner: bool) -> void:
 	e.serials.clear()
 	e.seen = e.seen or not as_owner
 	e.owned = e.owned or owned
+	if not as_owner:
+		_set_interval(e, 0)
 	_move(e, at)
 	_replace(e, r, as_owner)
 	if e.object and not e.entered:
@@ -300,6 +310,36 @@ func _on_small(r: Reader) -> void:
 	r.integer() # only datagrams need the frame's number
 	if not Small.read(r.bytes(), aliases, _show):
 		r.fail("valid small values")
+
+
+func _on_intervals(r: Reader) -> void:
+	_know_intervals(r.boolean())
+
+	var interval := r.integer()
+	for i in r.array():
+		var e: Entry = aliases.get(r.integer())
+		if e:
+			_set_interval(e, interval)
+
+
+func _know_intervals(complete: bool) -> void:
+	if complete != knows_intervals:
+		knows_intervals = complete
+		for e: Entry in objects.values():
+			interval_changed.emit(e)
+
+
+func _set_interval(e: Entry, interval: float) -> void:
+	if interval != e.interval:
+		e.interval = interval
+		interval_changed.emit(e)
+
+
+func _on_inputs_wait(r: Reader) -> void:
+	var e: Entry = aliases.get(r.integer())
+	if e:
+		e.input_wait = r.integer() / 1000.0
+		e.input_wait_at = Clock.local()
 
 
 func _drop_small_bases() -> void:
