@@ -97,6 +97,25 @@ namespace Otpd.Tests
             Equal("-1:#102 1:none", w.Fan);
         }
 
+        public static void TwoInputsAreNoFan()
+        {
+            using var w = new World();
+            w.Shoot<Bullet>(-1);
+            w.Shoot<Bullet>(1);
+            w.Run(100);
+            w.Enter<Bullet>(2);
+            Equal("-1:#102 1:none", w.Fan);
+        }
+
+        public static void PackedPositionsHaveADistance()
+        {
+            using var s = new Script(new GameClient()).Connect();
+            Equal(5, s.Enter<Boat>(1).Pos.Motion.Apart(new(1, 1, 350), new(4, 5, 20)));
+
+            TankPosGunsItem[] guns = { new(10), new(20) };
+            Equal(5, s.Enter<Tank>(2).Pos.Motion.Apart(new(guns, 0, 0), new() { X = 3, Y = 4 }));
+        }
+
         public static void FlightMayThrow()
         {
             using var w = new World();

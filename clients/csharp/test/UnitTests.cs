@@ -36,7 +36,8 @@ namespace Otpd.Tests
                 TimingTests.ShownObjectStaysWithItsKey, TimingTests.FlightMayThrow,
                 TimingTests.LateTimelineGetsTheIntervals, TimingTests.OnlyEnterResetsTheInterval,
                 TimingTests.GapsCountUnlessIntervalsAreComplete, TimingTests.IntervalCountsWithoutAPosition,
-                TimingTests.QueuedStepsAreLeftOutOnce,
+                TimingTests.QueuedStepsAreLeftOutOnce, TimingTests.TwoInputsAreNoFan,
+                TimingTests.PackedPositionsHaveADistance,
             };
             int failed = 0;
             foreach (var test in tests)

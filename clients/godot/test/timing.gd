@@ -41,6 +41,7 @@ func _initialize() -> void:
 		_fan_survives_objects_that_never_step, _fan_survives_a_clock_that_is_set_back, _server_may_make_more_objects,
 		_confirmed_projectile_keeps_its_object, _late_timeline_gets_the_intervals, _only_enter_resets_the_interval,
 		_gaps_count_unless_intervals_are_complete, _interval_counts_without_a_position, _queued_steps_are_left_out_once,
+		_two_inputs_are_no_fan, _projectile_takes_the_class_of_its_object,
 	]
 	for test in tests:
 		await _set_up()
@@ -132,6 +133,21 @@ func _confirmed_projectile_keeps_its_object() -> void:
 	_step(2, 40, 40)
 	_expect(_fan(), "-1:#102 1:none")
 	_expect(", ".join(_log), "0 is #102")
+
+
+func _two_inputs_are_no_fan() -> void:
+	_launch(Game.Bullet, [-1])
+	_expect(_gun.input(Game.GunnerShotInputsItem.new()), null)
+	_launch(Game.Bullet, [1])
+	_run(100)
+	_enter("Bullet", 2)
+	_expect(_fan(), "-1:#102 1:none")
+
+
+func _projectile_takes_the_class_of_its_object() -> void:
+	_launch(Game.Bolt, [0])
+	_enter("Bullet", 2)
+	_expect(_timeline.all(Game.Bullet), _shots)
 
 
 func _late_timeline_gets_the_intervals() -> void:
