@@ -13,13 +13,12 @@ import (
 const (
 	// usualStep is how much further apart than their wait two values are at most, if their object keeps moving.
 	usualStep = int64(100e6)
-	// servicePause is the time without a turn from which on something else than the budget has held a session up.
-	servicePause = int64(200e6)
 	// budgetRest is how long after the budget has last held something back its intervals end.
 	budgetRest = int64(1500e6)
 )
 
-// budgetWaits turns the waits of some values into an interval that seldom changes.
+// budgetWaits turns the waits of some values into an interval that seldom changes. One long wait, as in an outage,
+// does not raise it.
 type budgetWaits struct {
 	gaps     [3]uint16 // between their last turns, in milliseconds
 	interval uint16
@@ -42,32 +41,35 @@ func (b *budgetWaits) add(gap int64) (changed bool) {
 	return true
 }
 
-// gap returns the time between two turns of values that have waited since some time, as far as the budget is its cause.
-func (r *ration) gap(now, lastTurn, waitingSince int64) int64 {
-	waitingSince = max(waitingSince, r.resumedAt)
-	if r.overAt < waitingSince {
-		return 0
-	}
-	return min(now-lastTurn, now-waitingSince+usualStep)
-}
-
 // noteTurn is called before a place that was put off is sent.
 func (w *placeWatch) noteTurn(now int64) {
-	if r := &w.session.ration; r.overAt != 0 && w.owed && w.waits.add(r.gap(now, w.toldAt, w.putOffAt)) {
+	r := &w.session.ration
+	if r.overAt == 0 || !w.owed {
+		return
+	}
+
+	var gap int64
+	if r.overAt >= w.putOffAt {
+		gap = min(now-w.toldAt, now-w.putOffAt+usualStep)
+	}
+	if w.waits.add(gap) {
 		w.checkIntervals()
 	}
 }
 
-// noteMarkedTurn is called before the values for this session alone are sent.
-func (t *session) noteMarkedTurn(now int64) {
+// noteMarkedTurn is called after the turn of the values for this session alone, of which so many were waiting. They
+// leave one by one, so their interval is the time that a round through all of them takes.
+func (t *session) noteMarkedTurn(now int64, waiting int) {
 	r := &t.ration
-	var gap int64
-	if r.markedSince != 0 {
-		gap = r.gap(now, r.markedAt, r.markedSince)
+	if len(t.latest) > 0 {
+		r.overAt = now
 	}
-	r.markedSince = 0
+	if r.markedLeft <= 0 {
+		r.markedLeft, r.markedSince = waiting, now
+	}
 
-	if r.markedWaits.add(gap) {
+	r.markedLeft = min(r.markedLeft-(waiting-len(t.latest)), len(t.latest))
+	if r.markedLeft <= 0 && r.markedWaits.add(now-r.markedSince+usualStep) {
 		t.intervals.thinned = true
 		t.checkAllIntervals()
 	}

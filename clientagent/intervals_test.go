@@ -146,3 +146,18 @@ func TestOnlyAnOwnerThatReadsItIsToldOfItsQueue(t *testing.T) {
 	require.EqualValues(t, 300, owner.inputsWait)
 	require.Zero(t, other.inputsWait)
 }
+
+func TestReloadedPageIsToldAgainThatIntervalsAreComplete(t *testing.T) {
+	g := newThrong(t, Config{}, 1, 1)
+	g.populate(2, 0, 0)
+	c := g.join(readsTiming|wire.ReadsToken, false)
+	g.rest(time.Second)
+
+	token, line := c.line, do.NewID(0, 6, 1)
+	c.line, c.frames, c.complete = line, 0, false
+	g.step(g.s.self, &wire.SessionOpened{Session: line, Token: line[:]})
+	g.say(c, &wire.ClientReturn{Session: c.id, Token: token[:], Anew: true})
+	g.rest(time.Second)
+
+	require.True(t, c.complete)
+}

@@ -56,8 +56,8 @@ type ration struct {
 
 	// For budgetwaits.go.
 	overAt      int64 // when the budget last held something back; 0: long ago
-	resumedAt   int64 // since when the session has been served without a pause
-	markedSince int64 // since when the budget holds back the values for this session alone; 0: it does not
+	markedSince int64 // when the present round through the values for this session alone began
+	markedLeft  int   // how many of those have not had their turn in it
 	markedWaits budgetWaits
 }
 
@@ -176,9 +176,6 @@ func (q *output) dropServed(t *session) {
 // serve sends a rationed session the latest values that are due, as far as its budget goes.
 func (q *output) serve(t *session) {
 	r := &t.ration
-	if q.now-r.servedAt > servicePause {
-		r.resumedAt = q.now
-	}
 	r.earn(q.now)
 	t.measureDistances()
 	if r.waiting.stale {
@@ -191,7 +188,9 @@ func (q *output) serve(t *session) {
 	q.turns.begin(&r.waiting, q.now)
 	if len(t.latest) > 0 {
 		q.serveFeeds(t, float64(q.now-r.markedAt)) // marked values rank like a feed at no distance
+		waiting := len(t.latest)
 		q.serveMarked(t)
+		t.noteMarkedTurn(q.now, waiting)
 	}
 	q.serveFeeds(t, math.Inf(-1))
 }
@@ -219,12 +218,9 @@ func (q *output) serveMarked(t *session) {
 	room := r.room(true)
 	if room <= 0 {
 		q.stats.OverBudget++
-		r.overAt = q.now
-		r.markedSince = cmp.Or(r.markedSince, q.now)
 		return
 	}
 
-	t.noteMarkedTurn(q.now)
 	before := t.conn.out.size()
 	q.writeLatest(t, room)
 	r.markedAt = q.now

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"reflect"
 	"time"
 
 	"github.com/otpd/otpd/do"
@@ -45,8 +46,8 @@ type stamping struct {
 	stepAt  int64  // when the step was due that was taken last
 	stepBy  uint64 // the number of the handler that took it
 
-	movedAt int64  // when this process last changed X or Y; 0: somebody else has set the position since
-	movedBy string // the mover that did so
+	movedAt int64 // when this process last changed X or Y; 0: somebody else has set the position since
+	movedBy mover
 
 	restamp  *Timer // nil: no value from elsewhere waits for its check
 	replaced int64  // with restamp: the latest stamp that such a value has replaced
@@ -135,17 +136,23 @@ func (o *Object) stampIfMoved() bool {
 	return true
 }
 
-// mover names what the running code is to the object: the step of an input, or else its tick or handler.
-func (o *Object) mover() string {
+// mover tells apart the code that changes a position: the steps of inputs, each tick, and each handler.
+type mover struct {
+	name string
+	code uintptr // of a handler's function, since all timers have one name
+}
+
+// mover returns what the running code is to the object.
+func (o *Object) mover() mover {
 	switch a := o.s.running(); {
 	case a == nil:
-		return ""
+		return mover{}
 	case o.trail.stepBy == a.number:
-		return "an input"
+		return mover{name: "an input"}
 	case a.tick != nil:
-		return a.tick.name
+		return mover{name: a.tick.name}
 	default:
-		return a.What
+		return mover{name: a.What, code: reflect.ValueOf(a.Task).Pointer()}
 	}
 }
 
@@ -174,12 +181,9 @@ func (s *State) StampPart(in *do.Instance) {
 		return
 	}
 
-	if o.stampIfMoved() || o.betweenSteps() {
-		return
-	}
-
-	f := o.trail.field
-	if now, _ := in.Value(f.Number); !bytes.Equal(now, o.Values[f.Slot]) {
+	t := o.trail
+	t.write(t.saved.at)
+	if now, _ := in.Value(t.field.Number); !bytes.Equal(now, o.Values[t.field.Slot]) {
 		o.stamp()
 	}
 }
@@ -195,14 +199,23 @@ func (s *State) Teleport(x *do.Object) error {
 			"At time.Time and Teleports uint8", o, do.ErrSchema)
 	}
 
+	to := o.At
+	if a := s.running(); a.inTick() { // any other handler follows the position when it ends
+		px, py, _ := o.Instance.Position(o.trail.field)
+		if to, err = a.cellFor(o, px, py); err != nil {
+			o.Instance.UndoField(o.trail.field.Number)
+			return fmt.Errorf("repository: teleport %s: %w", o, err)
+		}
+	}
+
 	ops, err := o.takeJump(jumpInParent)
 	if err != nil {
 		return err
 	}
-	s.AddOps(o, ops...)
-	if a := s.running(); a.inTick() { // any other handler follows the position when it ends
-		return a.followPosition(o)
+	if to != o.At {
+		ops = append(ops, o.walkTo(to))
 	}
+	s.AddOps(o, ops...)
 	return nil
 }
 

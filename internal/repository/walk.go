@@ -172,34 +172,33 @@ func (a *Handler) followPositions() error {
 			continue
 		}
 		done[o] = struct{}{}
-		if err := a.followPosition(o); err != nil {
+		to, err := a.cellFor(o, x, y)
+		if err != nil {
 			return err
+		}
+		if to != o.At {
+			a.ops = append(a.ops, o.walkTo(to))
 		}
 	}
 	return nil
 }
 
-// followPosition adds a move to the cell that is nearest to an object's saved position, if that has left its cell.
-func (a *Handler) followPosition(o *Object) error {
-	f := o.Class.Marked(fields.Position)
-	x, y, has := f.Position(o.Values[f.Slot])
+// cellFor returns where an object belongs at a position, or why the handler may not take it there.
+func (a *Handler) cellFor(o *Object, x, y float64) (do.Location, error) {
 	g, _ := a.s.gridAround(o)
-	if !has || !g.Contains(o.At.Zone) || g.Fits(o.At.Zone, x, y) || o.Gone || o.isDeleting() {
-		return nil
+	if !g.Contains(o.At.Zone) || g.Fits(o.At.Zone, x, y) || o.Gone || o.isDeleting() {
+		return o.At, nil
 	}
 	if !finite(x, y) {
-		return fmt.Errorf("repository: save %s of %s: %g, %g: %w", f, o.ID, x, y, errNotFinite)
+		f := o.Class.Marked(fields.Position)
+		return o.At, fmt.Errorf("repository: save %s of %s: %g, %g: %w", f, o.ID, x, y, errNotFinite)
 	}
 
 	to := do.Location{Parent: o.At.Parent, Zone: offgrid.Nearest(g, o.At.Zone, x, y)}
 	if to == o.At {
-		return nil
+		return to, nil
 	}
-	if err := a.checkStep(o, to); err != nil {
-		return err
-	}
-	a.ops = append(a.ops, o.walkTo(to))
-	return nil
+	return to, a.checkStep(o, to)
 }
 
 // checkFirstPosition checks the position among the values with which an object is created. It stays in the location that the game has named.

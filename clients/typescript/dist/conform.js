@@ -111,6 +111,7 @@ var maxSamples = 256;
 var entrySlack = 100;
 var longestFlight = 2e3;
 var mergeTime = 100;
+var shortestStep = 20;
 var unmarked = -1;
 var Track = class {
   /** @param parent the last that the server has named. */
@@ -150,8 +151,15 @@ var Track = class {
   get undecided() {
     return !!this.flight?.undecided;
   }
+  /**
+   * It is a flight without an object. One whose object has left undecided may be that of a sibling, which takes it at
+   * its first step.
+   */
+  get fliesAlone() {
+    return this.unmatched || this.left && this.undecided;
+  }
   launch(c, launch, others) {
-    const siblings = others.filter((t) => t.flight?.volley === launch.volley);
+    const siblings = others.filter((t) => t.flight?.volley === launch.volley && (t.unmatched || t.undecided));
     for (const t of siblings) t.flight.undecided = true;
     const times = { launched: c.local, expires: c.local + longestFlight, start: 0, age: 0, merged: 0 };
     this.flight = { ...launch, ...times, parent: this.parent, undecided: siblings.length > 0 };
@@ -161,7 +169,9 @@ var Track = class {
    * enter in any order, and usually at one point.
    */
   chooseFlight(now, step, others) {
-    const miss = ({ flight: f }) => f.apart(f.path(step.at - this.samples[0].at), step.value);
+    const age = step.at - this.samples[0].at;
+    if (age < shortestStep) return;
+    const miss = ({ flight: f }) => f.apart(f.path(age), step.value);
     const siblings = others.filter((t) => t.undecided && t.flight.volley === this.flight.volley);
     const best = siblings.reduce((a, b) => miss(b) < miss(a) ? b : a, this);
     const { key, flight } = best;
@@ -216,12 +226,12 @@ var Track = class {
   }
   /** Keeps only the newest position, because the server's clock was set back. */
   forgetTimes() {
-    if (this.unmatched) return;
+    if (this.fliesAlone) return;
     this.samples = [{ ...this.newest, at: 0, orphan: false }];
     this.flight = void 0;
   }
   advance(c, now, elapsed) {
-    if (this.unmatched) return this.flyAlone(c, this.flight);
+    if (this.fliesAlone) return this.flyAlone(c, this.flight);
     this.endWait(c);
     if (!this.flight?.leads) this.lag += clamp(this.wantedLag - this.lag, -elapsed, elapsed / 2);
     if (this.flight) this.merge(this.flight, now, elapsed);
@@ -360,7 +370,7 @@ var Playback = class {
   /** Ends a track, once its last position has been drawn. */
   leave(c, t) {
     t.left = true;
-    this.later(c, () => t.ended = true, t.newest.at);
+    if (!t.fliesAlone) this.later(c, () => t.ended = true, t.newest.at);
   }
   /** Draws a projectile before the server has made it. */
   launch(c, parent, launch) {

@@ -61,6 +61,11 @@ export declare class Track {
     get measured(): number;
     /** Its object may still turn out to be another projectile of its volley. */
     get undecided(): boolean;
+    /**
+     * It is a flight without an object. One whose object has left undecided may be that of a sibling, which takes it at
+     * its first step.
+     */
+    get fliesAlone(): boolean;
     launch(c: Reading, launch: Launch, others: Track[]): void;
     /**
      * Takes the flight of its volley that is nearest to its first step, and that flight's key. The objects of a volley

@@ -89,7 +89,7 @@ export class Playback {
   /** Ends a track, once its last position has been drawn. */
   leave(c: Reading, t: Track): void {
     t.left = true
-    this.later(c, () => (t.ended = true), t.newest.at)
+    if (!t.fliesAlone) this.later(c, () => (t.ended = true), t.newest.at)
   }
 
   /** Draws a projectile before the server has made it. */

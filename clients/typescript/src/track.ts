@@ -25,6 +25,8 @@ const entrySlack = 100
 const longestFlight = 2000
 /** How long a projectile takes from its flight to the server's path. */
 const mergeTime = 100
+/** How long an object must have flown to show its direction, whatever its field rounds away. */
+const shortestStep = 20
 
 /** The teleports of a position without such a member. */
 export const unmarked = -1
@@ -115,8 +117,16 @@ export class Track {
     return !!this.flight?.undecided
   }
 
+  /**
+   * It is a flight without an object. One whose object has left undecided may be that of a sibling, which takes it at
+   * its first step.
+   */
+  get fliesAlone(): boolean {
+    return this.unmatched || (this.left && this.undecided)
+  }
+
   launch(c: Reading, launch: Launch, others: Track[]): void {
-    const siblings = others.filter(t => t.flight?.volley === launch.volley)
+    const siblings = others.filter(t => t.flight?.volley === launch.volley && (t.unmatched || t.undecided))
     for (const t of siblings) t.flight!.undecided = true
 
     const times = { launched: c.local, expires: c.local + longestFlight, start: 0, age: 0, merged: 0 }
@@ -128,7 +138,10 @@ export class Track {
    * enter in any order, and usually at one point.
    */
   chooseFlight(now: number, step: Sample, others: Track[]): void {
-    const miss = ({ flight: f }: Track) => f!.apart(f!.path(step.at - this.samples[0]!.at), step.value)
+    const age = step.at - this.samples[0]!.at
+    if (age < shortestStep) return
+
+    const miss = ({ flight: f }: Track) => f!.apart(f!.path(age), step.value)
     const siblings = others.filter(t => t.undecided && t.flight!.volley === this.flight!.volley)
     const best = siblings.reduce<Track>((a, b) => (miss(b) < miss(a) ? b : a), this)
 
@@ -193,14 +206,14 @@ export class Track {
 
   /** Keeps only the newest position, because the server's clock was set back. */
   forgetTimes(): void {
-    if (this.unmatched) return
+    if (this.fliesAlone) return
 
     this.samples = [{ ...this.newest, at: 0, orphan: false }]
     this.flight = undefined
   }
 
   advance(c: Reading, now: number, elapsed: number): void {
-    if (this.unmatched) return this.flyAlone(c, this.flight!)
+    if (this.fliesAlone) return this.flyAlone(c, this.flight!)
 
     this.endWait(c)
     if (!this.flight?.leads) this.lag += clamp(this.wantedLag - this.lag, -elapsed, elapsed / 2)

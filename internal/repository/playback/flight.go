@@ -7,6 +7,8 @@ const (
 	longestFlight = 2000
 	// mergeTime is how long a projectile takes from its flight to the server's path.
 	mergeTime = 100
+	// shortestStep is how long an object must have flown to show its direction, whatever its field rounds away.
+	shortestStep = 20
 )
 
 // Flight is the predicted path of the player's own projectile.
@@ -41,7 +43,7 @@ func (p *Playback) Launch(c Clock, parent any, path Flight) *Track {
 
 	f := &flight{Flight: path, parent: parent, launched: c.Local, expires: c.Local + longestFlight}
 	for _, other := range p.Tracks {
-		if other.flight != nil && other.flight.Volley == f.Volley {
+		if other.flight != nil && other.flight.Volley == f.Volley && (other.Unmatched() || other.Undecided()) {
 			other.flight.undecided = true
 			f.undecided = true
 		}
@@ -59,6 +61,10 @@ func (t *Track) Unmatched() bool { return len(t.samples) == 0 }
 // Undecided reports whether the track's object may still turn out to be another projectile of its volley.
 func (t *Track) Undecided() bool { return t.flight != nil && t.flight.undecided }
 
+// fliesAlone reports whether the track is a flight without an object. One whose object has left undecided may be that
+// of a sibling, which takes it at its first step.
+func (t *Track) fliesAlone() bool { return t.Unmatched() || (t.left && t.Undecided()) }
+
 // joinFlight has the server's path go on from where the projectile is drawn.
 func (t *Track) joinFlight(now float64) {
 	if !t.Unmatched() {
@@ -70,7 +76,11 @@ func (t *Track) joinFlight(now float64) {
 // chooseFlight gives a track the flight of its volley that is nearest to its first step, and that flight's key. The
 // objects of a volley enter in any order, and usually at one point.
 func (p *Playback) chooseFlight(t *Track, step Sample) {
-	miss := func(f *flight) float64 { return f.Apart(f.Path(step.At-t.samples[0].At), step.Value) }
+	age := step.At - t.samples[0].At
+	if age < shortestStep {
+		return
+	}
+	miss := func(f *flight) float64 { return f.Apart(f.Path(age), step.Value) }
 
 	best := t
 	for _, other := range p.Tracks {

@@ -103,7 +103,7 @@ func (p *Playback) forgetTimes() {
 	}
 
 	for _, t := range slices.Concat(p.Tracks, p.coming) {
-		if len(t.samples) > 0 {
+		if !t.fliesAlone() {
 			t.samples = t.samples[len(t.samples)-1:]
 			t.samples[0].At = 0
 			t.samples[0].orphan = false
@@ -172,6 +172,10 @@ func (p *Playback) Add(c Clock, t *Track, s Sample) {
 // Leave ends a track, once its last position has been drawn.
 func (p *Playback) Leave(c Clock, t *Track) {
 	t.left = true
+	if t.fliesAlone() {
+		return
+	}
+
 	p.Later(c, func() { t.ended = true })
 	p.queue[len(p.queue)-1].after = t.newest().At
 }

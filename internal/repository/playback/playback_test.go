@@ -258,3 +258,44 @@ func TestParentThatComesTooLateCountsAtOnce(t *testing.T) {
 	parent, _ := track.Parent()
 	require.Equal(t, "land", parent, "this one is ahead of its position")
 }
+
+func TestArrowThatEndsAtTheBowTakesNoSiblingsPath(t *testing.T) {
+	s := newScreen()
+	launch := func(speed float64) *Track {
+		f := straight(speed, true)
+		f.Leads = true
+		return s.Launch(s.c, "land", f)
+	}
+	first, second := launch(1), launch(-1)
+	key := first.Key
+
+	s.run(100)
+	s.Leave(s.c, s.Enter(s.c, "land", s.sample(0, 0), first)) // it was meant to be the second
+	s.Enter(s.c, "land", s.sample(0, 0), second)
+	for age := 50.0; age <= 500; age += 50 {
+		s.run(50)
+		s.Add(s.c, second, s.sample(age, 0))
+	}
+
+	require.Equal(t, []*Track{second}, s.Tracks)
+	require.Equal(t, key, second.Key)
+	require.InDelta(t, 600, s.x(second), 1)
+
+	launch(2)
+	require.False(t, second.Undecided(), "a later launch for the same input changes nothing")
+}
+
+func TestTinyFirstStepChoosesNoFlight(t *testing.T) {
+	s := newScreen()
+	first, second := s.Launch(s.c, "land", straight(1, true)), s.Launch(s.c, "land", straight(2, true))
+	key := second.Key
+
+	s.run(100)
+	s.Enter(s.c, "land", s.sample(0, 0), first)
+	s.sleep(0.2)
+	s.Add(s.c, first, s.sample(0, 0)) // the field has rounded it
+	s.run(30)
+	s.Add(s.c, first, s.sample(60, 0))
+
+	require.Equal(t, key, first.Key)
+}

@@ -171,7 +171,7 @@ func (t *Track) endWait(c Clock) {
 func (t *Track) Parent() (parent any, ok bool) { return t.newest().parent, !t.newest().orphan }
 
 func (t *Track) advance(c Clock, now, elapsed float64) {
-	if t.Unmatched() {
+	if t.fliesAlone() {
 		t.flyAlone(c)
 		return
 	}

@@ -222,3 +222,47 @@ func TestOutageThinsNothingWithinABudget(t *testing.T) {
 	f.play(2 * time.Second)
 	f.allHit(3 * time.Second)
 }
+
+func TestMonsterOfASlowTickIsHitSoonAfterItIsPushed(t *testing.T) {
+	t.Parallel()
+	f := newField(t)
+	p := f.join("player", clean(100*ms))
+	m := f.monster(9, 5)
+	walk := f.circle(500 * ms)
+	f.play(3 * time.Second)
+
+	f.game.Stop(walk)
+	f.pushEvery(300*ms, m)
+	f.play(1200 * ms)
+	p.target = m.ID()
+	f.allHit(2 * time.Second)
+}
+
+func TestSlowTickThatOnlyNudgesAWalkerDoesNotDelayIt(t *testing.T) {
+	t.Parallel()
+	f, p := newRange(t, clean(100*ms))
+	f.game.Tick(730*ms, func(context.Context, time.Duration) error {
+		ai.Find[Monster](f.game, p.target).Pos.X += 0.05
+		return nil
+	})
+
+	s := f.play(8 * time.Second)
+	require.Greater(t, s.shots, 200)
+	require.LessOrEqual(t, s.missed, 2)
+}
+
+func TestWatchedObjectsThatWaitForABudgetAreDrawnEvenly(t *testing.T) {
+	t.Parallel()
+	f := newField(t)
+	p := f.join("player", clean(100*ms))
+	var watched []do.ID
+	for range 12 {
+		watched = append(watched, f.monster(109, 5).ID())
+	}
+	f.change(func() { ai.Find[Hero](f.game, p.me.ID()).Target = watched })
+	f.circle(50 * ms)
+
+	f.setBudget(p, 1000)
+	f.play(8 * time.Second)
+	require.Less(t, f.unevenShare(p, watched[0], 4), 0.05)
+}

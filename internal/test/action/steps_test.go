@@ -91,3 +91,36 @@ func TestStandingObjectIsStampedForEachChange(t *testing.T) {
 	f.change(func() { ai.Find[Monster](f.game, m.ID()).Pos.Glow++ })
 	require.WithinDuration(t, f.Now(), m.Pos.At, 20*ms, "its walk has ended")
 }
+
+func TestOneTimerDoesNotDisturbTheWalkOfAnother(t *testing.T) {
+	t.Parallel()
+	f := newField(t)
+	p := f.join("player", clean(100*ms))
+	m := f.monster(0, 5)
+	f.game.Every(100*ms, func(context.Context) error {
+		ai.Find[Monster](f.game, m.ID()).Pos.X += 0.3
+		return nil
+	})
+	f.game.Every(47*ms, func(context.Context) error {
+		ai.Find[Monster](f.game, m.ID()).Pos.Glow++
+		return nil
+	})
+
+	f.play(2 * time.Second)
+	require.Zero(t, f.unevenShare(p, m.ID(), 3))
+}
+
+func TestChangeThatMovesNothingLeavesASlowWalkEven(t *testing.T) {
+	t.Parallel()
+	f := newField(t)
+	p := f.join("player", clean(100*ms))
+	m := f.monster(9, 5)
+	f.circle(500 * ms)
+	f.game.Every(130*ms, func(context.Context) error {
+		ai.Find[Monster](f.game, m.ID()).Pos.Glow++
+		return nil
+	})
+
+	f.play(5 * time.Second)
+	require.Zero(t, f.unevenShare(p, m.ID(), 4))
+}

@@ -61,6 +61,11 @@ type RunnerAI struct {
 
 func (r *RunnerAI) stun(span time.Duration) {
 	r.StunnedUntil = r.repo.Now().Add(span)
+	r.Body.Stunned = true
+	r.repo.After(span, func(context.Context) error { // the player may send no input
+		r.Body.Stunned = r.repo.Now().Before(r.StunnedUntil)
+		return nil
+	}).For(&r.Object)
 }
 
 func (r *RunnerAI) OnStick(in Stick) {

@@ -30,3 +30,18 @@ func TestStunLastsHoweverTheClientTimesItsInputs(t *testing.T) {
 	require.Positive(t, r.Body.X)
 	require.False(t, me.Body.Stunned)
 }
+
+func TestStunEndsWithoutInputs(t *testing.T) {
+	w := newWorld(t)
+	r := add[RunnerAI](w)
+	_, me := own[Runner](w, r.ID(), otpdtest.Link{})
+
+	w.change(&r.Object, func() error { r.stun(time.Second); return nil })
+	w.Advance(500 * ms)
+	w.change(&r.Object, func() error { r.stun(time.Second); return nil })
+	w.Advance(900 * ms)
+	require.True(t, me.Body.Stunned, "the first one's timer does not end the second")
+
+	w.Advance(200 * ms)
+	require.False(t, me.Body.Stunned)
+}

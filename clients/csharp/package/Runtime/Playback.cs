@@ -114,7 +114,7 @@ namespace Otpd
         public void Leave<T>(Reading c, Track<T> track)
         {
             track.Left = true;
-            Later(c, () => track.Ended = true, track.Newest.At);
+            if (!track.FliesAlone) Later(c, () => track.Ended = true, track.Newest.At);
         }
 
         private void AdvanceTime(Reading c, double elapsed)

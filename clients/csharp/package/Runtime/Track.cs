@@ -55,6 +55,8 @@ namespace Otpd
         // ParentSlack and three round trips are how long a new parent and its first position wait for each other.
         private const double ParentSlack = 200;
         private const int MaxSamples = 256;
+        // How long an object must have flown to show its direction, whatever its field rounds away.
+        private const double ShortestStep = 20;
 
         private Sample[] samples = new Sample[8]; // ascending by At; the first is no orphan
         private int count; // 0 while there is only a flight
@@ -77,6 +79,12 @@ namespace Otpd
         /// <summary>The time between samples if they are rare, and else 0.</summary>
         private double RareInterval => Interval ?? (Measured > RareFrom ? Measured : 0);
 
+        /// <summary>
+        /// It is a flight without an object. One whose object has left undecided may be that of a sibling, which takes
+        /// it at its first step.
+        /// </summary>
+        public bool FliesAlone => count == 0 || (Left && flight is { Undecided: true });
+
         private double WantedLag => RareLag * RareInterval;
 
         /// <summary>Forms a volley with the projectiles of the same input whose objects are not shown yet.</summary>
@@ -98,7 +106,10 @@ namespace Otpd
         /// </summary>
         public void ChooseFlight(double now, Sample step, List<Track> others, Func<T, T, double> apart)
         {
-            double Miss(Track<T> t) => apart(t.flight!.PositionAt(step.At - samples[0].At), step.Value);
+            double age = step.At - samples[0].At;
+            if (age < ShortestStep) return;
+
+            double Miss(Track<T> t) => apart(t.flight!.PositionAt(age), step.Value);
 
             var best = this;
             foreach (var track in others)
@@ -165,7 +176,7 @@ namespace Otpd
 
         public override void Advance(Reading c, double now, double elapsed)
         {
-            if (count == 0)
+            if (FliesAlone)
             {
                 Ended = !flight!.FlyAlone(c);
                 return;
@@ -190,7 +201,7 @@ namespace Otpd
 
         public override void ForgetTimes()
         {
-            if (count == 0) return;
+            if (FliesAlone) return;
 
             Drop(count - 1);
             Newest.At = 0;

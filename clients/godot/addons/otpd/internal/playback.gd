@@ -35,6 +35,8 @@ const CLOCK_JUMP = 1000.0
 const LONGEST_FRAME = 100.0
 ## After how long a queue counts as overdue.
 const NEGLECT = 2000.0
+## How long an object must have flown to show its direction, whatever its field rounds away.
+const SHORTEST_STEP = 20.0
 
 var now := 0.0
 var delay := 0.0
@@ -117,7 +119,8 @@ func add(c: Reading, t: Track, s: Sample) -> void:
 ## Ends a track, once its last position has been drawn.
 func leave(c: Reading, t: Track) -> void:
 	t.left = true
-	later(c, _end.bind(t), t.newest.at)
+	if not t.flies_alone():
+		later(c, _end.bind(t), t.newest.at)
 
 
 ## Draws a projectile before the server has made it.
@@ -154,6 +157,9 @@ func _new_track() -> Track:
 ## Gives a track the flight of its volley that is nearest to its first step, and that flight's key. The objects of a
 ## volley enter in any order, and usually at one point.
 func _choose_flight(t: Track, step: Sample) -> void:
+	if t.age_at(step) < SHORTEST_STEP:
+		return
+
 	var best := t
 	for other in tracks:
 		var sibling := other.is_undecided() and other.flight.volley == t.flight.volley

@@ -141,9 +141,20 @@ func is_undecided() -> bool:
 	return flight != null and flight.undecided
 
 
+## Whether it is a flight without an object. One whose object has left undecided may be that of a sibling, which takes
+## it at its first step.
+func flies_alone() -> bool:
+	return not newest or (left and is_undecided())
+
+
+## Returns how long after the entry of this track's object a step was made.
+func age_at(step: Sample) -> float:
+	return step.at - _samples[0].at
+
+
 ## Returns how far a flight is from a step of this track's object.
 func miss(other: Flight, step: Sample) -> float:
-	return other.apart.call(other.path.call(step.at - _samples[0].at), step.value)
+	return other.apart.call(other.path.call(age_at(step)), step.value)
 
 
 ## Has the server's path go on from where the projectile is drawn.
@@ -210,7 +221,7 @@ func move(c: Reading, parent: String) -> void:
 
 ## Keeps only the newest position, because the server's clock was set back.
 func forget_times() -> void:
-	if newest:
+	if not flies_alone():
 		newest.at = 0
 		newest.orphan = false
 		_samples = [newest]
@@ -219,7 +230,7 @@ func forget_times() -> void:
 
 
 func advance(c: Reading, now: float, elapsed: float) -> void:
-	if not newest:
+	if flight and flies_alone():
 		_fly_alone(c)
 		return
 
