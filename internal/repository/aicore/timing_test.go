@@ -35,11 +35,14 @@ func TestOlderDaemonIsToldOfNoQueueAndNoSlowTick(t *testing.T) {
 		}
 		x.press(raft.ID(), 1, inputs...)
 
-		queue, slow := false, false
+		queue, slow := false, 0
 		for _, line := range x.wait(2 * time.Second) {
 			queue = queue || line == "InputsWait raft"
-			slow = slow || strings.HasPrefix(line, "SlowSteps")
+			if strings.HasPrefix(line, "SlowSteps") {
+				slow++
+			}
 		}
-		require.Equal(t, []bool{told, told}, []bool{queue, slow})
+		require.Equal(t, told, queue)
+		require.Equal(t, map[bool]int{true: 3}[told], slow, "the first of four steps may be a push")
 	}
 }
