@@ -29,10 +29,11 @@ const (
 	slowlyWalks          // it has made the last two, and the agents were told
 )
 
-// noteMove is told of the changes of an object before they become its saved values.
+// noteMove is told of the changes of an object before they become its saved values. Only its AI sees all that moves
+// it, and an avatar that a slow tick pushes still walks by its inputs.
 func (o *Object) noteMove(changes fields.Map) {
 	var period uint16
-	if a := o.s.running(); a != nil && a.tick != nil && (o.inputs == nil || a.tick.takes) {
+	if a := o.s.running(); a != nil && a.tick != nil && o.Runs && (o.inputs == nil || a.tick.takes) {
 		period = interval.Told(time.Duration(a.tick.period))
 	}
 	if (period == 0 && o.slow == notSlow) || !o.movesBy(changes) {

@@ -266,3 +266,21 @@ func TestWatchedObjectsThatWaitForABudgetAreDrawnEvenly(t *testing.T) {
 	f.play(8 * time.Second)
 	require.Less(t, f.unevenShare(p, watched[0], 4), 0.05)
 }
+
+func TestSlowTickOfAnotherProcessDelaysNoPlayer(t *testing.T) {
+	t.Parallel()
+	f := newField(t)
+	shooter, rider := f.join("shooter", clean(100*ms)), f.join("rider", clean(100*ms))
+	shooter.target = rider.me.ID()
+
+	wind := f.AI("wind")
+	_, err := wind.AddInterest(fieldID, cellAt(0, 0).Zone)
+	require.NoError(t, err)
+	f.Settle()
+	wind.Tick(500*ms, func(context.Context, time.Duration) error {
+		ai.Find[Hero](wind, rider.me.ID()).Body.X += 0.5
+		return nil
+	})
+
+	f.allHit(5 * time.Second)
+}
