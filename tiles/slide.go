@@ -25,8 +25,8 @@ const (
 // the rounding never puts the body into a wall. For that, from must be the stored value, so add up the movements of a
 // step and call Slide once.
 //
-// A body that overlaps a wall, such as a door that has closed on it, can move away from that wall, but no further in.
-// If its center is inside, it can leave to any side that is free.
+// A body that overlaps a wall, such as a door that has closed on it, can move away from it or along it, but no further
+// in. If its center is inside, it can leave to any side that is free.
 //
 // A move of more than 256 along an axis is shortened to that, and the radius is brought between 0.01 and 8. Slide
 // returns from if that is no valid point, or if by or radius is NaN or infinite.
@@ -43,13 +43,16 @@ func (w Walls) Slide(from, by Point, radius float64) Point {
 	}
 
 	at := from
+	mirrored := Walls(func(t Tile) bool { return w(Tile{t.Y, t.X}) })
 	parts := math.Ceil(longest / maxPart)
 	for range int(parts) {
 		top, bottom := covered(from.Y, at.Y, radius)
-		at.X = advance(at.X, by.X/parts, radius, func(x int32) bool { return w.anyIn(x, x, top, bottom) })
+		center := at.Tile()
+		at.X = advance(at.X, by.X/parts, radius, func(x int32) bool { return w.stops(x, top, bottom, center) })
 
 		left, right := covered(from.X, at.X, radius)
-		at.Y = advance(at.Y, by.Y/parts, radius, func(y int32) bool { return w.anyIn(left, right, y, y) })
+		center = Point{at.Y, at.X}.Tile()
+		at.Y = advance(at.Y, by.Y/parts, radius, func(y int32) bool { return mirrored.stops(y, left, right, center) })
 	}
 	return at
 }
@@ -92,13 +95,12 @@ func advance(at, by, radius float64, blocked func(int32) bool) float64 {
 	return to
 }
 
-// anyIn reports whether a rectangle of tiles, with its bounds, has a wall.
-func (w Walls) anyIn(left, right, top, bottom int32) bool {
+// stops reports whether a column blocks a body that covers some rows. A row does not count if the body's side already
+// reaches into a wall there, or the body would catch on each seam of that wall.
+func (w Walls) stops(x, top, bottom int32, center Tile) bool {
 	for y := top; y <= bottom; y++ {
-		for x := left; x <= right; x++ {
-			if w(Tile{x, y}) {
-				return true
-			}
+		if w(Tile{x, y}) && (y == center.Y || !w(Tile{center.X, y})) {
+			return true
 		}
 	}
 	return false

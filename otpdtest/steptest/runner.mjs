@@ -18,6 +18,7 @@ const library = new URL('.', import.meta.resolve('@otpd/client')).href
 const hooks = `
 export async function resolve(specifier, context, next) {
   const served = /^[./]+(otpd(-\\w+)?\\.js)$/.exec(specifier)
+  if (specifier.startsWith('@otpd/client')) context = { ...context, parentURL: ${JSON.stringify(import.meta.url)} }
   const found = await next(served ? ${JSON.stringify(library)} + served[1] : specifier, context)
   return found.url.endsWith('.js') && !found.url.includes('/node_modules/') ? { ...found, format: 'module' } : found
 }`

@@ -39,7 +39,8 @@ type Rule[V, T any] struct {
 	// Input returns a random input.
 	Input func(r *rand.Rand) T
 
-	// Starts are the values at which the walks begin. The default is the zero value.
+	// Starts are the values at which the walks begin. The default is the zero value. A walk stays near its start, so on
+	// a map give one for each area, and none in a wall.
 	Starts []V
 
 	// Data, if set, is encoded as JSON and given to the client's step as a third argument. It may be the game's map.
@@ -53,7 +54,7 @@ type Rule[V, T any] struct {
 //
 // The pattern, as for [filepath.Glob], must match at least one file with a function step(value, input):
 //
-//   - A .js or .mjs module exports it, and runs in Node.js 20.6 or later. It may import ./otpd-tiles.js.
+//   - A .js or .mjs module exports it, and runs in Node.js 20.6 or later. It may import otpd's library.
 //   - A .ts module exports it, and is loaded by the Vite in the game's node_modules.
 //   - A .gd script has it as a static function, and runs in the Godot project around it, which must have game.gd. The
 //     engine is the program that the environment variable GODOT names, or else godot.

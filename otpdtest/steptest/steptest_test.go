@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -61,10 +62,12 @@ func TestAPageIsComparedAfterRounding(t *testing.T) {
 	tier.Integration(t)
 	const head = `import { slide } from './otpd-tiles.js'
 		export const step = (b, s, wall) => `
+	bundled := strings.Replace(head, "./otpd-tiles.js", "@otpd/client/tiles", 1)
 
 	for name, c := range map[string]struct{ script, failure string }{
 		"the same":          {head + `slide(x => x === wall, b, { X: s.X / 7, Y: s.Y / 7 }, 0.3)`, ""},
 		"the same, rounded": {head + `slide(x => x === wall, b, { X: s.X * 0.141, Y: s.Y * 0.141 }, 0.3)`, ""},
+		"for a bundler":     {bundled + `slide(x => x === wall, b, { X: s.X / 7, Y: s.Y / 7 }, 0.3)`, ""},
 		"a little faster":   {head + `slide(x => x === wall, b, { X: s.X * 0.15, Y: s.Y / 7 }, 0.3)`, "differ in step"},
 		"without the wall":  {head + `slide(() => false, b, { X: s.X / 7, Y: s.Y / 7 }, 0.3)`, "server: {X:1.69 "},
 		"throws":            {head + `s.missing.X`, "TypeError"},

@@ -42,12 +42,13 @@ export function slide(walls: Walls, from: Point, by: Point, radius: number): Poi
   }
 
   const parts = ceil(longest / maxPart)
+  const mirrored: Walls = (x, y) => walls(y, x)
   for (let i = 0; i < parts; i++) {
     const [top, bottom] = covered(from.Y, Y, radius)
-    X = advance(X, dx / parts, radius, x => anyIn(walls, x, x, top, bottom))
+    X = advance(X, dx / parts, radius, x => stops(walls, x, top, bottom, X, Y))
 
     const [left, right] = covered(from.X, X, radius)
-    Y = advance(Y, dy / parts, radius, y => anyIn(walls, left, right, y, y))
+    Y = advance(Y, dy / parts, radius, y => stops(mirrored, y, left, right, Y, X))
   }
   return { X, Y }
 }
@@ -128,11 +129,10 @@ function advance(at: number, by: number, radius: number, blocked: (i: number) =>
   return to
 }
 
-function anyIn(walls: Walls, left: number, right: number, top: number, bottom: number): boolean {
+/** Reports whether a column blocks a body. A row does not count if the body's side is already in a wall there. */
+function stops(walls: Walls, x: number, top: number, bottom: number, atX: number, atY: number): boolean {
   for (let y = top; y <= bottom; y++) {
-    for (let x = left; x <= right; x++) {
-      if (walls(x, y)) return true
-    }
+    if (walls(x, y) && (y === floor(atY) || !walls(floor(atX), y))) return true
   }
   return false
 }

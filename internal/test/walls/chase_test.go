@@ -64,31 +64,36 @@ type Door struct {
 
 type Monster struct {
 	do.Object
-	Pos tiles.Point `do:"required,broadcast,latest,position"`
+	Pos     tiles.Point   `do:"required,broadcast,latest,position"`
+	Path    []tiles.Point `do:"required"`
+	Planned time.Time     `do:"required"`
 }
 
 func (g *game) chase(_ context.Context, m *Monster, dt time.Duration) error {
-	heroes := ai.Near[Hero](g.repo, &m.Object, 10)
-	if len(heroes) == 0 {
+	if now := g.repo.Now(); now.Sub(m.Planned) >= 500*time.Millisecond {
+		if heroes := ai.Near[Hero](g.repo, &m.Object, 10); len(heroes) > 0 {
+			prey := tiles.Point{X: heroes[0].Body.X, Y: heroes[0].Body.Y}
+			m.Path = g.wallsAround(&m.Object).Path(m.Pos, prey, 500) // nil if there is no way, or it is too far
+			m.Planned = now
+		}
+	}
+
+	for len(m.Path) > 0 && math.Hypot(m.Path[0].X-m.Pos.X, m.Path[0].Y-m.Pos.Y) < 0.02 {
+		m.Path = m.Path[1:]
+	}
+	if len(m.Path) == 0 {
 		return nil
 	}
-	prey := tiles.Point{X: heroes[0].Body.X, Y: heroes[0].Body.Y}
 
-	walls := g.wallsAround(m)
-	path := walls.Path(m.Pos, prey, 500)
-	if path == nil {
-		return nil // there is no way, or it is too far
-	}
-
-	dx, dy := path[0].X-m.Pos.X, path[0].Y-m.Pos.Y
+	dx, dy := m.Path[0].X-m.Pos.X, m.Path[0].Y-m.Pos.Y
 	share := min(1, 3*dt.Seconds()/math.Hypot(dx, dy)) // 3 tiles a second
-	m.Pos = walls.Slide(m.Pos, tiles.Point{X: dx * share, Y: dy * share}, 0.3)
+	m.Pos = g.wallsAround(&m.Object).Slide(m.Pos, tiles.Point{X: dx * share, Y: dy * share}, 0.3)
 	return g.repo.Walk(&m.Object)
 }
 
-func (g *game) wallsAround(m *Monster) tiles.Walls {
+func (g *game) wallsAround(o *do.Object) tiles.Walls {
 	open := map[tiles.Tile]bool{}
-	for _, door := range ai.Near[Door](g.repo, &m.Object, 20) {
+	for _, door := range ai.Near[Door](g.repo, o, 20) {
 		open[door.Pos.Tile()] = door.Open
 	}
 
@@ -160,5 +165,15 @@ func TestADoorBlocksWhileItIsClosedOrAsleep(t *testing.T) {
 
 	w.watch("visitor", east)
 	w.Advance(5 * time.Second)
+	require.Equal(t, prey, m.Pos)
+}
+
+func TestAMonsterKeepsItsPathWhileNoHeroIsNear(t *testing.T) {
+	w, prey := newWorld(t), tiles.Point{X: 4.5, Y: 1.5}
+	m := w.hunt(tiles.Point{X: 2.5, Y: 1.5}, prey)
+	w.Advance(200 * time.Millisecond)
+
+	w.Do(w.repo, func(context.Context) error { return ai.FindAll[Hero](w.repo)[0].Delete() })
+	w.Advance(3 * time.Second)
 	require.Equal(t, prey, m.Pos)
 }

@@ -50,8 +50,8 @@ namespace Otpd.Tiles
             double parts = Math.Ceiling(longest / MaxPart);
             for (int i = 0; i < parts; i++)
             {
-                at.X = Advance(at.X, by.X / parts, radius, Covered(from.Y, at.Y, radius), alongX: true);
-                at.Y = Advance(at.Y, by.Y / parts, radius, Covered(from.X, at.X, radius), alongX: false);
+                at.X = Advance(at, by.X / parts, radius, Covered(from.Y, at.Y, radius), alongX: true);
+                at.Y = Advance(at, by.Y / parts, radius, Covered(from.X, at.X, radius), alongX: false);
             }
             return at;
         }
@@ -112,8 +112,10 @@ namespace Otpd.Tiles
         }
 
         /// <summary>Moves a body along one axis, up to the first blocked row or column ahead of its center.</summary>
-        private double Advance(double at, double by, double radius, (int First, int Last) across, bool alongX)
+        private double Advance((double X, double Y) body, double by, double radius, (int, int) across, bool alongX)
         {
+            double at = alongX ? body.X : body.Y;
+            var center = (Floor(at), Floor(alongX ? body.Y : body.X));
             double to = at + by;
             double reach = radius + Gap;
 
@@ -121,25 +123,29 @@ namespace Otpd.Tiles
             {
                 for (int i = Floor(at) + 1; i <= Floor(to + reach); i++)
                 {
-                    if (Blocked(i, across, alongX)) return Math.Max(at, Math.Min(to, i - reach));
+                    if (Blocked(i, across, center, alongX)) return Math.Max(at, Math.Min(to, i - reach));
                 }
             }
             else if (by < 0)
             {
                 for (int i = Floor(at) - 1; i >= Floor(to - reach); i--)
                 {
-                    if (Blocked(i, across, alongX)) return Math.Min(at, Math.Max(to, i + 1 + reach));
+                    if (Blocked(i, across, center, alongX)) return Math.Min(at, Math.Max(to, i + 1 + reach));
                 }
             }
             return to;
         }
 
-        /// <summary>Whether a part of a column has a wall, or else a part of a row.</summary>
-        private bool Blocked(int line, (int First, int Last) across, bool column)
+        /// <summary>
+        /// Whether a column, or else a row, blocks a body. A wall that its side already reaches into does not count.
+        /// </summary>
+        private bool Blocked(int line, (int First, int Last) across, (int Along, int Across) center, bool column)
         {
+            bool Wall(int along, int aside) => column ? blocks(along, aside) : blocks(aside, along);
+
             for (int i = across.First; i <= across.Last; i++)
             {
-                if (column ? blocks(line, i) : blocks(i, line)) return true;
+                if (Wall(line, i) && (i == center.Across || !Wall(center.Along, i))) return true;
             }
             return false;
         }

@@ -59,8 +59,8 @@ func slide(x: float, y: float, dx: float, dy: float, radius: float) -> End:
 
 	var parts := ceili(longest / _MAX_PART)
 	for i in parts:
-		at.x = _advance(at.x, dx / parts, radius, _covered(y, at.y, radius), true)
-		at.y = _advance(at.y, dy / parts, radius, _covered(x, at.x, radius), false)
+		at.x = _advance(at.x, at.y, dx / parts, radius, _covered(y, at.y, radius), true)
+		at.y = _advance(at.y, at.x, dy / parts, radius, _covered(x, at.x, radius), false)
 	return at
 
 
@@ -118,27 +118,33 @@ static func _covered(start: float, at: float, radius: float) -> Vector2i:
 
 
 ## Moves a body along one axis, up to the first blocked row or column ahead of its center.
-func _advance(at: float, by: float, radius: float, across: Vector2i, along_x: bool) -> float:
+func _advance(at: float, aside: float, by: float, radius: float, across: Vector2i, along_x: bool) -> float:
+	var center := Vector2i(floori(at), floori(aside))
 	var to := at + by
 	var reach := radius + _GAP
 
 	if by > 0:
 		for i in range(floori(at) + 1, floori(to + reach) + 1):
-			if _blocked(i, across, along_x):
+			if _blocked(i, across, center, along_x):
 				return maxf(at, minf(to, i - reach))
 	elif by < 0:
 		for i in range(floori(at) - 1, floori(to - reach) - 1, -1):
-			if _blocked(i, across, along_x):
+			if _blocked(i, across, center, along_x):
 				return minf(at, maxf(to, i + 1 + reach))
 	return to
 
 
-## Returns whether a part of a column has a wall, or else a part of a row.
-func _blocked(line: int, across: Vector2i, column: bool) -> bool:
+## Returns whether a column, or else a row, blocks a body. A wall that its side already reaches into does not count.
+## The first member of center is along its way.
+func _blocked(line: int, across: Vector2i, center: Vector2i, column: bool) -> bool:
 	for i in range(across[0], across[1] + 1):
-		if _blocks.call(line, i) if column else _blocks.call(i, line):
+		if _wall(line, i, column) and (i == center[1] or not _wall(center[0], i, column)):
 			return true
 	return false
+
+
+func _wall(along: int, aside: int, along_x: bool) -> bool:
+	return _blocks.call(along, aside) if along_x else _blocks.call(aside, along)
 
 
 ## Returns whether a neighboring tile is free, and can be reached without cutting a corner.
