@@ -111,6 +111,14 @@ func (m mapProbe) agreesOnEditedFiles() {
 	m.agreesOn("windows.tmx")
 	m.agreesOn("windows.tmj")
 
+	m.write("samples/anchor.tmx", `<map orientation="orthogonal" width="1" height="1" tilewidth="16" tileheight="16">
+		<tileset firstgid="1"><tile id="0">
+			<image source="images/rock.png"/> <objectgroup><object x="4" y="4"><point/></object></objectgroup>
+		</tile></tileset>
+		<layer><data encoding="csv">1</data></layer>
+	</map>`)
+	m.agreesOn("samples/anchor.tmx")
+
 	// The size of an image is out of date. It counts only for a format that the server cannot measure.
 	images := filepath.Join(m.dir, "samples/images")
 	require.NoError(m.t, os.Link(filepath.Join(images, "house.png"), filepath.Join(images, "house.webp")))

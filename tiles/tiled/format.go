@@ -22,6 +22,8 @@ import (
 // See https://doc.mapeditor.org/en/stable/reference/tmx-map-format and json-map-format.
 
 type mapFile struct {
+	XMLName     xml.Name
+	Type        string    `xml:"-"`
 	Orientation string    `xml:"orientation,attr"`
 	Infinite    bool      `xml:"infinite,attr"`
 	Width       int       `xml:"width,attr"`

@@ -129,7 +129,8 @@ func (r *reader) readObject(o object, is inherited) {
 	if o.isWall(meansWalls(class) || (is.collides && o.Text == nil)) {
 		shapes := o.shapes()
 		if len(shapes) == 0 {
-			r.refuse(is.where, "object %d cannot be a wall, since it has no size: resize or remove it", o.ID)
+			r.refuse(is.where, "object %d cannot be a wall, since it has no size: "+
+				"resize it, or move it to a layer without walls", o.ID)
 		}
 		r.block(shapes)
 	}

@@ -84,6 +84,10 @@ func TestWallsOfSmallMaps(t *testing.T) {
 			`<tileset firstgid="1" tilerendersize="grid">` + rock + `</tileset>` + painted,
 			".#. ...",
 		},
+		"a point in a tile's collision editor is no shape": {
+			`<tileset firstgid="1">` + strings.Replace(rock, `width="4" height="4"`, ``, 1) + `</tileset>` + painted,
+			"... ...",
+		},
 		"a corner touches a square": {
 			wallLayer(`<object><polygon points="0,0 8,0 8,24 24,16 40,32 0,32"/></object>`),
 			"#.. ###",
@@ -111,6 +115,7 @@ func TestRefusalsOfCollections(t *testing.T) {
 		{"images/parts.tsx", "<image ", "<grid ", "the tile at 0, 1 is in no tileset"},
 		{"images/parts.tsx", "atlas.png", "gone.png", "tile 0: gone.png is not in the folder of the maps"},
 		{"images/parts.tsx", `source="atlas.png"`, `format="png"`, "tile 0: its image is embedded"},
+		{"images/parts.tsx", "atlas.png", "parts.tsx", "browsers cannot show parts.tsx: save it as PNG"},
 		{"images/parts.tsx", `width="8"`, `width="-8"`, "tile 20: it has no size"},
 		{"images/parts.tsx", `"48" tileheight="48"`, `"16" tileheight="16" tilerendersize="grid"`, "scales its tiles"},
 	} {

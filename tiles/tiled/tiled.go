@@ -7,17 +7,20 @@
 //   - all tiles and objects, except for text, of a layer or group that has collides or is named Collision or Collisions
 //
 // An object's own collides, true or false, overrides its tile, its class and its layer. Case does not matter in these
-// names. Walls are whole squares of the map's grid: a shape blocks each square that it reaches into by a pixel.
+// names. Walls are whole squares of the map's grid: a shape blocks each square that it reaches into by over half a
+// pixel.
 //
 // The map must be finite and orthogonal, with square tiles. [Load] refuses what either reader does not support, and
 // says what to change in Tiled. docs/games/tiled.md has the list.
 package tiled
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"image"
 	"io/fs"
+	"path"
 	"slices"
 	"strings"
 
@@ -78,9 +81,13 @@ func load(files fs.FS, name string, steps int) (*Map, error) {
 		images:   map[string]image.Point{},
 		result:   &Map{Markers: map[string][]Tile{}},
 	}
+	name = path.Clean(name)
 	where := &part{kind: "map", name: name}
 	if err := decodeFile(files, name, &r.file); err != nil {
 		return nil, fmt.Errorf("%s: %w", where, err)
+	}
+	if cmp.Or(r.file.Type, r.file.XMLName.Local) == "tileset" {
+		return nil, fmt.Errorf("%s: it is a tileset: load a map that uses it", where)
 	}
 
 	r.readGrid(where)

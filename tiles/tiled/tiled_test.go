@@ -105,7 +105,7 @@ func TestRefusalsSayWhatToChange(t *testing.T) {
 		{"csv.tmx", `name="Start"`, `template="start.tx"`, "choose Detach"},
 		{"csv.tmx", `name="Start"`, `gid="3"`, "object 1 is a tile"},
 		{"csv.tmx", "<point/>", `<properties><property name="Collides" value="1"/></properties>`, "object 1 cannot be"},
-		{"csv.tmx", "</group>", `<objectgroup><object id="7"/></objectgroup></group>`, "object 7 cannot be a wall"},
+		{"csv.tmx", "</group>", `<objectgroup><object id="7"/></objectgroup></group>`, "move it to a layer without walls"},
 		{"csv.tmx", "</map>", `<imagelayer name="Sky"/></map>`, `layer "Sky": image layers are not supported`},
 		{"csv.tmx", "</map>", "", "syntax error on line"},
 		{tileset, ".png", ".PNG", "Upper and lower case matter"},
@@ -124,6 +124,17 @@ func TestRefusalsSayWhatToChange(t *testing.T) {
 
 		_, err := Load(files, strings.Replace(c.file, tileset, "csv.tmj", 1))
 		require.ErrorContains(t, err, c.message, "%+v", c)
+	}
+}
+
+func TestWrongNameIsExplained(t *testing.T) {
+	files, _ := filesOf(t, "testdata")
+	_, err := Load(files, "./csv.tmx")
+	require.NoError(t, err)
+
+	for _, name := range []string{"tile sets/a.tsx", "tile sets/b.tsj"} {
+		_, err = Load(files, name)
+		require.EqualError(t, err, "map "+name+": it is a tileset: load a map that uses it")
 	}
 }
 

@@ -23,6 +23,9 @@ const (
 	flippedDiagonal = 0x2000_0000
 )
 
+// browserFormats are the extensions of the images that a page can draw.
+var browserFormats = []string{".png", ".gif", ".jpg", ".jpeg", ".webp", ".avif", ".bmp", ".svg"}
+
 // resolve returns the path of a file that the file from refers to.
 func (r *reader) resolve(from, reference string) (string, error) {
 	slashed := strings.ReplaceAll(reference, `\`, "/")
@@ -91,8 +94,9 @@ func (r *reader) readTileset(set *tileset, from string) {
 		tile := &set.Tiles[i]
 		set.byID[tile.ID] = tile
 
-		tile.collides = len(tile.ObjectGroup.Objects) > 0 || tile.Properties.isTrue("collides")
+		tile.collides = tile.Properties.isTrue("collides")
 		for _, o := range tile.ObjectGroup.Objects {
+			tile.collides = tile.collides || len(o.shapes()) > 0 // a point marks something else, such as an anchor
 			tile.corners += o.corners()
 		}
 	}
@@ -163,6 +167,10 @@ func (r *reader) findImage(file imageFile, from string) (name string, size image
 	source, size := file.declared()
 	if source == "" {
 		return "", size, errors.New("its image is embedded: save the image as a file, and choose that in Tiled")
+	}
+
+	if !slices.Contains(browserFormats, strings.ToLower(path.Ext(source))) {
+		return "", size, fmt.Errorf("browsers cannot show %s: save it as PNG, and choose that in Tiled", source)
 	}
 
 	name, err = r.resolve(from, source)

@@ -88,7 +88,8 @@ export class Tilesets {
 
     const id = number - set.firstgid
     const info = set.byID.get(id)
-    const collides = !!info && (!!info.objectgroup?.objects?.length || isTrue(info, 'collides'))
+    const shaped = !!info?.objectgroup?.objects?.some(object => shapesOf(object).length) // a point is no shape
+    const collides = !!info && (shaped || isTrue(info, 'collides'))
 
     if (set.image) {
       const image = drawn ? await this.image(beside(set.url, set.image), set.transparentcolor) : undefined

@@ -4,6 +4,7 @@ import (
 	"context"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"testing/fstest"
 	"time"
@@ -85,6 +86,21 @@ func TestAvatarPicksUpWoodAndStopsAtAWall(t *testing.T) {
 	walkRight(t, w, c, me, 30)
 	require.InDelta(t, 2-halfWidth, me.Body.X, 0.02)
 	require.EqualValues(t, 6, me.Wood)
+}
+
+func TestLogFollowsItsMarkerInAnUpdate(t *testing.T) {
+	w := newWorld(t, testMap)
+	c, _ := join(t, w, "watcher")
+
+	moved := strings.Replace(testMap, `"wood" x="1" y="0"`, `"wood" x="1" y="2"`, 1)
+	next := &game{maps: fstest.MapFS{mapName: {Data: []byte(moved)}, "wall.png": {}}}
+	w.Kill("server")
+	w.Start("next", func(ctx context.Context) error { return next.server().Run(ctx, ai.Config{}) })
+	w.Advance(5 * time.Second)
+
+	logs := client.FindAll[Log](c)
+	require.Len(t, logs, 1)
+	require.Equal(t, tiles.Tile{X: 1, Y: 2}, logs[0].Pos.Tile())
 }
 
 // TestPagePredictsTheSameStep fails if you change step on one side only. It is skipped until you have run npm install.

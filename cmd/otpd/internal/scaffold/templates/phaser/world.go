@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"math"
+	"slices"
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
@@ -129,10 +130,15 @@ func (g *game) populate(context.Context) error {
 	return g.spawnSlimes()
 }
 
+// dropLogs gives each marker a log, and removes the logs whose marker is gone.
 func (g *game) dropLogs() error {
 	taken := map[tiles.Tile]bool{}
 	for _, log := range ai.FindAll[Log](g.repo) {
-		taken[log.Pos.Tile()] = true
+		if slices.Contains(g.terrain.Markers["wood"], log.Pos.Tile()) {
+			taken[log.Pos.Tile()] = true
+		} else if err := log.Delete(); err != nil {
+			return err
+		}
 	}
 
 	for _, t := range g.terrain.Markers["wood"] {
