@@ -79,7 +79,7 @@ func TestSmallFileCannotTakeLong(t *testing.T) {
 		"a polygon with long edges": wallLayer(polygon(1000, zigzag)),
 		"a tall polygon":            wallLayer(polygon(20_000, func(i float64) (x, y float64) { return 1e6 + i, i })),
 		"a tile with many corners":  forest(polygon(1000, outside)),
-		"a tile with many points":   forest(strings.Repeat("<object/>", 1000)),
+		"a tile with many points":   forest(`<object width="1"/>` + strings.Repeat("<object/>", 1000)),
 		"a long class":              longClass + wallLayer(strings.Repeat(`<object gid="1"/>`, 1000)),
 	} {
 		_, err := load(largestMap(content), "a.tmx", fewSteps)
