@@ -25,7 +25,7 @@ import (
 // imported is what games and tools import, "..." with what is below it, and what programs put a cluster together from.
 var imported = []string{
 	"./ai/...", "./client/...", "./uberdog/...", "./do/...", "./fields/...", "./otpdtest/...", "./server", "./link", "./tracing",
-	"./clientagent", "./database/...", "./messagedirector", "./migrate", "./stateserver",
+	"./clientagent", "./database/...", "./messagedirector", "./migrate", "./stateserver", "./tiles/...",
 }
 
 // partly is what the packages above show parts of, by aliases, fields and results. Only these parts are compared.

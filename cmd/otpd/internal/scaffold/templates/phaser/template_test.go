@@ -13,6 +13,14 @@ import (
 
 // This file is not part of a new game.
 
+// The template's folder has no node_modules, so the test of the page's step is skipped here.
+// TestTemplatePhaserComparesItsStep in cmd/otpd requires it to pass in a new game.
+func TestMain(m *testing.M) {
+	_ = os.Unsetenv("OTPD_TEST_TOOLS") // it fails only for an invalid name
+	m.Run()
+}
+
+
 func TestDeployedSchemaIsTheTemplates(t *testing.T) {
 	classes := do.NewRegistry()
 	require.NoError(t, new(game).classes(classes))
