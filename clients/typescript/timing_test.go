@@ -12,7 +12,8 @@ const arrowFlight = `
 let now = 1e4, tell
 performance.now = () => now
 const Pos = { name: 'Pos', position: true, type: { of: { X: { is: 'float64' } } } }
-const kind = { name: 'Arrow', is: ['Arrow'], fields: [Pos], named: new Map([['Pos', Pos], ...input.map(name => [name, {}])]) }
+const named = new Map([['Pos', Pos], ...input.map(name => [name, {}])])
+const kind = { name: 'Arrow', is: ['Arrow'], fields: [Pos], named }
 const me = { id: 'me', parent: 'land', here: true, owned: true, Body: { Input: 0 } }
 const world = {
   roundTrip: 100,

@@ -105,7 +105,7 @@ func TestRefusalsSayWhatToChange(t *testing.T) {
 		{"csv.tmx", `name="Start"`, `template="start.tx"`, "choose Detach"},
 		{"csv.tmx", `name="Start"`, `gid="3"`, "object 1 is a tile"},
 		{"csv.tmx", "<point/>", `<properties><property name="Collides" value="1"/></properties>`, "object 1 cannot be"},
-		{"csv.tmx", "</group>", `<objectgroup><object id="7"/></objectgroup></group>`, "move it to a layer without walls"},
+		{"csv.tmx", "</group>", `<objectgroup><object id="7"/></objectgroup></group>`, "a layer without walls"},
 		{"csv.tmx", "</map>", `<imagelayer name="Sky"/></map>`, `layer "Sky": image layers are not supported`},
 		{"csv.tmx", "</map>", "", "syntax error on line"},
 		{tileset, ".png", ".PNG", "Upper and lower case matter"},

@@ -29,7 +29,8 @@ func newClientTest(t testing.TB) *clientTest {
 	x.c.Start(x.now)
 	sum := cfg.Registry.Schema().Fingerprint()
 	reads := wire.ReadsAll | wire.ReadsPatches | wire.ReadsLatestBatch | wire.ReadsTiming
-	require.Equal(t, []wire.Frame{&wire.ClientHello{Version: "1", Schema: sum[:], Enters: true, Reads: reads}}, x.sent())
+	hello := &wire.ClientHello{Version: "1", Schema: sum[:], Enters: true, Reads: reads}
+	require.Equal(t, []wire.Frame{hello}, x.sent())
 	x.feed(&wire.ClientWelcome{Session: do.NewID(1, 1, 7), Schema: sum[:], Partitions: 4, Now: 5})
 	require.True(t, x.c.Ready())
 	x.sent()

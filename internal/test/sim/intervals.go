@@ -23,7 +23,7 @@ func (c *player) judgeIntervals(session do.ID) {
 
 			has := time.Duration(o.Timing.Interval) * time.Millisecond
 			if has != why.Interval || (has > 0 && !c.client.KnowsIntervals()) {
-				c.w.problem("%s has the interval %v for %s, it should have %v", c.name, has, c.w.nameOf(o.ID), why.Interval)
+				c.w.problem("%s has the interval %v for %s, not %v", c.name, has, c.w.nameOf(o.ID), why.Interval)
 			}
 			if has > 0 {
 				c.w.count.Intervals++

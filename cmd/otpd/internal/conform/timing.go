@@ -21,6 +21,9 @@ const (
 	guessedAfter = 5
 )
 
+// startTimer has a function run every strideTime.
+type startTimer func(stride func(context.Context) error) *ai.Timer
+
 // trails is ARROW: a slow tick walks it, and the client draws it more than a step behind.
 func (p *play) trails(ctx context.Context, args []string) error {
 	tick := func(stride func(context.Context) error) *ai.Timer {
@@ -36,9 +39,7 @@ func (p *play) keepsUp(ctx context.Context, args []string) error {
 }
 
 // stride has a timer add 1 to the X of an Arrow, until the client draws it as wanted.
-func (p *play) stride(
-	ctx context.Context, name string, start func(func(context.Context) error) *ai.Timer, wanted func(behind float64) bool,
-) error {
+func (p *play) stride(ctx context.Context, name string, start startTimer, wanted func(behind float64) bool) error {
 	o, err := p.named(name)
 	if err != nil {
 		return err
