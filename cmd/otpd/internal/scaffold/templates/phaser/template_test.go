@@ -20,7 +20,6 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-
 func TestDeployedSchemaIsTheTemplates(t *testing.T) {
 	classes := do.NewRegistry()
 	require.NoError(t, new(game).classes(classes))
