@@ -128,15 +128,16 @@ func TestHandlersGiveWay(t *testing.T) {
 func TestPayments(t *testing.T) {
 	tier.Integration(t)
 	var sum Counters
-	for s := range uint64(*seeds / 2) {
+	// Only about one world in ten depends on the outcome record after the death of a coordinator.
+	for s := range uint64(*seeds) {
 		r, err := Run(*seed+s, Options{Payments: true, Steps: 5000})
 		require.NoError(t, err, "go run ./internal/test/sim/cmd/simulate -payments -steps 5000 -seed %d", *seed+s)
 		sum.Add(r.Counters)
 	}
 	require.Positive(t, sum.LettersTaken)
 	require.Positive(t, sum.LettersInConflict)
-	require.GreaterOrEqual(t, sum.CoffersPaid, *seeds/2*50)
-	require.GreaterOrEqual(t, sum.StatesDied, *seeds/2)
+	require.GreaterOrEqual(t, sum.CoffersPaid, *seeds*50)
+	require.GreaterOrEqual(t, sum.StatesDied, *seeds)
 }
 
 // TestDungeons simulates worlds with private parents that go when their last player has left. Every other one has no failures.
