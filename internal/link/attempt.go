@@ -37,9 +37,9 @@ func NoteAccepted(ctx context.Context) {
 	}
 }
 
-// probe keeps an empty TCP connection open until ctx ends. It counts only while it is open, because the server may
+// RunProbe keeps an empty TCP connection open until ctx ends. It counts only while it is open, because the server may
 // die, and a proxy without a server accepts connections and closes them.
-func (a *Attempt) probe(ctx context.Context, addr string) {
+func (a *Attempt) RunProbe(ctx context.Context, addr string) {
 	dialer := net.Dialer{Timeout: probeTime}
 	conn, err := dialer.DialContext(ctx, "tcp", addr)
 	if err != nil {

@@ -210,7 +210,7 @@ func DialAny(ctx context.Context, d *Dialer, addr string, cfg DialConfig) (Conn,
 	if a, ok := ctx.Value(attemptKey{}).(*Attempt); ok && a.Probe && cfg.Tickets.tcpAfter() > 0 {
 		probing, cancel := context.WithCancel(ctx)
 		defer cancel()
-		go a.probe(probing, addr)
+		go a.RunProbe(probing, addr)
 	}
 
 	conn, err := dialEither(ctx, cfg.Tickets.tcpAfter(),
@@ -373,17 +373,17 @@ func dialTCP(ctx context.Context, to *url.URL) (net.Conn, error) {
 		return nil, err
 	}
 	if via == nil {
-		return new(net.Dialer).DialContext(ctx, "tcp", hostPort(to))
+		return new(net.Dialer).DialContext(ctx, "tcp", HostPort(to))
 	}
-	conn, err := dialThrough(ctx, via, hostPort(to))
+	conn, err := dialThrough(ctx, via, HostPort(to))
 	if err != nil {
 		return nil, fmt.Errorf("through the proxy %s: %w", via.Host, err)
 	}
 	return conn, nil
 }
 
-// hostPort returns the address of an http or https URL.
-func hostPort(u *url.URL) string {
+// HostPort returns the address of an http or https URL.
+func HostPort(u *url.URL) string {
 	port := "80"
 	if u.Scheme == "https" {
 		port = "443"
@@ -395,9 +395,9 @@ func hostPort(u *url.URL) string {
 func dialThrough(ctx context.Context, via *url.URL, addr string) (conn net.Conn, err error) {
 	switch via.Scheme {
 	case "http":
-		conn, err = new(net.Dialer).DialContext(ctx, "tcp", hostPort(via))
+		conn, err = new(net.Dialer).DialContext(ctx, "tcp", HostPort(via))
 	case "https":
-		conn, err = new(tls.Dialer).DialContext(ctx, "tcp", hostPort(via))
+		conn, err = new(tls.Dialer).DialContext(ctx, "tcp", HostPort(via))
 	default:
 		socks, err := proxy.FromURL(via, proxy.Direct)
 		if err != nil {

@@ -21,19 +21,10 @@ type Info struct {
 	Carrier string `json:"carrier,omitempty"` // of the connection, or of the last one
 	Reason  int    `json:"reason,omitempty"`  // with which the server has ended the session
 	Error   string `json:"error,omitempty"`   // why the handle is closed; empty after a goodbye
+
+	// Accepted says, while a link connects, that the server's machine has accepted a TCP connection.
+	Accepted bool `json:"accepted,omitempty"`
 }
 
-// Options are the argument of otpd_open.
-type Options struct {
-	Address string `json:"address"`
-	Pin     string `json:"pin"`     // the SHA-256 of the server's certificate, in hex
-	Carrier string `json:"carrier"` // "quic", "websocket", or empty for either
-
-	// Link makes the handle one connection that carries frames, for a client that speaks the protocol itself.
-	// Otherwise it is a whole client, which has the options below.
-	Link bool `json:"link"`
-
-	Version string `json:"version"` // of the game
-	Schema  string `json:"schema"`  // the text of the .dc file for which the game was written; may be empty
-	Login   bool   `json:"login"`   // the game logs in at the start of each session
-}
+// Mode serves one handle until its connection ends, and returns the final Info.
+type Mode func(Box, Options) Info
