@@ -42,6 +42,7 @@ func TestSchemaGD(t *testing.T) {
 type godotProject struct {
 	t           *testing.T
 	engine, dir string
+	leaks       bool // objects may be left at the exit
 }
 
 func newGodotProject(t *testing.T) *godotProject {
@@ -80,7 +81,10 @@ func (g *godotProject) run(command ...string) *process {
 	home := g.t.TempDir()
 	p := start(g.t, []string{"XDG_DATA_HOME=" + home, "XDG_CONFIG_HOME=" + home, "XDG_CACHE_HOME=" + home}, command[0], command[1:]...)
 	p.until(func() bool { return p.ended() || strings.Contains(p.errs.String(), "SCRIPT ERROR") }, "the end of Godot")
-	require.NotRegexp(g.t, "SCRIPT ERROR|leaked at exit", p.errs.String())
+	require.NotContains(g.t, p.errs.String(), "SCRIPT ERROR")
+	if !g.leaks {
+		require.NotContains(g.t, p.errs.String(), "leaked at exit")
+	}
 	return p.succeeds()
 }
 
@@ -142,13 +146,32 @@ asks for the cluster at [0, 10, 30, 70, 370]
 }
 
 func TestGodotTimesObjectsAndProjectiles(t *testing.T) {
+	g := newTimingProject(t)
+	g.passes("timing.gd")
+}
+
+func TestGodotFollowsTheSceneTree(t *testing.T) {
+	g := newTimingProject(t, "scenes.gd")
+	g.passes("scenes.gd")
+
+	// The engine never frees a function that awaits a method of a freed object, also without the addon.
+	g.leaks = true
+	g.passes("scenes.gd", "interrupted")
+}
+
+// newTimingProject has timing.gd, and scripts that extend it.
+func newTimingProject(t *testing.T, scripts ...string) *godotProject {
 	g := newGodotProject(t)
 	g.write("game.gd", generateGD(t, schemaGDCmd{Schema: godotSource + "/test/timing.dc"}))
-	g.check("scripted.gd", "timing.gd")
+	g.check(append(scripts, "scripted.gd", "timing.gd")...)
+	return g
+}
 
-	out := g.run(g.command("-s", "timing.gd")...).out.String()
-	require.Contains(t, out, "\nall tests have run\n")
-	require.NotContains(t, out, "FAIL")
+// passes runs a script that has tests of its own.
+func (g *godotProject) passes(script string, args ...string) {
+	out := g.run(append(g.command("-s", script, "--"), args...)...).out.String()
+	require.Contains(g.t, out, "\nall tests have run\n")
+	require.NotContains(g.t, out, "FAIL")
 }
 
 func TestGodotTemplateHasTwoPlayers(t *testing.T) {

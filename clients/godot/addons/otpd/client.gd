@@ -19,6 +19,7 @@ signal closed(why: OtpdError)
 
 const _Dialer = preload("internal/dialer.gd")
 const _Entry = preload("internal/entry.gd")
+const _Poller = preload("internal/poller.gd")
 const _Session = preload("internal/session.gd")
 
 ## How often the addresses of the cluster are fetched, in seconds. Until there are any, the interval doubles from _REFRESH_SOON.
@@ -39,7 +40,12 @@ const _REFRESH_SOON = 10.0
 ## Logs the player in at the start of each session: the first one, and any that replaces one which has ended. It takes no argument, may
 ## await, and returns null, an [OtpdError], or the [OtpdResult] of its last call. The game's other requests wait until it is done.
 ## Without it the client closes when its session ends.
-var login: Callable
+## [br]It is needed for as long as the client is connected, so use a method of the client or of another autoload. If its
+## object is freed, and the game sets no other login, an error is printed.
+var login: Callable:
+	set(value):
+		login = value
+		_session.set_login(value)
 ## For a server whose certificate the system does not trust.
 var tls: TLSOptions
 ## The id of the account that is logged in, or "".
@@ -64,7 +70,6 @@ var _cluster_fresh := 0.0
 
 
 func _init(schema: String, bindings: Dictionary) -> void:
-	process_mode = PROCESS_MODE_ALWAYS
 	process_priority = -1000
 	_session = _Session.new(schema, bindings)
 	_session.view.entered.connect(_on_entered)
@@ -76,17 +81,16 @@ func _init(schema: String, bindings: Dictionary) -> void:
 	_session.closed.connect(closed.emit)
 	_cluster = HTTPRequest.new() # without a timeout, which a long frame would use up: the next request ends the one before
 	_cluster.request_completed.connect(_on_cluster)
-	add_child(_cluster, false, INTERNAL_MODE_BACK)
+
+	var poller := _Poller.new()
+	poller.due.connect(_on_poller_due)
+	poller.add_child(_cluster)
+	add_child(poller, false, INTERNAL_MODE_BACK)
 
 
-# A subclass may have its own _process and _exit_tree, but each class gets its notifications.
+# A subclass may have its own _exit_tree, but each class gets its notifications.
 func _notification(what: int) -> void:
 	match what:
-		NOTIFICATION_READY:
-			set_process_internal(true)
-		NOTIFICATION_INTERNAL_PROCESS:
-			_session.poll()
-			_learn_cluster()
 		NOTIFICATION_EXIT_TREE:
 			close()
 		NOTIFICATION_PREDELETE:
@@ -99,6 +103,9 @@ func connect_to_server() -> OtpdError:
 		return OtpdError.new("Add the client to the scene tree before you connect it.")
 	if not _session.requests.over:
 		return OtpdError.new("The client is connected already. Close it first.")
+	if _session.login_is_freed():
+		return OtpdError.new(_Session.LOGIN_FREED)
+
 	var dialer := _session.line.dialer
 	dialer.tls = tls
 	dialer.given.clear()
@@ -109,7 +116,7 @@ func connect_to_server() -> OtpdError:
 			return OtpdError.new('"%s" is not a server address. Use one such as play.example.com:7198.' % text)
 	_cluster_of = ""
 	_cluster_fresh = 0
-	return await _session.start(version, login).wait()
+	return await _session.start(version).wait()
 
 
 ## Ends the session. All objects leave, and everything that waits for an answer fails.
@@ -158,6 +165,12 @@ func follow(object: OtpdObject, outer := 0) -> OtpdInterest:
 ## Stops waiting for all calls. Those that were sent are carried out all the same.
 func cancel_calls() -> void:
 	_session.requests.cancel_calls()
+
+
+func _on_poller_due() -> void:
+	if process_mode != PROCESS_MODE_DISABLED:
+		_session.poll()
+		_learn_cluster()
 
 
 func _on_entered(object: OtpdObject) -> void:

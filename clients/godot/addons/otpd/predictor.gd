@@ -31,6 +31,7 @@ const _RESEND_AFTER = 1.0
 ## It keeps inputs well within the time by which the server lets them be late.
 const _LEAST_SEND_RATE = 5.0
 const _NUMBERS = 0xffffffff
+const _STEP_FREED = "The object of the predictor's step function was freed. Use a static function."
 
 ## Takes two values and a weight from 0 to 1, and returns a new value between them. Without it [member shown] is
 ## [member value], unless the field is a position and the client has an [OtpdTimeline].
@@ -117,6 +118,8 @@ func due() -> int:
 ## [br]If the client has an [OtpdTimeline], a member [code]seen[/code] that is 0 gets the time that the player sees.
 func input(next: Variant) -> OtpdError:
 	var now := _reconcile()
+	if not _has_step():
+		return OtpdError.new(_STEP_FREED)
 	if _room() <= 0:
 		return OtpdError.new("Too many inputs are unconfirmed. Send no more than due() allows.", OtpdError.OVERLOAD)
 	var x := _Encoded.of_type(_stick, _stick.type.members[1].element, next)
@@ -226,11 +229,22 @@ func _send(unused: Array, last: int, now: float) -> OtpdError:
 
 ## Makes one step, rounded as the server rounds it. A result that the field cannot hold is dropped, as it is there.
 func _apply(before: OtpdStruct, next: Variant) -> OtpdStruct:
+	if not _has_step():
+		return before
+
 	var x := _Encoded.of_type(_body, _body.type, _step.call(before.duplicate(), next), before)
 	if x.error and not _warned:
 		_warned = true
 		push_warning("otpd: A predicted step was dropped: " + x.error.message)
 	return before if x.error else x.value
+
+
+## Whether the step function can be called. Its loss is reported once.
+func _has_step() -> bool:
+	if not _step.is_valid() and not _step.is_null():
+		_step = Callable()
+		push_error("otpd: " + _STEP_FREED)
+	return _step.is_valid()
 
 
 ## How much of the last correction is shown, from 0 to 1.

@@ -9,7 +9,8 @@ signal spawned(node: Node, object: OtpdObject)
 ## Emitted before the node is freed.
 signal despawning(node: Node, object: OtpdObject)
 
-## Set it before the spawner is ready. The default is the spawner's nearest ancestor that is a client.
+## Set it before the spawner is ready. The default is the spawner's nearest ancestor that is a client, or else the
+## autoload that is one.
 @export var client: OtpdClient
 ## The scenes, by the name of the class in the schema. An object without one gets that of the nearest class that it inherits from.
 @export var scenes: Dictionary[String, PackedScene]
@@ -26,10 +27,8 @@ var _launched: Dictionary[OtpdDrawn, Node]
 
 
 func _ready() -> void:
-	var above := get_parent()
-	while above and not client:
-		client = above as OtpdClient
-		above = above.get_parent()
+	if not client:
+		client = _default_client()
 	if not client:
 		push_error("otpd: %s has no client. Set its property Client." % get_path())
 		return
@@ -44,12 +43,32 @@ func _ready() -> void:
 	_spawn_present.call_deferred() # a parent that is setting up its children cannot get more
 
 
+# No scenes are added while the spawner is out of the tree, so it catches up when it is back.
+func _notification(what: int) -> void:
+	if what == NOTIFICATION_ENTER_TREE and is_node_ready():
+		_spawn_present.call_deferred()
+
+
 ## Returns the scene of an object, or null.
 func node_of(object: OtpdObject) -> Node:
 	return _nodes[object] if is_instance_valid(_nodes.get(object)) else null
 
 
+func _default_client() -> OtpdClient:
+	var above := get_parent()
+	while above:
+		if above is OtpdClient:
+			return above
+		above = above.get_parent()
+
+	var autoloads := get_tree().root.get_children().filter(func(node: Node) -> bool: return node is OtpdClient)
+	return autoloads[0] if autoloads.size() == 1 else null
+
+
 func _spawn_present() -> void:
+	if not is_instance_valid(client):
+		return
+
 	for object in client.all():
 		_spawn(object)
 	if use_timeline:

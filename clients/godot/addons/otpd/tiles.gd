@@ -47,7 +47,7 @@ func _init(blocks: Callable) -> void:
 ## stays if its position is not valid, or if the move or the radius is NaN or infinite.
 func slide(x: float, y: float, dx: float, dy: float, radius: float) -> End:
 	var at := End.new(x, y)
-	if not (_valid(x, y) and is_finite(dx) and is_finite(dy) and is_finite(radius)):
+	if not (_has_map() and _valid(x, y) and is_finite(dx) and is_finite(dy) and is_finite(radius)):
 		return at
 	radius = clampf(radius, _GAP, _MAX_RADIUS)
 
@@ -70,6 +70,8 @@ func slide(x: float, y: float, dx: float, dy: float, radius: float) -> End:
 ## A ray that has entered 4,096 tiles ends as if the next one were a wall. It ends at its start if that is in a wall,
 ## or if either point is not valid.
 func ray(from_x: float, from_y: float, to_x: float, to_y: float) -> RayEnd:
+	if not _has_map():
+		return RayEnd.new(from_x, from_y)
 	if not _valid(from_x, from_y) or not _valid(to_x, to_y) or _blocks.call(floori(from_x), floori(from_y)):
 		return RayEnd.new(from_x, from_y)
 
@@ -104,6 +106,14 @@ func ray(from_x: float, from_y: float, to_x: float, to_y: float) -> RayEnd:
 	var end := RayEnd.new(to_x, to_y)
 	end.clear = true
 	return end
+
+
+## Whether the game's function can be called. Its loss is reported once.
+func _has_map() -> bool:
+	if not _blocks.is_valid() and not _blocks.is_null():
+		_blocks = Callable()
+		push_error("otpd: The object of the function that was given to OtpdTiles was freed, so every tile blocks.")
+	return _blocks.is_valid()
 
 
 static func _valid(x: float, y: float) -> bool:

@@ -17,12 +17,17 @@ const TIMEOUT = 10.0
 const LONGEST = 3600.0
 
 ## How many sessions have ended. The numbers of the server's calls begin again in each.
-var session := 0
+var session := 0:
+	set(value):
+		session = value
+		_answering.clear()
 
 var _line: Line
 var _requests: Requests
 var _view: View
 var _latest: Latest
+## The handlers that have not returned yet, by the number of the server's call.
+var _answering: Dictionary[int, Callable]
 
 
 func _init(line: Line, requests: Requests, view: View, latest: Latest) -> void:
@@ -51,6 +56,14 @@ func send(request: Requests.Request, e: Entry, name: StringName, argument: Varia
 	w.integer(x.field.number).integer(ceili(timeout * 1000)).raw(x.bytes)
 
 
+## Refuses the calls whose handler will never return, because its object was freed while it waited.
+func poll() -> void:
+	for number: int in _answering.keys():
+		if not _answering[number].is_valid():
+			_answering.erase(number)
+			_refuse(number, "The client's handler was freed before it answered.")
+
+
 func _on_reply(r: Reader) -> void:
 	_requests.answer(r.integer(), r)
 
@@ -68,6 +81,7 @@ func _on_called(r: Reader) -> void:
 	var result: Variant = OtpdError.new("The client has no handler for %s." % (f.title if f else "this call"))
 	if handler.is_valid():
 		var asked_in := session
+		_answering[number] = handler
 		r.integer()
 		var argument: Variant = f.type.read(r)
 		if f.type.form == f.type.Is.STRUCT and f.type._known == 0:
@@ -76,6 +90,7 @@ func _on_called(r: Reader) -> void:
 			result = await handler.call(argument)
 		if asked_in != session:
 			return
+		_answering.erase(number)
 	if result is not OtpdError:
 		var x := Encoded.of_type(f, f.reply, result)
 		if not x.error:
@@ -83,4 +98,8 @@ func _on_called(r: Reader) -> void:
 			return
 		push_error("otpd: The answer to " + x.error.message)
 		result = x.error
-	_line.frame(F.ANSWER, 4).integer(number).integer(OtpdError.HANDLER).text((result as OtpdError).message.left(1000)).nil()
+	_refuse(number, (result as OtpdError).message)
+
+
+func _refuse(number: int, why: String) -> void:
+	_line.frame(F.ANSWER, 4).integer(number).integer(OtpdError.HANDLER).text(why.left(1000)).nil()

@@ -12,9 +12,15 @@ const REOPENING = 1 << 31
 
 
 ## One run of the game's login function.
-class Login:
+class Login extends OtpdRequest:
+	var function: Callable
 	## Why its session has ended.
 	var lost: OtpdError
+
+	func end(why: OtpdError) -> void:
+		error = why
+		done = true
+		finished.emit()
 
 
 class Request extends OtpdRequest:

@@ -50,6 +50,8 @@ const FIRST_RETRIES = 2
 const MISSING_RETRIES = 20
 ## How long other requests wait for a login that has established the session and then asks the server for nothing.
 const LOGIN_IDLE = 3.0
+const LOGIN_FREED = "The player cannot be logged in, because the object of the client's login function was freed. " \
+		+ "Use a method of the client, or of another autoload."
 
 var line := Line.new()
 var requests := Requests.new()
@@ -68,6 +70,8 @@ var online := false
 
 var _version := ""
 var _login: Callable
+## The game has been told that the object of _login is freed.
+var _login_reported := false
 ## How many sessions have ended.
 var _session := 0
 ## The game's connect_to_server, until the first login is done.
@@ -97,19 +101,29 @@ func _init(schema_text: String, bindings: Dictionary) -> void:
 	view.add_uberdogs()
 
 
-func start(version: String, login: Callable) -> OtpdRequest:
+func start(version: String) -> OtpdRequest:
 	_version = version
-	_login = login
 	_pause = FIRST_PAUSE
 	requests.over = null
 	requests.inside = null
 	_start = requests.begin()
-	line.dialer.roams = login.is_valid()
 	line.start(0)
 	return _start
 
 
+func set_login(login: Callable) -> void:
+	_login = login
+	_login_reported = false
+	line.dialer.roams = login.is_valid()
+
+
+func login_is_freed() -> bool:
+	return not _login.is_null() and not _login.is_valid()
+
+
 func poll() -> void:
+	_check_login()
+	calls.poll()
 	line.poll()
 	requests.poll(Clock.local(), line.resumes_within())
 	latest.poll()
@@ -240,15 +254,18 @@ func _on_connected(yes: bool) -> void:
 ## The server has ended the session. If the game can log in again, another one takes its place.
 func _on_ended(why: OtpdError) -> void:
 	var refused := why.reason in REFUSALS
+	var passing := refused or why.reason in PASSING or (why.reason in TOO_EARLY and gate.current and not _start)
 	if not line.known and refused and _pause <= LONGEST_PAUSE:
 		line.start(_pause)
 		_pause *= 2
-	elif line.known and _login.is_valid() and (refused or why.reason in PASSING or (why.reason in TOO_EARLY and gate.current and not _start)):
+	elif not line.known or not passing or _login.is_null():
+		close(why)
+	elif login_is_freed():
+		close(OtpdError.new(LOGIN_FREED, 0, why.reason))
+	else:
 		line.restart(refused)
 		_lose(why)
 		_on_connected(false)
-	else:
-		close(why)
 
 
 ## All that waits for an answer fails, and all objects leave.
@@ -292,27 +309,47 @@ func _log_in() -> void:
 
 
 func _run_login() -> OtpdError:
-	if not _login.is_valid():
+	if _login.is_null():
 		return null
+	if login_is_freed():
+		return OtpdError.new(LOGIN_FREED)
+
 	var login := Requests.Login.new()
 	gate.current = login
 	_watch_login(login)
-	var run := OtpdRequest.new()
-	requests.inside = login
-	_call_login(run)
+	_call_login(login)
 	requests.inside = null
-	var error := await run.wait()
+	var error := await login.wait()
 	requests.inside = null
 	if gate.current == login:
 		gate.current = null
 	return error
 
 
-func _call_login(run: OtpdRequest) -> void:
+func _call_login(login: Requests.Login) -> void:
+	requests.inside = login
+	login.function = _login
 	var result: Variant = await _login.call()
-	run.error = (result as OtpdResult).error if result is OtpdResult else result as OtpdError
-	run.done = true
-	run.finished.emit()
+	login.end((result as OtpdResult).error if result is OtpdResult else result as OtpdError)
+
+
+## Notices a login function whose object was freed. If it was waiting, Godot drops it without a word.
+func _check_login() -> void:
+	if login_is_freed() and not _login_reported and not requests.over:
+		_login_reported = true
+		push_error("otpd: " + LOGIN_FREED)
+
+	var login := gate.current
+	if not login or login.function.is_valid() or not requests.idle(): # its last request may yet establish the session
+		return
+
+	if gate.established:
+		login.end(null)
+	elif _login.is_valid():
+		_call_login(login)
+		requests.inside = null
+	else:
+		login.end(OtpdError.new(LOGIN_FREED))
 
 
 ## Lets all requests pass if the login seems to wait for one of them. That happens when it has awaited something else beside a request.
