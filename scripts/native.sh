@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Usage: scripts/native.sh FOLDER
 #
-# Builds the native library into FOLDER, copies otpd.h there, and prints the library's path. It needs a C compiler.
-# GOOS, GOARCH and CC choose another system. For Windows, CC is MinGW's by default.
+# Builds the native library into FOLDER, copies otpd.h and otpd.gdextension there, and prints the library's path.
+# It needs a C compiler. GOOS, GOARCH and CC choose another system. For Windows, CC is MinGW's by default.
 set -euo pipefail
 if [ $# != 1 ]; then
 	echo "usage: scripts/native.sh FOLDER" >&2
@@ -36,5 +36,5 @@ fi
 
 CGO_ENABLED=1 go build -buildmode=c-shared -tags libotpd -ldflags="-s -w -extldflags=$linker" \
 	-o "$out/$name" ./cmd/libotpd
-cp cmd/libotpd/otpd.h "$out"
+cp cmd/libotpd/otpd.{h,gdextension} "$out"
 echo "$out/$name"

@@ -127,6 +127,7 @@ func URL(address string) (*url.URL, error) {
 
 // Secure returns what to dial for an address. With a pin, that is never a URL without TLS.
 func (o Options) Secure(address string) string {
+	address = strings.TrimSpace(address)
 	u, err := link.ParseURL(address)
 	if err != nil || o.Pin == "" {
 		return address
