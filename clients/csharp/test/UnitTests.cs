@@ -18,6 +18,8 @@ namespace Otpd.Tests
             Action[] tests =
             {
                 DialerTests.FamiliesTakeTurns, DialerTests.SilentAddressIsOvertaken,
+                HandlerTests.StaleHandlerSilencesNoOther, HandlerTests.AllEventsKeepTheirHandlersApart,
+                HandlerTests.HandlerMayRemoveItself, HandlerTests.StaleOnErrorSilencesNoOther,
                 TilesTests.VectorsHold,
                 UpdatesAllocateNothing, FramesMayBeCutAnywhere, DamagedFramesNeverThrow, DamagedJsonIsRefused, SerialsWrapAround, SnapshotsUnsetFields,
                 SessionMovesToAnotherDaemon, OnlyTheNewestPositionWaits, RefusedLatestValueIsUndone, LongFrameIsNoLostConnection, SilentServerIsLeft,

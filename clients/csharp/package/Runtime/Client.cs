@@ -14,20 +14,32 @@ namespace Otpd
     /// </summary>
     public abstract class Client : IDisposable
     {
+        private Handlers<Action<bool>> connectedChanged;
+        private Handlers<Action<ServerException>> closed;
+        private Handlers<Action<DateTime?, string>> draining;
+
         /// <summary>For generated code: the schema as JSON, and a function that makes an object of any class.</summary>
         protected Client(string schema, Func<Origin, DistributedObject> make) => Session = new Session(this, new Schema(schema), make);
 
         /// <summary>Raised with false when the connection is lost and the client looks for another one, and with true when it has one.</summary>
-        public event Action<bool>? ConnectedChanged;
+        public event Action<bool>? ConnectedChanged
+        {
+            add => connectedChanged.Add(value);
+            remove => connectedChanged.Remove(value);
+        }
 
         /// <summary>The client has ended for good, and no other session follows.</summary>
-        public event Action<ServerException>? Closed;
+        public event Action<ServerException>? Closed { add => closed.Add(value); remove => closed.Remove(value); }
 
         /// <summary>
         /// The server will shut down at this time, and waits for the player to finish. Null: it keeps running after all. Players can continue at
         /// the address, or if that is empty, at the same one later. Subscribe before <see cref="Connect(string, CancellationToken)"/>.
         /// </summary>
-        public event Action<DateTime?, string>? Draining;
+        public event Action<DateTime?, string>? Draining
+        {
+            add => draining.Add(value);
+            remove => draining.Remove(value);
+        }
 
         /// <summary>The version of the game, if the server asks for one.</summary>
         public string Version { get; set; } = "";
@@ -65,7 +77,7 @@ namespace Otpd
 
         internal Session Session { get; }
 
-        internal bool HearsDraining => Draining != null;
+        internal bool HearsDraining => draining.Any;
 
         /// <summary>
         /// Connects, and runs <see cref="Login"/>. The task fails with the login's exception, or with a <see cref="ServerException"/> if no server
@@ -155,11 +167,26 @@ namespace Otpd
             GC.SuppressFinalize(this);
         }
 
-        internal void TellConnected(bool yes) => Session.Loop.Tell(ConnectedChanged, yes);
+        internal void TellError(Exception error)
+        {
+            foreach (var handler in OnError?.GetInvocationList() ?? Array.Empty<Delegate>())
+            {
+                try
+                {
+                    ((Action<Exception>)handler)(error);
+                }
+                catch (Exception e)
+                {
+                    Console.Error.WriteLine($"otpd: OnError has failed: {e}");
+                }
+            }
+        }
 
-        internal void TellClosed(ServerException why) => Session.Loop.Tell(Closed, why);
+        internal void TellConnected(bool yes) => Session.Loop.Tell(connectedChanged, yes);
 
-        internal void TellDraining(DateTime? until, string to) => Session.Loop.Tell(Draining, until, to);
+        internal void TellClosed(ServerException why) => Session.Loop.Tell(closed, why);
+
+        internal void TellDraining(DateTime? until, string to) => Session.Loop.Tell(draining, until, to);
     }
 
     /// <summary>Resumes awaits on the thread that polls it.</summary>

@@ -9,6 +9,8 @@ namespace Otpd
     {
         private int pendingMoves;
         private Location trueLocation; // while moves are pending: the location without them
+        private Handlers<Action<bool>> left;
+        private Handlers<Action> moved;
 
         /// <summary>For generated code.</summary>
         protected DistributedObject(Origin origin)
@@ -18,10 +20,10 @@ namespace Otpd
         }
 
         /// <summary>It has left the view for good: if it comes back, it is a new instance. The argument says that it was deleted.</summary>
-        public event Action<bool>? Left;
+        public event Action<bool>? Left { add => left.Add(value); remove => left.Remove(value); }
 
         /// <summary>It is in another zone, and this client has not moved it there.</summary>
-        public event Action? Moved;
+        public event Action? Moved { add => moved.Add(value); remove => moved.Remove(value); }
 
         /// <summary>Its id.</summary>
         public DoId Id { get; }
@@ -105,7 +107,7 @@ namespace Otpd
             Here = Entered = false; // a write that fails later is undone without a handler
             Mover?.Leave();
             Mover = null;
-            if (known) Session.Loop.Tell(Left, deleted);
+            if (known) Session.Loop.Tell(left, deleted);
         }
 
         internal void HearInterval(double interval)
@@ -120,7 +122,7 @@ namespace Otpd
             if (pendingMoves > 0 || at == Location) return;
             Location = at;
             Mover?.Update();
-            if (Entered) Session.Loop.Tell(Moved);
+            if (Entered) Session.Loop.Tell(moved);
         }
 
         internal void HoldLocation(Location to)

@@ -93,12 +93,13 @@ namespace Otpd
     public sealed class EventField<T> : Field
     {
         private readonly Codec<T> codec;
+        private Handlers<Action<T>> received;
 
         /// <summary>For generated code.</summary>
         public EventField(Codec<T> codec) => this.codec = codec;
 
         /// <summary>Somebody else has sent the event.</summary>
-        public event Action<T>? Received;
+        public event Action<T>? Received { add => received.Add(value); remove => received.Remove(value); }
 
         /// <summary>Sends the event. It throws and fails as <see cref="Field{T}.Set"/> does.</summary>
         public Task Send(T argument) => Object.Set(To(argument));
@@ -108,7 +109,7 @@ namespace Otpd
 
         internal override void Hear(ReadOnlySpan<byte> value, bool live)
         {
-            if (Received != null && Object.Here) Session.Loop.Tell(Received, codec.Decode(Incoming(value)));
+            if (received.Any && Object.Here) Session.Loop.Tell(received, codec.Decode(Incoming(value)));
         }
     }
 

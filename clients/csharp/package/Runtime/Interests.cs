@@ -10,11 +10,12 @@ namespace Otpd
     public sealed class Interest
     {
         private readonly Interests all;
+        private Handlers<Action<ServerException>> dropped;
 
         internal Interest(Interests all, int handle) => (this.all, Handle) = (all, handle);
 
         /// <summary>A new session cannot reopen the interest, so it is closed. The code is Denied if it is no longer allowed.</summary>
-        public event Action<ServerException>? Dropped;
+        public event Action<ServerException>? Dropped { add => dropped.Add(value); remove => dropped.Remove(value); }
 
         internal int Handle { get; }
 
@@ -33,7 +34,7 @@ namespace Otpd
         /// <summary>Closes it. Its objects have left when the task completes.</summary>
         public Task Close() => all.Close(this);
 
-        internal void Drop(Loop loop, ServerException why) => loop.Tell(Dropped, why);
+        internal void Drop(Loop loop, ServerException why) => loop.Tell(dropped, why);
     }
 
     /// <summary>What an interest asks for: zones below an object, or without zones what is around it.</summary>

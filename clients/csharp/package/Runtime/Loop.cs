@@ -75,19 +75,24 @@ namespace Otpd
             }
         }
 
-        public void Report(Exception error)
-        {
-            try
-            {
-                report(error);
-            }
-            catch (Exception e)
-            {
-                Console.Error.WriteLine($"otpd: OnError has failed: {e}");
-            }
-        }
+        public void Report(Exception error) => report(error);
 
         // These run the game's handlers. An exception must not leave a frame half applied.
+
+        public void Tell(Handlers<Action> handlers)
+        {
+            foreach (var handler in handlers.Each) Tell((Action)handler);
+        }
+
+        public void Tell<T>(Handlers<Action<T>> handlers, T a)
+        {
+            foreach (var handler in handlers.Each) Tell((Action<T>)handler, a);
+        }
+
+        public void Tell<TA, TB>(Handlers<Action<TA, TB>> handlers, TA a, TB b)
+        {
+            foreach (var handler in handlers.Each) Tell((Action<TA, TB>)handler, a, b);
+        }
 
         public void Tell(Action? handler) => Tell(static (h, _) => h?.Invoke(), handler, 0);
 

@@ -43,6 +43,7 @@ namespace Otpd
         private double dueAt, sentAt, correctedAt = double.NegativeInfinity;
         private Encoded compared;
         private bool warned;
+        private Handlers<Action<TValue, TValue>> corrected;
 
         internal Predictor(InputField<TInput> stick, Field<TValue> body, Func<TValue, TInput, TValue> step)
         {
@@ -55,7 +56,11 @@ namespace Otpd
         }
 
         /// <summary>The server has disagreed. The arguments are the prediction before and after. <c>Input</c> and times are not compared.</summary>
-        public event Action<TValue, TValue>? Corrected;
+        public event Action<TValue, TValue>? Corrected
+        {
+            add => corrected.Add(value);
+            remove => corrected.Remove(value);
+        }
 
         /// <summary>
         /// The value at a fraction, from 0 to 1, of the way from a to b. Without it <see cref="Shown"/> is
@@ -248,7 +253,7 @@ namespace Otpd
             }
             (wrong, correctedAt, ends) = (Blend(now), now, again);
             if (body.Motion.Teleported(before, again.To)) correctedAt = double.NegativeInfinity;
-            loop.Tell(Corrected, before, again.To);
+            loop.Tell(corrected, before, again.To);
             return now;
         }
 

@@ -38,7 +38,7 @@ namespace Otpd
         public Session(Client game, Schema schema, Func<Origin, DistributedObject> make)
         {
             this.game = game;
-            Loop = new Loop(error => game.OnError(error));
+            Loop = new Loop(game.TellError);
             Line = new Line(Loop, this);
             Classes = new Classes(schema);
             Gate = new Gate(Loop);

@@ -130,6 +130,7 @@ namespace Otpd
     {
         private T value = default!;
         private long decoded; // the Version of value
+        private Handlers<Action<T, T>> changed;
 
         /// <summary>For generated code.</summary>
         public Field(Codec<T> codec) => Codec = codec;
@@ -138,7 +139,7 @@ namespace Otpd
         /// The value was set by somebody else, or this client's write was undone. The arguments are the new value and the old one. It is not
         /// raised for the value with which the object enters.
         /// </summary>
-        public event Action<T, T>? Changed;
+        public event Action<T, T>? Changed { add => changed.Add(value); remove => changed.Remove(value); }
 
         /// <summary>The present value, or the default if the client may not see it. Do not modify a list, map or byte array in it.</summary>
         public T Value
@@ -174,11 +175,11 @@ namespace Otpd
 
         private protected override void Change(ReadOnlySpan<byte> value)
         {
-            var handlers = Changed;
-            T old = handlers == null ? default! : Value;
+            var handlers = changed;
+            T old = handlers.Any ? Value : default!;
             byte[]? before = HearsEntries ? Incoming(Shown).ToArray() : null;
             Store(value);
-            T now = handlers == null ? default! : Value;
+            T now = handlers.Any ? Value : default!;
             if (before != null) TellEntries(before, Incoming(Shown).ToArray());
             if (Object.Here) Session.Loop.Tell(handlers, now, old);
         }
@@ -192,14 +193,19 @@ namespace Otpd
     public sealed class ListField<T> : Field<IReadOnlyList<T>>
     {
         private readonly Codec<T> element;
+        private Handlers<Action<EntryChange<int, T>>> entryChanged;
 
         /// <summary>For generated code.</summary>
         public ListField(Codec<T> element, int? length = null) : base(Otpd.Codec.List(element, length)) => this.element = element;
 
         /// <summary>Raised before <see cref="Field{T}.Changed"/>, for each element that was added, changed or removed.</summary>
-        public event Action<EntryChange<int, T>>? EntryChanged;
+        public event Action<EntryChange<int, T>>? EntryChanged
+        {
+            add => entryChanged.Add(value);
+            remove => entryChanged.Remove(value);
+        }
 
-        private protected override bool HearsEntries => EntryChanged != null;
+        private protected override bool HearsEntries => entryChanged.Any;
 
         private protected override void TellEntries(byte[] old, byte[] now)
         {
@@ -209,7 +215,7 @@ namespace Otpd
                 for (int k = 0; k < Math.Max(x, y) && Object.Here; k++)
                 {
                     byte[]? from = k < x ? a[i + k] : null, to = k < y ? b[j + k] : null;
-                    if (!Entries.Same(from, to)) Session.Loop.Tell(EntryChanged, new EntryChange<int, T>(j + Math.Min(k, y), element, from, to));
+                    if (!Entries.Same(from, to)) Session.Loop.Tell(entryChanged, new EntryChange<int, T>(j + Math.Min(k, y), element, from, to));
                 }
             }
         }
@@ -219,14 +225,19 @@ namespace Otpd
     public sealed class MapField<T> : Field<IReadOnlyDictionary<string, T>>
     {
         private readonly Codec<T> element;
+        private Handlers<Action<EntryChange<string, T>>> entryChanged;
 
         /// <summary>For generated code.</summary>
         public MapField(Codec<T> element) : base(Otpd.Codec.Map(element)) => this.element = element;
 
         /// <summary>Raised before <see cref="Field{T}.Changed"/>, for each entry that was added, changed or removed.</summary>
-        public event Action<EntryChange<string, T>>? EntryChanged;
+        public event Action<EntryChange<string, T>>? EntryChanged
+        {
+            add => entryChanged.Add(value);
+            remove => entryChanged.Remove(value);
+        }
 
-        private protected override bool HearsEntries => EntryChanged != null;
+        private protected override bool HearsEntries => entryChanged.Any;
 
         private protected override void TellEntries(byte[] old, byte[] now)
         {
@@ -234,7 +245,7 @@ namespace Otpd
             foreach (string key in a.Keys.Union(b.Keys).OrderBy(key => key, a.Comparer))
             {
                 byte[]? from = a.GetValueOrDefault(key), to = b.GetValueOrDefault(key);
-                if (Object.Here && !Entries.Same(from, to)) Session.Loop.Tell(EntryChanged, new EntryChange<string, T>(key, element, from, to));
+                if (Object.Here && !Entries.Same(from, to)) Session.Loop.Tell(entryChanged, new EntryChange<string, T>(key, element, from, to));
             }
         }
     }
