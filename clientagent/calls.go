@@ -27,10 +27,7 @@ const (
 // clientCall forwards a call to an UberDOG, or by the object's State to its AI. The client gets exactly one reply. If
 // nobody answers, the agent does so a second after the deadline.
 func (rq *requests) clientCall(t *session, f *wire.ClientCall) {
-	if reply, ok := t.calls.known[f.Call]; ok {
-		if reply != nil {
-			t.conn.send(reply)
-		}
+	if t.answerRepeated(f.Call) {
 		return
 	}
 	to, v := rq.permissions.resolve(t, f.Ref)
@@ -60,6 +57,15 @@ func (rq *requests) clientCall(t *session, f *wire.ClientCall) {
 	rq.out.SendTo(to.channel(), t.channel, &wire.Call{
 		Context: context, Caller: t.channel, Account: t.account, DO: to.id, Field: f.Field, Args: f.Args, Deadline: deadline,
 	})
+}
+
+// answerRepeated reports whether the client has made a call before, and sends its reply again if there is one.
+func (t *session) answerRepeated(call uint32) bool {
+	reply, repeated := t.calls.known[call]
+	if reply != nil {
+		t.conn.send(reply)
+	}
+	return repeated
 }
 
 // callGrace is how long after the deadline the agent answers a call itself, in nanoseconds.

@@ -92,6 +92,11 @@ func (s *State) clientFrame(t *session, b []byte, datagram bool) int {
 		t.eject(v.reason, v.text)
 		return f.n
 	}
+	if t.mayBeEarly() {
+		if taken := s.takeEarly(t, b[:f.n], datagram); taken {
+			return f.n
+		}
+	}
 	switch f.kind {
 	case wire.FrameClientSet:
 		s.requests.clientSet(t, &f.set)
@@ -203,6 +208,9 @@ func (t *session) accepts(f *inFrame, datagram bool, now int64) verdict {
 		}
 		return verdict{}
 	case wire.StateAnonymous:
+		if t.mayBeEarly() {
+			break
+		}
 		if t.lowered > now {
 			break // The session was lowered a moment ago. What the client sent before it knew is refused, but not punished (rule 105).
 		}
@@ -301,6 +309,10 @@ func (w *waitingInputs) resume() {
 func (w *waitingInputs) resumeOne(t *session) {
 	held := t.waiting
 	t.waiting = waitingInput{}
+	w.state.releaseEarly(t) // they came first
+	if len(t.waiting.rules) > 0 {
+		t.waiting.bytes, held.bytes = held.bytes, nil
+	}
 	for b := held.bytes; len(b) > 0 && !t.closing.set; {
 		n := w.state.clientFrame(t, b, false)
 		if len(t.waiting.rules) > 0 {

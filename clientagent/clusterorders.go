@@ -29,6 +29,13 @@ func (s *State) setState(t *session, state wire.SessionState) {
 		s.objects.relist(t)
 	}
 	t.conn.send(&wire.ClientState{State: t.state, Account: t.account})
+
+	t.early.expected = false
+	if state == wire.StateEstablished {
+		s.releaseEarly(t)
+	} else {
+		s.refuseAllEarly(t)
+	}
 }
 
 // setClientID binds a session to an account. The session keeps its own channel, so that replies still find it (rules

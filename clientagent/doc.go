@@ -22,6 +22,7 @@
 //
 //	clientframes.go    decoding, the limits of rates, and the switch over all frames
 //	permissions.go     who may set or call which field
+//	early.go           frames that wait for the end of the login
 //	clientsets.go      sets, latest values and inputs
 //	inputroutes.go     inputs that go straight to the AI
 //	calls.go           calls by and to clients
@@ -119,7 +120,8 @@
 // A session is NEW until its Hello. Then it is ANONYMOUS, and reaches only anonymous UberDOGs, until
 // the cluster makes it ESTABLISHED. The game can decide about each client first: see hooks.go. If a client breaks
 // the rules, its session ends with a numbered reason. There is one exception: for 10 s after an object left the view or a
-// permission was withdrawn, frames that rely on it are refused or ignored, but not punished.
+// permission was withdrawn, frames that rely on it are refused or ignored, but not punished. Nor is a client that uses
+// what its login has given it before the session is established: see early.go.
 //
 // Operators can mute a player, and let only staff play: see restrictions.go.
 //

@@ -178,6 +178,7 @@ func (m *moving) handOver() {
 	m.sends = &wire.TakeSessions{Context: m.context, Invited: m.order.Invited}
 	for _, t := range m.chosen {
 		s.closeGap(t)
+		s.refuseAllEarly(t) // an image has no room for them
 		if t.ended || t.closing.set {
 			continue
 		}

@@ -106,6 +106,9 @@ func (ob *objects) know(t *session, o *object) *knownObject {
 	o.spare = nil
 	k.t, k.o, k.view = t, o, -1
 	t.known.put(o.alias, k)
+	if len(t.asked) > 0 { // the open call may be a login
+		t.expectLogin()
+	}
 	o.knownBy++
 	return k
 }
@@ -118,6 +121,7 @@ func (ob *objects) setOwner(o *object, k *knownObject) {
 		k.owned = true
 		k.checkInterval()
 		k.t.owned = append(k.t.owned, o)
+		k.t.expectLogin()
 		k.t.changeWill()
 		if o.hidden {
 			k.markAgain()

@@ -285,6 +285,7 @@ func (s *State) forgetTold(t *session) {
 	s.objects.acknowledged(t, t.conn.sent)
 	t.conn.beginAnew()
 	t.renamed = nil
+	t.early.frames = nil
 	t.intervals.complete = false
 }
 

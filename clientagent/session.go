@@ -76,6 +76,7 @@ type session struct {
 	autos   map[do.ID]uint16     // interests in auto zones, by object (rule 163)
 	permits map[do.ID]permission // by parent
 	waiting waitingInput
+	early   earlyInput
 
 	// For Explain.
 	lostInterest *lostInterest // may be nil
@@ -228,6 +229,7 @@ func (s *State) detach(t *session) {
 	gone := append([]do.Channel{t.channel}, s.sessions.unbind(t)...)
 	s.unlisten(gone...)
 	s.waiting.drop(t)
+	t.early = earlyInput{}
 	s.stats.SessionsClosed++
 }
 

@@ -236,6 +236,9 @@ func (s *State) step(m *wire.Message) error {
 		if !s.waiting.answeredConnect(m, b) {
 			s.requests.answeredCall(m, b)
 		}
+		if b.Code != wire.CodeOK {
+			s.loginFailed(s.sessions.addressed(m.To))
+		}
 
 	// Orders of the cluster for sessions.
 	case *wire.SetState:
@@ -492,6 +495,7 @@ func (s *State) sweepSession(t *session) {
 		t.turnAway()
 	}
 	s.waiting.sweepAsked(t)
+	s.sweepEarly(t)
 	s.tellAway(t)
 	t.sweepWill()
 	s.sweepTrip(t)

@@ -19,7 +19,10 @@ func (c *player) actClient() {
 	c.run(func() {
 		if c.client.SessionState() != wire.StateEstablished {
 			c.enter()
-			return
+			if !c.w.opts.Early || c.seen(ownAvatar) == nil {
+				return
+			}
+			c.w.count.Early++
 		}
 		if c.w.opts.crowded() && len(c.handles) == 0 {
 			c.watchCrowd()

@@ -264,9 +264,17 @@ func (a *process) create(target any, at aicore.Place, kind string) bool {
 // login establishes a session and gives it an avatar, either a new one or one from the database. The avatar may be deleted with
 // the session.
 func (a *process) login(ctx context.Context, session do.Channel, mode uint32) (do.ID, error) {
+	if a.w.opts.Early {
+		return a.loginLate(ctx, session, mode)
+	}
+
 	if _, err := a.request(ctx, "establish", session, &wire.SetState{State: wire.StateEstablished}); err != nil {
 		return do.ID{}, err
 	}
+	return a.giveAvatar(ctx, session, mode)
+}
+
+func (a *process) giveAvatar(ctx context.Context, session do.Channel, mode uint32) (do.ID, error) {
 	var id do.ID
 	if mode%3 == 0 && len(a.w.stored) > 0 {
 		id = pick(a.w, a.w.stored)

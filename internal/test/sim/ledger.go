@@ -194,6 +194,7 @@ func (w *world) observeSent(from *participant, m wire.Message) {
 	w.trades.observe(m)
 	w.crashInCommit(from, m)
 	w.observePost(m)
+	w.observeEarly(m)
 	w.observeDungeons(m)
 	w.leaks.observe(m)
 	w.doors.observe(from, m)

@@ -45,6 +45,8 @@ type Options struct {
 	ReportEvery time.Duration
 	// Handovers is a cluster in which sessions follow their avatars from agent to agent.
 	Handovers bool
+	// Early has logins give the avatar before they establish the session, and players use it at once.
+	Early bool
 }
 
 // Flags adds the options to a command line.
@@ -65,6 +67,7 @@ func (o *Options) Flags(set *flag.FlagSet) {
 	set.BoolVar(&o.Bypass, "bypass", false, "steps and inputs bypass the States")
 	set.DurationVar(&o.ReportEvery, "report-every", 0, "with -bypass: the `time` between reports, up to 1s")
 	set.BoolVar(&o.Handovers, "handovers", false, "sessions follow their avatars")
+	set.BoolVar(&o.Early, "early", false, "players use their avatars before their logins have ended")
 	set.IntVar(&o.Shards, "shards", 0, "a cluster with this `number` of States, 1 to 3; 0: the seed decides")
 	set.IntVar(&o.Rough, "rough", 1, "how many `times` as often as else links are cut and processes end")
 }
@@ -232,6 +235,7 @@ type Counters struct {
 	Activated            int `count:"activated objects"`        // objects of the database that came to life
 	Unique               int `count:"unique values set"`        // sets of unique values that were accepted
 	SwapsDone            int `count:"bundles over two objects"` // bundles over two objects
+	Early                int `count:"actions ahead of a login,rare"`
 	Beats                int `count:"flushes for a beat,rare"`
 	SmallValues          int `count:"small values on streams,rare"`
 	SmallDatagrams       int `count:"small values in datagrams,rare"`

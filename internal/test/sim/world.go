@@ -68,6 +68,8 @@ type world struct {
 	departed departed
 	doors    doors
 	count    Counters
+
+	established map[do.Channel]bool // with Early: the sessions that a login has tried to establish
 }
 
 // dice makes all random decisions of a run.
@@ -100,6 +102,7 @@ func emptyWorld(seed uint64, opts Options) *world {
 	w.trace = trace{clock: &w.calendar, hash: sha256.New(), named: map[string]int{}, names: map[do.ID]string{gateID: "gate", sessions.ID(): "door"}}
 	w.swept = sweeps{ordered: map[do.Channel]int64{}, objects: map[do.ID]bool{}}
 	w.net = network{w: w, table: messagedirector.NewTable(seed), lost: map[*participant]*wire.LinkLost{}}
+	w.established = map[do.Channel]bool{}
 	w.servers.w, w.asks.w, w.ledger.w, w.watch.w, w.keepers.w, w.watch.present = w, w, w, w, w, map[do.ID]presence{}
 	w.doors = doors{w: w, open: w.chance(50), visits: map[do.Channel]*visit{}, ended: map[do.Channel]*participant{}}
 	w.told = chronicle{w: w, lands: map[do.ID]timeline[land]{}, stays: map[do.ID]timeline[do.Location]{}, died: map[do.ID]int64{}, moved: map[do.ID]do.Version{}}

@@ -135,6 +135,7 @@ func (v *written) frame(f wire.Frame) {
 		v.c.w.doors.welcomes(v.c)
 	case *wire.ClientEject:
 		v.judgeEjected(f)
+		v.judgeEarly(f)
 	case *wire.ClientLeaveOwner:
 		delete(v.owned, v.aliases[f.Alias])
 	}
@@ -259,6 +260,7 @@ func (v *written) done(f *wire.ClientInterestDone) {
 	case !a.follow.id.IsZero():
 	case f.Code == wire.CodeOK:
 		v.judgeOpened(&a)
+	case v.c.w.opts.Early && f.Text == "the session is not logged in yet": // the login has failed, or the session moved
 	case f.Code == wire.CodeDenied:
 		v.judgeDenied(&a)
 	}
