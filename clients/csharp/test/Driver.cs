@@ -50,7 +50,7 @@ namespace Otpd.Tests
             suite.Options.Proxy = null;
             await suite.ConnectAsync(url, default);
             new Thread(Speak) { IsBackground = true }.Start();
-            Say(new { can = Abilities });
+            Say(new { can = Program.Native == null ? Abilities : Abilities.Append("udp").ToArray() });
             byte[] buffer = new byte[1 << 20];
             for (int n = 0; ;)
             {
@@ -113,7 +113,11 @@ namespace Otpd.Tests
             string interest = c["interest"]?.Text ?? "", field = c["field"]?.Text ?? "";
             switch (c["do"]!.Text)
             {
-                case "connect": await Connect(Get<IReadOnlyList<string>>("addresses"), Get<string>("version"), Get<bool>("login")); break;
+                case "connect":
+                    if (Program.Native == "pin") client.Pin = Get<string>("pin");
+                    await Connect(Get<IReadOnlyList<string>>("addresses"), Get<string>("version"), Get<bool>("login"));
+                    break;
+                case "carrier": return client.Carrier;
                 case "fail-login": failLogin = true; break;
                 case "disconnect": client.Dispose(); break;
                 case "view": return client.All<DistributedObject>().Select(Show).ToList();

@@ -11,8 +11,18 @@ namespace Otpd.Tests
         /// <summary>How many scenarios are played at once.</summary>
         private const int Parallel = 6;
 
-        private static int Main()
+        /// <summary>With OTPD_NATIVE, libotpd has to load. If it is "pin", the driver uses the suite's pin.</summary>
+        public static string? Native { get; } = Environment.GetEnvironmentVariable("OTPD_NATIVE");
+
+        private static int Main(string[] args)
         {
+            if ((Native == null) != (NativeHandle.Unavailable != null))
+            {
+                Console.Error.WriteLine(NativeHandle.Unavailable ?? "libotpd has loaded, but OTPD_NATIVE is not set.");
+                return 2;
+            }
+
+            using var signals = args.Contains("signals") ? new Signals() : null;
             if (Environment.GetEnvironmentVariable("OTPD_CONFORM") is not { } suite) return UnitTests.Run();
             Task.WaitAll(Enumerable.Range(0, Parallel).Select(_ => Task.Factory.StartNew(() =>
             {

@@ -41,6 +41,7 @@ namespace Otpd.Tests
                 TimingTests.QueuedStepsAreLeftOutOnce, TimingTests.TwoInputsAreNoFan,
                 TimingTests.PackedPositionsHaveADistance,
             };
+            tests = tests.Concat(CarrierTests.All).Concat(NativeTests.ForThisProcess()).ToArray();
             int failed = 0;
             foreach (var test in tests)
             {

@@ -21,6 +21,7 @@ namespace Otpd.Tests
         {
             for (int seed = 0; seed < 200; seed++) SessionRunsAndResumes(seed);
             FailureSaysWhy();
+            PinIsRefused();
             ImportsAreThoseOfTheJslib();
             NothingNeedsThreadsOrSockets();
             Console.WriteLine("WebGL passed");
@@ -68,7 +69,7 @@ namespace Otpd.Tests
             Equal((Frame.Return, 1), (First(next.Up), Sockets.Count(s => !s.Freed)));
             next.Down.Array(3).Int((int)Frame.Returned).Bytes(new byte[16]).Int(1);
             client.Poll();
-            Equal(true, client.Connected);
+            Equal((true, "websocket"), (client.Connected, client.Carrier));
 
             (next.State, next.Code, next.Text) = (Closed, 4000 + Reason.Version, "zu alt für uns");
             client.Poll();
@@ -82,6 +83,20 @@ namespace Otpd.Tests
             (Sockets[^1].State, Sockets[^1].Text) = (Closed, "The page is secure.");
             client.Poll();
             Equal("The server at ws://192.168.1.2:7198/ does not answer. The page is secure.", connected.Exception!.InnerException!.Message);
+        }
+
+        private static void PinIsRefused()
+        {
+            using var client = new GameClient { Pin = new string('a', 64) };
+            try
+            {
+                client.Connect("play.example.com:7198");
+            }
+            catch (PlatformNotSupportedException)
+            {
+                return;
+            }
+            throw new InvalidOperationException("The pin was ignored.");
         }
 
         private static void ImportsAreThoseOfTheJslib()

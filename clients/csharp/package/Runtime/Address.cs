@@ -26,18 +26,29 @@ namespace Otpd
 
 #if !UNITY_WEBGL || UNITY_EDITOR
         /// <summary>Asks a daemon for the addresses of its cluster. There are none if it does not tell.</summary>
-        public static async Task<Uri[]> Cluster(Uri server)
+        public static async Task<Uri[]> Cluster(Uri server, string pin)
         {
             try
             {
-                using var http = new HttpClient(new HttpClientHandler { UseProxy = !server.IsLoopback }) { Timeout = TimeSpan.FromSeconds(10), MaxResponseContentBufferSize = 1 << 20 };
-                string list = await http.GetStringAsync(new Uri("http" + server.AbsoluteUri.Substring("ws".Length) + "agents")).ConfigureAwait(false);
+                var request = pin == "" ? Agents(server) : NativeConnection.Agents(server, pin);
+                string list = await request.ConfigureAwait(false);
                 return Schema.Texts(Json.Parse(list)).Select(to => Beside(server, to)).ToArray();
             }
             catch (Exception)
             {
                 return Array.Empty<Uri>();
             }
+        }
+
+        private static async Task<string> Agents(Uri server)
+        {
+            using var http = new HttpClient(new HttpClientHandler { UseProxy = !server.IsLoopback })
+            {
+                Timeout = TimeSpan.FromSeconds(10),
+                MaxResponseContentBufferSize = 1 << 20,
+            };
+            var url = new Uri("http" + server.AbsoluteUri.Substring("ws".Length) + "agents");
+            return await http.GetStringAsync(url).ConfigureAwait(false);
         }
 #endif
     }

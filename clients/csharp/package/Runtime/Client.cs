@@ -17,6 +17,7 @@ namespace Otpd
         private Handlers<Action<bool>> connectedChanged;
         private Handlers<Action<ServerException>> closed;
         private Handlers<Action<DateTime?, string>> draining;
+        private string pin = "";
 
         /// <summary>For generated code: the schema as JSON, and a function that makes an object of any class.</summary>
         protected Client(string schema, Func<Origin, DistributedObject> make) => Session = new Session(this, new Schema(schema), make);
@@ -62,6 +63,34 @@ namespace Otpd
 
         /// <summary>Opens a WebSocket to a URL, in place of the runtime's, or in a WebGL build the browser's. The client then does not ask the daemon for the other addresses of its cluster.</summary>
         public Func<Uri, IConnection>? Dial { get; set; }
+
+        /// <summary>
+        /// The SHA-256 of the only certificate to trust, as in the daemon's file client.pin. Empty: the system's roots
+        /// decide. It needs the native library: without that, or with <see cref="Dial"/>, Connect throws.
+        /// </summary>
+        /// <exception cref="ArgumentException">It is not 64 hex digits.</exception>
+        /// <exception cref="InvalidOperationException">Connect was called already.</exception>
+        public string Pin
+        {
+            get => pin;
+            set
+            {
+                if (Session.Started) throw new InvalidOperationException("Set Pin before you call Connect.");
+
+                string digits = value?.Trim() ?? "";
+                if (value != "" && (digits.Length != 64 || !digits.All(Uri.IsHexDigit)))
+                {
+                    throw new ArgumentException("Pin must be the 64 hex digits of the daemon's file client.pin.");
+                }
+                pin = digits;
+            }
+        }
+
+        /// <summary>
+        /// "quic" or "websocket": what the connection uses, or the last one did. Empty before the first. QUIC needs
+        /// the native library libotpd.
+        /// </summary>
+        public string Carrier => Session.Line.Carrier;
 
         /// <summary>The client has a session, on a connection that answers.</summary>
         public bool Connected => Session.Online;

@@ -51,7 +51,7 @@ namespace Otpd
         /// </summary>
         private const double LongFrame = 1000, Restarts = 3;
         /// <summary>WebSocket close codes from here on are reasons of an eject.</summary>
-        private const int FirstReason = 4000;
+        public const int FirstReason = 4000;
         /// <summary>In bytes: the largest frame of a server, what one poll takes at most, and what one Receive does.</summary>
         private const int LargestFrame = 16 << 20, PerPoll = 4 << 20, Chunk = 32 << 10;
 
@@ -94,6 +94,9 @@ namespace Otpd
 
         /// <summary>The session is on the present connection.</summary>
         public bool Open { get; private set; }
+
+        /// <summary>The carrier of the present connection, or of the last one.</summary>
+        public string Carrier { get; private set; } = "";
 
         /// <summary>Whether there was a session.</summary>
         public bool Known => !session.IsNone;
@@ -260,6 +263,10 @@ namespace Otpd
                     Search.Moved(url!, r.String());
                     HangUp(true);
                     break;
+                case Frame.Datagram:
+                    received--; // nor this
+                    user.Hear(kind, ref r);
+                    break;
                 case Frame.Eject:
                     int reason = (int)r.Int();
                     if (!StartsOver()) user.Ended(new ServerException(r.String(), 0, reason));
@@ -330,7 +337,7 @@ namespace Otpd
                 // One that has closed again may have brought an eject.
                 if (state == ConnectionState.Open || state == ConnectionState.Closed && candidate.Closure.Code > FirstReason)
                 {
-                    Use(candidate, address);
+                    Use((candidate as Race)?.Winner ?? candidate, address);
                     return;
                 }
                 candidate.Dispose();
@@ -389,7 +396,7 @@ namespace Otpd
             HangUp(true);
             if (!Known) attempts.ForEach(other => ways.Enqueue(other.Url)); // in case this one stays silent
             Abandon();
-            (link, url) = (next, address);
+            (link, url, Carrier) = (next, address, Carriers.NameOf(next));
             if (!Known) giveUpAt = loop.Now + (ways.Count > 0 ? Patience : WelcomeWithin);
             if (token != null) link.Send(Begin(Frame.Return, 3).Id(session).Bytes(token).Int(received).Span);
             else

@@ -12,6 +12,8 @@ namespace Otpd
         Latest = 110, SetLatest = 111, Updates = 112, Done = 113, LatestDone = 114, Ping = 115, Pong = 116, Values = 118, LatestBatch = 119,
         Update = 120, Set = 121, Leave = 132, Location = 140, Enter = 143, LeaveOwner = 161, EnterOwner = 173, AddInterest = 200,
         RemoveInterest = 203, InterestDone = 204, Follow = 205,
+        /// <summary>Only from libotpd: a Latest that came in a datagram.</summary>
+        Datagram = 1110,
     }
 
     /// <summary>What a client announces in its hello.</summary>

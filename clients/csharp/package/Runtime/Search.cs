@@ -39,6 +39,9 @@ namespace Otpd
         /// <summary>Roams: the game can log in again, so another daemon is of use to it. Asks: it may fetch the addresses of the cluster.</summary>
         public Search(Loop loop, Uri[] given, bool roams, bool asks) => (this.loop, this.given, this.roams, this.asks, at) = (loop, given, roams, asks, given[0]);
 
+        /// <summary>The pin of the daemons, or empty.</summary>
+        public string Pin { get; set; } = "";
+
         /// <summary>Where the session goes on if its daemon dies.</summary>
         public List<Uri> Heirs { get; } = new();
 
@@ -103,7 +106,7 @@ namespace Otpd
         {
             (refreshed, fresh) = (loop.Now, Math.Clamp(2 * fresh, RefreshSoon, RefreshEvery));
 #if !UNITY_WEBGL || UNITY_EDITOR // a page has neither threads nor HttpClient
-            var list = Task.Run(() => Address.Cluster(from));
+            var list = Task.Run(() => Address.Cluster(from, Pin));
             loop.When(() => list.IsCompleted, () =>
             {
                 if (list.Result.Length > 0) (others, fresh) = (list.Result, RefreshEvery);

@@ -78,16 +78,16 @@ namespace Otpd
 
         public bool Online { get; private set; }
 
+        /// <summary>Connect was called.</summary>
+        public bool Started => ready != null;
+
         public Task Connect(Uri[] addresses, CancellationToken cancel)
         {
             if (ready != null || Requests.Over != null) throw new InvalidOperationException("A client connects once. Make a new one.");
+            var dial = Carriers.Choose(game);
             var result = ready = new TaskCompletionSource<bool>();
-            var search = new Search(Loop, addresses, game.Login != null, game.Dial == null);
-#if UNITY_WEBGL && !UNITY_EDITOR
-            start = () => Line.Start(search, game.Dial ?? (url => new BrowserConnection(url)));
-#else
-            start = () => Line.Start(search, game.Dial ?? (url => new WebSocketConnection(url)));
-#endif
+            var search = new Search(Loop, addresses, game.Login != null, game.Dial == null) { Pin = game.Pin };
+            start = () => Line.Start(search, dial);
             start();
             Loop.When(() => result.Task.IsCompleted || cancel.IsCancellationRequested, () =>
             {

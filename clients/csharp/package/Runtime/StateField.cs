@@ -37,11 +37,17 @@ namespace Otpd
         /// <summary>The serial of the newest latest value that was heard.</summary>
         internal ushort Serial { get; set; }
 
+        /// <summary>That value came in a datagram.</summary>
+        internal bool ByDatagram { get; set; }
+
         /// <summary>The server has sent a value while a write was pending, since its last answer.</summary>
         internal bool HeardMeanwhile { get; private set; }
 
         /// <summary>The last latest value that this client has set, if it ever has.</summary>
         internal Latest.Sent? Sent { get; set; }
+
+        /// <summary>Whether a datagram has brought a newer value than that of a snapshot with this serial.</summary>
+        internal bool HasOvertaken(ushort serial) => ByDatagram && Object.Entered && Latest.Newer(Serial, serial);
 
         /// <summary>Whether a latest value with this serial is newer than all before. It counts as heard then.</summary>
         internal bool Fresh(ushort serial)
@@ -101,7 +107,7 @@ namespace Otpd
         /// <summary>Goes back to the default. Nobody has set that, so no handler runs.</summary>
         internal void Forget()
         {
-            pending = 0;
+            (pending, ByDatagram) = (0, false);
             Store(default);
         }
 

@@ -28,7 +28,7 @@ namespace Otpd
         }
 
         /// <summary>How the values of a frame count.</summary>
-        private enum Source { Snapshot, Update, Latest }
+        private enum Source { Snapshot, Update, Latest, Datagram }
 
         public Dictionary<DoId, DistributedObject> Objects { get; } = new();
 
@@ -111,6 +111,7 @@ namespace Otpd
                     small.Read(new Reader(r.Bytes()));
                     break;
                 case Frame.LatestBatch: Batch(r.Int(), new Reader(r.Bytes())); break;
+                case Frame.Datagram:
                 case Frame.Leave or Frame.LeaveOwner or Frame.Undeclare or Frame.Location or Frame.Update or Frame.Updates or Frame.Values or Frame.Latest:
                     if (ByAlias(r.Int()) is { } o) Hear(o, frame, ref r);
                     break;
@@ -121,9 +122,9 @@ namespace Otpd
         {
             switch (frame)
             {
-                case Frame.Latest:
+                case Frame.Latest or Frame.Datagram:
                     ushort serial = (ushort)r.Int();
-                    Take(o, r.Int(), r.Value(), Source.Latest, serial);
+                    Take(o, r.Int(), r.Value(), frame == Frame.Latest ? Source.Latest : Source.Datagram, serial);
                     break;
                 case Frame.Update: Take(o, r.Int(), r.Value(), Source.Update); break;
                 case Frame.Updates:
@@ -186,10 +187,13 @@ namespace Otpd
             var field = o.Fields[spec.Index]!;
             if (field is StateField state)
             {
-                if (spec.HasEntries && source != Source.Latest && !isPart) value = state.Whole(value);
+                bool latest = source is Source.Latest or Source.Datagram;
+                if (spec.HasEntries && !latest && !isPart) value = state.Whole(value);
                 if (value[0] == 0xc0) value = state.Zero;
                 // A Latest repeats what an update has of a latest field.
-                if (source == Source.Latest ? !state.Fresh(serial) : source == Source.Update && spec.Latest) return;
+                if (latest ? !state.Fresh(serial) : source == Source.Update && spec.Latest) return;
+                if (source == Source.Snapshot && state.HasOvertaken(serial)) return;
+                state.ByDatagram = source == Source.Datagram;
             }
             field.Hear(value, source != Source.Snapshot);
         }
@@ -198,11 +202,11 @@ namespace Otpd
         private static void Snapshot(DistributedObject o, ushort serial, bool asOwner, ref Reader r)
         {
             var values = r.Rest;
-            for (int n = r.Map(); n > 0; n--) Take(o, r.Int(), r.Value(), Source.Snapshot);
+            for (int n = r.Map(); n > 0; n--) Take(o, r.Int(), r.Value(), Source.Snapshot, serial);
             foreach (var field in o.Fields)
             {
-                if (field is not StateField f) continue;
-                f.Serial = serial;
+                if (field is not StateField f || f.HasOvertaken(serial)) continue;
+                (f.Serial, f.ByDatagram) = (serial, false);
                 bool shown = f.Spec.Has("broadcast") || f.Spec.Has("clrecv") || asOwner && f.Spec.Has("ownrecv");
                 if (o.Entered && shown && ValueOf(f, values).IsEmpty) f.Hear(f.Zero, false);
             }
