@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 
@@ -17,8 +18,8 @@ type genCmd struct {
 }
 
 // Run writes what otpd dev writes after each build.
-func (c genCmd) Run() error {
-	if err := clientGenerators().Generate(daemon.UntilSignal(), c.Package); err != nil {
+func (c genCmd) Run(notices noticeWriter) error {
+	if err := clientGenerators().Generate(daemon.UntilSignal(), c.Package, notices); err != nil {
 		return fmt.Errorf("gen: %w", err)
 	}
 	return nil
@@ -28,6 +29,9 @@ func clientGenerators() dev.Generators {
 	return dev.Generators{
 		TypeScript: func(s *do.Schema) ([]byte, error) { return schemaTSCmd{Strict: true}.module(s, nil) },
 		GDScript:   func(s *do.Schema) ([]byte, error) { return gdScript(s, dc.GDScriptOptions{}) },
+		CSharp: func(s *do.Schema, namespace string) ([]byte, error) {
+			return schemaCSCmd{Namespace: namespace}.file(s, nil)
+		},
 	}
 }
 
@@ -42,5 +46,5 @@ func generateForNewGame(dir string) error {
 	if err != nil {
 		return err
 	}
-	return clientGenerators().Write(dir, schema)
+	return clientGenerators().Write(dir, schema, io.Discard)
 }

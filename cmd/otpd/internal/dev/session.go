@@ -194,6 +194,9 @@ func (s *session) joined(ctx context.Context) {
 	if err := writeGodot(".", b.schema, s.GDScript); err != nil {
 		s.report(fromGame, "The classes for Godot could not be written: "+err.Error())
 	}
+	if err := s.writeUnity(".", b.schema, s.Out); err != nil {
+		s.report(fromGame, "The classes for Unity could not be written: "+err.Error())
+	}
 	if !s.viteStarted && usesVite() {
 		s.viteStarted = true
 		s.page.setFiles(nil)

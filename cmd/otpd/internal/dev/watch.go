@@ -356,7 +356,7 @@ func (all ignores) has(root string, names []string) bool {
 func (all ignores) of(folder string) []ignoreRule {
 	if _, known := all[folder]; !known {
 		text, _ := os.ReadFile(filepath.Join(folder, ignoreFile)) // most folders have none
-		if all[folder] = parseIgnore(string(text)); exists(filepath.Join(folder, "ProjectSettings", "ProjectVersion.txt")) {
+		if all[folder] = parseIgnore(string(text)); exists(filepath.Join(folder, unityMarker)) {
 			all[folder] = append(parseIgnore(unityCaches), all[folder]...)
 		}
 	}
