@@ -27,7 +27,8 @@ const (
 	gdObjectMembers = `allow here id left move_to moved owned parent set_fields type zone`
 	gdStructMembers = `duplicate equals`
 	gdClientMembers = `account address all cancel_calls close closed connect_to_server connection_changed draining find follow latest_rate
-		login now object_entered object_left online open own round_trip tls version write_refused`
+		login network_carrier now object_entered object_left online open own round_trip server_pin tls version
+		write_refused`
 )
 
 // GDScriptOptions are the names in a generated script.

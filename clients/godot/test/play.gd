@@ -47,7 +47,8 @@ func _process(_delta: float) -> void:
 		queue_free()
 	elif _socket.get_ready_state() == WebSocketPeer.STATE_OPEN and not _greeted:
 		_greeted = true
-		_say({"can": ["cancel", "patient", "send-rate", "draw", "ahead", "visit", "timeline", "timing"]})
+		var can := ["cancel", "patient", "send-rate", "draw", "ahead", "visit", "timeline", "timing"]
+		_say({"can": can + ["udp"] if ClassDB.class_exists(&"OtpdNative") else can})
 	while _socket.get_available_packet_count() > 0:
 		_answer(Form.parse(_socket.get_packet().get_string_from_utf8()))
 
@@ -80,6 +81,7 @@ func _run(c: Dictionary) -> Variant:
 	match c.do:
 		"connect":
 			_game.address = ",".join(c.addresses)
+			_game.server_pin = c.pin if "pinned" in OS.get_cmdline_user_args() else ""
 			_game.version = c.version
 			_game.login = _login if c.login else Callable()
 			return await _game.connect_to_server()

@@ -34,7 +34,7 @@ func _initialize() -> void:
 ## Fills the queue as far as the web's engine could have dropped a message. The client must take what is safe, and ask for the rest.
 func _overflow(what: String, messages: int, size: int) -> void:
 	await _connect(Callable())
-	var link := _game._session.line._link
+	var link := _game._session.line._link._socket
 	_game.process_mode = Node.PROCESS_MODE_DISABLED
 	var padding := PackedByteArray()
 	padding.resize(size)
@@ -50,7 +50,7 @@ func _overflow(what: String, messages: int, size: int) -> void:
 	_game.process_mode = Node.PROCESS_MODE_ALWAYS
 	await process_frame
 	await process_frame
-	if _game._session.line._link != link:
+	if not _game._session.line._link:
 		await _accept()
 		var r := await _next(F.RETURN)
 		r.skip()

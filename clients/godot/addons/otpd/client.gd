@@ -19,6 +19,7 @@ signal closed(why: OtpdError)
 
 const _Dialer = preload("internal/dialer.gd")
 const _Entry = preload("internal/entry.gd")
+const _Native = preload("internal/native.gd")
 const _Poller = preload("internal/poller.gd")
 const _Session = preload("internal/session.gd")
 
@@ -29,6 +30,9 @@ const _REFRESH_SOON = 10.0
 ## [code]host:port[/code] or a URL such as [code]wss://example.com/game/[/code]. Separate several daemons of one world by commas.
 ## A host other than this machine is reached by TLS.
 @export var address := "127.0.0.1:7198"
+## The text of the daemon's file [code]client.pin[/code], for a server with a self-signed certificate. The client then
+## trusts no other certificate, and ignores [member tls]. It needs the native library.
+@export var server_pin := ""
 ## The version of the game, if the server asks for one.
 @export var version := ""
 ## How many times a second the own values of [code]latest[/code] fields are sent, at most. You can set them in every frame.
@@ -46,8 +50,13 @@ var login: Callable:
 	set(value):
 		login = value
 		_session.set_login(value)
-## For a server whose certificate the system does not trust.
+## For a server whose certificate the system does not trust. It rules out QUIC: see [member server_pin].
 var tls: TLSOptions
+## What carries the connection, or has carried the last one: "quic" or "websocket". It is "" before the first session.
+## QUIC needs the native library.
+var network_carrier: String:
+	get:
+		return _session.line.dialer.carrier
 ## The id of the account that is logged in, or "".
 var account: String:
 	get:
@@ -63,6 +72,8 @@ var round_trip: float:
 
 var _session: _Session
 var _cluster: HTTPRequest
+## Takes the place of _cluster, which cannot check a pin.
+var _pinned_cluster: _Native
 var _cluster_of := ""
 var _cluster_at := 0.0
 ## How long after that they are fetched again.
@@ -105,15 +116,20 @@ func connect_to_server() -> OtpdError:
 		return OtpdError.new("The client is connected already. Close it first.")
 	if _session.login_is_freed():
 		return OtpdError.new(_Session.LOGIN_FREED)
+	if server_pin and not _Native.is_present():
+		return OtpdError.new("A pin needs the native library. Add libotpd to the project, or leave server_pin empty.")
 
 	var dialer := _session.line.dialer
 	dialer.tls = tls
+	dialer.pin = server_pin.strip_edges()
+	dialer.carrier = ""
 	dialer.given.clear()
 	dialer.others.clear()
 	for text in address.split(","):
 		dialer.given.append(_Dialer.normalize(text))
 		if dialer.given[-1].is_empty():
 			return OtpdError.new('"%s" is not a server address. Use one such as play.example.com:7198.' % text)
+	_pinned_cluster = null
 	_cluster_of = ""
 	_cluster_fresh = 0
 	return await _session.start(version).wait()
@@ -189,6 +205,11 @@ func _on_refused(object: OtpdObject, error: OtpdError) -> void:
 
 ## The addresses of the other daemons have to be known before the session's own daemon dies.
 func _learn_cluster() -> void:
+	var list := PackedByteArray()
+	if _pinned_cluster and _pinned_cluster.take(list):
+		_pinned_cluster = null
+		_on_cluster(HTTPRequest.RESULT_SUCCESS, HTTPClient.RESPONSE_OK, [], list)
+
 	var line := _session.line
 	if not line.open or not line.dialer.roams or (line.dialer.at == _cluster_of and now() < _cluster_at + _cluster_fresh):
 		return
@@ -196,6 +217,10 @@ func _learn_cluster() -> void:
 	_cluster_at = now()
 	_cluster_fresh = clampf(2 * _cluster_fresh, _REFRESH_SOON, _REFRESH_EVERY)
 	_cluster.cancel_request()
+	if line.dialer.pin:
+		_pinned_cluster = _Native.new({"agents": true, "address": _cluster_of, "pin": line.dialer.pin})
+		return
+
 	_cluster.set_tls_options(tls if tls else TLSOptions.client())
 	_cluster.request("http%sagents" % _cluster_of.substr(2))
 

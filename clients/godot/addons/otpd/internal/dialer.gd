@@ -1,6 +1,8 @@
 extends RefCounted
 ## Where and when a session dials. Times are seconds. An address is a ws: or wss: URL that ends with a slash.
 
+const Link = preload("link.gd")
+
 ## Attempts start this often, without waiting for earlier ones. After DIAL_HARD the interval grows to DIAL_RARELY.
 const DIAL_EVERY = 0.25
 const DIAL_HARD = 5.0
@@ -14,60 +16,14 @@ const DIAL_MOST = 4
 const DIAL_BUSY = 2.0
 ## How long a session dials only its own daemon before it also asks the others.
 const ELSEWHERE_AFTER = 3.0
-## Holds what arrives between two polls, which may be the largest frame. On the web each attempt allocates twice this.
-const BUFFER = (1 << 24) - 1
-const QUEUED_MESSAGES = 1 << 15
-const LARGEST_MESSAGE = 1 << 20
-
-
-class Link extends WebSocketPeer:
-	var url: String
-	var deadline: float
-	## The engine drops messages that do not fit into its queue. Other than on the web it stops reading.
-	var drops := OS.has_feature("web")
-	## A message may be missing after those that were taken, so the connection is of no more use.
-	var overflowed := false
-	## The server's machine has accepted a TCP connection. A page cannot find that out, and assumes it.
-	var accepted := OS.has_feature("web")
-	## An earlier attempt at the address was still open when this one began.
-	var repeats := false
-	var _probe := StreamPeerTCP.new()
-	var _probed := ""
-
-	## Tells a busy server from a dead path. WebSocketPeer hides its TCP connection, so this opens an empty one.
-	func probe() -> void:
-		if accepted:
-			return
-
-		var host := get_connected_host() # the engine tries the addresses of a name in turn
-		if host != _probed and host.is_valid_ip_address():
-			_probed = host
-			end_probe()
-			_probe.connect_to_host(host, get_connected_port())
-
-		_probe.poll()
-		accepted = _probe.get_status() == StreamPeerTCP.STATUS_CONNECTED
-		if accepted:
-			end_probe()
-
-	func end_probe() -> void:
-		_probe.disconnect_from_host()
-
-	## Appends the messages that have arrived, up to the first one that may have found no room. Returns whether there were any.
-	func take(stream: PackedByteArray) -> bool:
-		var count := get_available_packet_count()
-		var full := stream.size() + inbound_buffer_size - LARGEST_MESSAGE
-		overflowed = overflowed or (drops and count >= max_queued_packets - 1)
-		for i in count:
-			stream.append_array(get_packet())
-			if drops and stream.size() >= full:
-				overflowed = true
-				break
-		return count > 0
-
 
 var given: Array[String]
 var tls: TLSOptions
+var pin := ""
+## What carries the session, or has carried it last.
+var carrier := ""
+## Why the last attempt with a pin has failed. WebSocketPeer does not tell.
+var failure := ""
 ## The game can log in again, so another daemon is of use to it.
 var roams := false
 ## The daemon that has the session, or had the last one.
@@ -125,6 +81,7 @@ func beside(to: String) -> String:
 ## Tries each of the given addresses once, from a time on.
 func begin(from: float) -> void:
 	_once = true
+	failure = ""
 	_untried = given.duplicate()
 	_untried.shuffle() # spreads players over the daemons
 	if successor:
@@ -140,13 +97,13 @@ func exhausted() -> bool:
 ## Dials while a connection is needed. Returns one that has opened, or null. [param returns]: there is a session to return to.
 func poll(now: float, returns: bool) -> Link:
 	for link: Link in _attempts.duplicate():
-		link.poll()
-		var state := link.get_ready_state()
-		if state == WebSocketPeer.STATE_OPEN:
+		link.poll(now)
+		if link.state == Link.State.OPEN:
 			_attempts.erase(link)
-			link.end_probe()
 			return link
-		if state != WebSocketPeer.STATE_CONNECTING or now > link.deadline:
+		if link.state == Link.State.CLOSED and pin:
+			failure = link.closure().message
+		if link.state == Link.State.CLOSED or now > link.deadline:
 			_give_up(link)
 		elif link.repeats and not _once:
 			link.probe()
@@ -160,6 +117,13 @@ func poll(now: float, returns: bool) -> Link:
 		if _once or not _is_busy(_last, now):
 			_dial(_last, now)
 	return null
+
+
+## Starts one attempt to connect.
+func open(url: String, now: float) -> Link:
+	var link := Link.new(url, tls, pin, carrier, now)
+	link.deadline = now + PATIENCE
+	return link
 
 
 ## Ends the search: the session is at this address.
@@ -187,7 +151,7 @@ static func host_of(url: String) -> String:
 ## The name may have another address by now, and the engine would keep the old one until the process ends.
 func _give_up(link: Link) -> void:
 	_attempts.erase(link)
-	link.close(-1)
+	link.abort()
 	IP.clear_cache(host_of(link.url))
 
 
@@ -207,7 +171,7 @@ func _make_room() -> void:
 ## Whether a recent attempt waits for that server, so that another one would only add work.
 func _is_busy(url: String, now: float) -> bool:
 	for link in _attempts:
-		if link.url == url and link.accepted and now < link.deadline - PATIENCE + DIAL_BUSY:
+		if link.url == url and link.is_accepted() and now < link.deadline - PATIENCE + DIAL_BUSY:
 			return true
 	return false
 
@@ -215,17 +179,9 @@ func _is_busy(url: String, now: float) -> bool:
 func _dial(url: String, now: float) -> void:
 	if _attempts.size() >= DIAL_MOST:
 		_make_room()
-	var link := Link.new()
-	link.url = url
+	var link := open(url, now)
 	link.repeats = _attempts.any(func(earlier: Link) -> bool: return earlier.url == url)
-	link.deadline = now + PATIENCE
-	link.inbound_buffer_size = BUFFER
-	link.outbound_buffer_size = BUFFER
-	link.max_queued_packets = QUEUED_MESSAGES
-	if link.connect_to_url(url, tls) == OK:
-		_attempts.append(link)
-	else:
-		_give_up(link)
+	_attempts.append(link)
 
 
 func _where(now: float, returns: bool) -> String:

@@ -52,6 +52,17 @@ var small_bases: Dictionary[int, Base]
 ## The serial that a latest value has to be newer than, and the newer ones that were heard, by field number.
 var serial := 0
 var serials: Dictionary[int, int]
+## A datagram has brought one of its values.
+var gets_datagrams := false
+
+
+## Takes the serial of a frame with all values. Only the fields whose datagrams have overtaken it keep their own.
+func restart_serials(from: int) -> void:
+	serial = from
+	for field: int in serials.keys():
+		var newer := (serials[field] - from - 1) & 0xffff < MOST_LATE
+		if not (newer and entered and gets_datagrams):
+			serials.erase(field)
 
 
 ## Whether a latest value with that serial is newer than what was heard. It counts as heard then.

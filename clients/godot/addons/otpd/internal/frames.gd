@@ -55,4 +55,6 @@ enum {
 	REMOVE_INTEREST = 203,
 	INTEREST_DONE = 204,
 	FOLLOW = 205,
+	## A Latest that the native library has received in a datagram. It is no part of the stream.
+	DATAGRAM_LATEST = 1110,
 }

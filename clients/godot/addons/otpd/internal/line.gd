@@ -19,6 +19,7 @@ signal failed(why: OtpdError)
 const Clock = preload("clock.gd")
 const Dialer = preload("dialer.gd")
 const F = preload("frames.gd")
+const Link = preload("link.gd")
 const Reader = preload("reader.gd")
 const Visit = preload("visit.gd")
 const Writer = preload("writer.gd")
@@ -39,8 +40,6 @@ const BEAT_EVERY = 2.0
 const QUICK_PINGS = 5
 const PING_QUICKLY = 0.2
 const PING_EVERY = 5.0
-## Close codes of a WebSocket from here on are the reasons of an eject.
-const CLOSE_CODES = 4000
 
 
 ## Frames that the agent has not acknowledged.
@@ -62,7 +61,7 @@ var handlers: Dictionary[int, Callable]
 var _running := false
 ## The agent has the session, or had it when the connection was lost. Until then frames wait: a hello comes first.
 var _begun := false
-var _link: Dialer.Link
+var _link: Link
 ## Where that leads, or where the last one led.
 var _url := ""
 var _session := ""
@@ -194,10 +193,18 @@ func poll() -> void:
 			_use(link)
 	if _running and not known and (now > _give_up_at or (not _link and dialer.exhausted())):
 		if not _starts_over():
-			var given := ", ".join(dialer.given) # WebSocketPeer does not tell why it has failed
-			failed.emit(OtpdError.new("No server answers at %s%s." % [given, ", or its certificate is not trusted" if given.contains("wss:") else ""]))
+			failed.emit(OtpdError.new(_why_unreachable()))
 	elif now > _give_up_at:
 		ended.emit(OtpdError.new(""))
+
+
+func _why_unreachable() -> String:
+	var given := ", ".join(dialer.given)
+	if dialer.failure:
+		return "Cannot connect to %s: %s" % [given, dialer.failure]
+
+	var doubt := ", or its certificate is not trusted" if given.contains("wss:") else ""
+	return "No server answers at %s%s." % [given, doubt]
 
 
 ## Tries again if a long frame may be why the first session has not begun.
@@ -211,8 +218,8 @@ func _starts_over() -> bool:
 
 
 func _send(b: PackedByteArray) -> void:
-	if _link and _link.get_ready_state() == WebSocketPeer.STATE_OPEN and _link.send(b) != OK:
-		_link.close(-1) # the next connection sends it again
+	if _link:
+		_link.send(b)
 
 
 func _ping() -> void:
@@ -248,7 +255,7 @@ func _doubt(now: float) -> void:
 
 func _receive() -> void:
 	var link := _link
-	link.poll()
+	link.poll(Clock.local())
 	if link.take(_rest):
 		_heard_at = Clock.local()
 		var doubted := _doubts > 1
@@ -259,14 +266,14 @@ func _receive() -> void:
 			connected.emit(true)
 		_take_frames(link)
 	# Godot discards the messages that arrive together with the close, so the Eject may be missing. The close code says the same.
-	if link == _link and (link.overflowed or link.get_ready_state() != WebSocketPeer.STATE_OPEN):
-		var reason := maxi(0, link.get_close_code() - CLOSE_CODES)
-		_hang_up(reason != 0)
-		if _running and (reason or (_begun and _token.is_empty())) and not _starts_over():
-			ended.emit(OtpdError.new(link.get_close_reason(), 0, reason))
+	if link == _link and link.state == Link.State.CLOSED:
+		var why := link.closure()
+		_hang_up(why.reason != 0)
+		if _running and (why.reason or (_begun and _token.is_empty())) and not _starts_over():
+			ended.emit(why)
 
 
-func _take_frames(link: Dialer.Link) -> void:
+func _take_frames(link: Link) -> void:
 	var b := _rest
 	var r := Reader.new(b)
 	var at := 0
@@ -278,10 +285,11 @@ func _take_frames(link: Dialer.Link) -> void:
 		if end == Reader.INVALID:
 			r.fail("frame")
 		else:
-			_received += 1
 			r.seek(at)
 			r.array()
 			var kind := r.integer()
+			if kind != F.DATAGRAM_LATEST:
+				_received += 1
 			if handlers.has(kind):
 				handlers[kind].call(r)
 		if r.problem:
@@ -339,7 +347,7 @@ func _on_heirs(r: Reader) -> void:
 func _on_invite(r: Reader) -> void:
 	var url := dialer.beside(r.text())
 	var answer := Writer.new().array(2).integer(F.VISIT).bytes(r.bytes()).take()
-	_visit.begin(url, dialer.tls, answer, Clock.local())
+	_visit.begin(dialer.open(url, Clock.local()) if url else null, answer)
 
 
 func _on_moving(r: Reader) -> void:
@@ -380,6 +388,7 @@ func _carry() -> void:
 	_beat_at = 0
 	_ping_at = 0
 	_pings = 0
+	dialer.carrier = _link.carrier
 	dialer.found(_link.url)
 	carried.emit()
 	flush()
@@ -387,14 +396,12 @@ func _carry() -> void:
 
 
 ## Moves to another connection, and asks for the session there.
-func _use(link: Dialer.Link) -> void:
+func _use(link: Link) -> void:
 	if _doubts > 1:
 		_doubt_after = minf(2 * _doubt_after, DOUBT_AT_MOST)
 	_hang_up(true)
 	_link = link
 	_url = link.url
-	if not OS.has_feature("web"): # where it only prints an error
-		link.set_no_delay(true)
 	if _token:
 		_send(Writer.new().array(4).integer(F.RETURN).id(_session).bytes(_token).integer(_received).take())
 	elif _begun: # the session cannot be resumed

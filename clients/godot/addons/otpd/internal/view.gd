@@ -52,6 +52,7 @@ func _init(line: Line, schema: Schema) -> void:
 		F.UPDATES: _on_updates,
 		F.VALUES: _on_values,
 		F.LATEST: _on_latest,
+		F.DATAGRAM_LATEST: _on_latest.bind(true),
 		F.LATEST_BATCH: _on_latest_batch,
 		F.ALIASES: _on_aliases,
 		F.SMALL: _on_small,
@@ -185,8 +186,7 @@ func _on_enter(r: Reader, as_owner: bool) -> void:
 			return
 	var e := _name(id, kind, alias)
 	e.incarnation = incarnation
-	e.serial = serial
-	e.serials.clear()
+	e.restart_serials(serial)
 	e.seen = e.seen or not as_owner
 	e.owned = e.owned or owned
 	if not as_owner:
@@ -268,15 +268,16 @@ func _on_updates(r: Reader) -> void:
 func _on_values(r: Reader) -> void:
 	var e: Entry = aliases.get(r.integer())
 	if e:
-		e.serial = r.integer()
-		e.serials.clear()
+		e.restart_serials(r.integer())
 		_replace(e, r, false)
 
 
-func _on_latest(r: Reader) -> void:
+func _on_latest(r: Reader, datagram := false) -> void:
 	var e: Entry = aliases.get(r.integer())
 	if not e:
 		return
+	if datagram:
+		e.gets_datagrams = true
 	var serial := r.integer()
 	var f: Schema.Field = e.kind.by_number.get(r.integer())
 	if f and e.fresh(f.number, serial):
@@ -365,6 +366,8 @@ func _on_aliases(r: Reader) -> void:
 ## Takes in the present values. A field that is left out has no value, if the frame would have had it.
 func _replace(e: Entry, r: Reader, as_owner: bool) -> void:
 	var unset: Dictionary = e.kind.by_number.duplicate() if e.entered else {}
+	for overtaken in e.serials:
+		unset.erase(overtaken)
 	for i in r.map():
 		var number := r.integer()
 		unset.erase(number)
@@ -393,6 +396,8 @@ func _read_field(e: Entry, number: int, r: Reader, live: bool, whole := true) ->
 	if f.has_entries and whole:
 		e.bases[number] = v
 	if r.problem or not e.object or (live and f.latest): # a Latest repeats it
+		return
+	if f.latest and e.serials.has(number): # a datagram has brought a newer value
 		return
 	if f.kind.is_empty():
 		_show(e, f, v, live)

@@ -1,35 +1,29 @@
 extends RefCounted
 ## A short connection which shows that the client reaches another daemon. The session may follow.
 
-## How long a visit may take, in seconds.
-const PATIENCE = 10.0
+const Link = preload("link.gd")
 
-var _peer: WebSocketPeer
+var _link: Link
 ## The only frame, until it is sent.
 var _frame: PackedByteArray
-var _deadline := 0.0
 
 
-func begin(url: String, tls: TLSOptions, frame: PackedByteArray, now: float) -> void:
-	_peer = WebSocketPeer.new()
+func begin(link: Link, frame: PackedByteArray) -> void:
+	_link = link
 	_frame = frame
-	_deadline = now + PATIENCE
-	if url.is_empty() or _peer.connect_to_url(url, tls) != OK:
-		end()
 
 
 func poll(now: float) -> void:
-	if not _peer:
+	if not _link:
 		return
 
-	_peer.poll()
-	var state := _peer.get_ready_state()
-	if state == WebSocketPeer.STATE_CLOSED or now > _deadline:
+	_link.poll(now)
+	if _link.state == Link.State.CLOSED or now > _link.deadline:
 		end()
-	elif state == WebSocketPeer.STATE_OPEN and not _frame.is_empty():
-		_peer.send(_frame)
+	elif _link.state == Link.State.OPEN and not _frame.is_empty():
+		_link.send(_frame)
 		_frame = PackedByteArray()
 
 
 func end() -> void:
-	_peer = null
+	_link = null
