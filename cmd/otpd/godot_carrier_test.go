@@ -80,9 +80,10 @@ no UDP: websocket
 no UDP, pin: websocket
 path: websocket
 own TLS: websocket
-untrusted: No server answers .* certificate is not trusted.
+(?s:.*)untrusted: No server answers .* certificate is not trusted.
 wrong pin: Cannot connect to .*pin.*
 short pin: Cannot connect to .* 64 hex digits .*
+own roots: websocket
 bad arguments: \[-2, -2, -2, -2, -2, -2, -1, -1\]
 `, g.run(command...).out.String())
 

@@ -20,6 +20,8 @@ func _initialize() -> void:
 		await _try("untrusted", "wss://" + address)
 		await _try("wrong pin", address, "0".repeat(64))
 		await _try("short pin", address, "00")
+		ProjectSettings.set_setting("network/tls/certificate_bundle_override", "res://roots.crt")
+		await _try("own roots", address)
 		_pass_bad_arguments()
 	quit()
 

@@ -36,7 +36,7 @@ func _init(to: String, tls: TLSOptions, pin: String, last_carrier: String, now: 
 	_tls = tls
 	if pin:
 		_native = Native.new({"address": url, "pin": pin})
-	elif Native.is_present() and not tls: # the library could trust a certificate that the game's options refuse
+	elif Native.is_present() and not _has_own_roots():
 		_native = Native.new({"address": url, "carrier": "quic"})
 		_socket_at = now + HEAD_START[last_carrier]
 	else:
@@ -104,6 +104,11 @@ func abort() -> void:
 	if _socket:
 		_socket.close(-1)
 	close()
+
+
+## The library knows only the system's roots, so it could trust a certificate that such a game refuses.
+func _has_own_roots() -> bool:
+	return _tls != null or ProjectSettings.get_setting_with_override("network/tls/certificate_bundle_override") != ""
 
 
 func _poll_native(now: float) -> void:
