@@ -24,7 +24,9 @@ show() {
 
 # Not every installation of Go has its license. That of golang.org/x is the same.
 show "Go" "$(go list -m -f '{{.Dir}}' golang.org/x/sys)"
-show "the console's libraries" internal/admin/console/page/lib
+if [[ ${1##*/} != libotpd.* ]]; then
+	show "the console's libraries" internal/admin/console/page/lib
+fi
 
 xargs go list -m -f '{{.Path}}@{{.Version}} {{.Dir}}' <<<"$modules" | while read -r module folder; do
 	show "$module" "$folder"

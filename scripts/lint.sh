@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
-# Usage: scripts/lint.sh go | shell | python | pages
+# Usage: scripts/lint.sh go | c | shell | python | pages
 #
 # Checks new code: Go lines, and files of the other languages, that were added since the commit in .golangci.yml.
 # Files that are not committed yet count, too. A linter that is not on PATH is installed into the user's cache folder.
 #
 #   go      golangci-lint
+#   c       cppcheck, and the compiler's warnings for the native library
 #   shell   shellcheck
 #   python  ruff and mypy
 #   pages   oxlint and tsc, for the pages of templates and examples
@@ -39,6 +40,22 @@ lint_go() {
 		bash scripts/conda.sh golangci-lint bin/golangci-lint golangci-lint=2.12 "golangci-lint 2")
 
 	"$golangci" run --allow-parallel-runners ./...
+}
+
+lint_c() {
+	local cppcheck
+	cppcheck=$(command -v cppcheck || bash scripts/conda.sh cppcheck bin/cppcheck cppcheck Cppcheck)
+
+	find_new '*.c'
+	"$cppcheck" --quiet --error-exitcode=1 --std=c11 --library=posix --enable=warning,performance,portability \
+		-I cmd/libotpd "${files[@]}"
+	cc -fsyntax-only -Wall -Wextra -Wshadow -Wconversion -Werror cmd/libotpd/*.c cmd/libotpd/testdata/*.c
+
+	find_new '*.c' '*.h'
+	if grep -nE '.{121}' "${files[@]}"; then
+		echo "these lines have more than 120 columns" >&2
+		return 1
+	fi
 }
 
 lint_shell() {
@@ -165,11 +182,12 @@ lint_pages() {
 
 case ${1:-} in
 go) lint_go ;;
+c) lint_c ;;
 shell) lint_shell ;;
 python) lint_python ;;
 pages) lint_pages ;;
 *)
-	echo "usage: scripts/lint.sh go | shell | python | pages" >&2
+	echo "usage: scripts/lint.sh go | c | shell | python | pages" >&2
 	exit 2
 	;;
 esac

@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
-# Usage: scripts/need.sh [--long]
+# Usage: scripts/need.sh [--long | --release]
 #
 # Sees to it that the machine has what the tests need besides Go: a C compiler for the race detector, the server programs of
 # PostgreSQL (initdb, postgres) and PgBouncer, nginx, Caddy, sqlite3, curl, the ACME server Pebble, Chromium, Node.js with npm, which compiles the client for browsers, Python, in
 # which one client is written, ip, by which tests make networks, and systemd-analyze, which checks the unit in deploy. What is missing is installed by apt-get, as root or by sudo without a password. No server is
 # started here: internal/rig/testpg starts its own, in a temporary directory.
 # --long adds what only the tests of the C# client need: Emscripten, which links the C# client's .jslib.
+# --release adds MinGW, which builds the native library for Windows. CMake and cJSON are for the example in C.
 set -euo pipefail
 
 # The one that the go command would take, which must find the headers of the C library, too.
@@ -122,6 +123,12 @@ command -v ip >/dev/null || install iproute2 iproute2
 echo "iproute2: $(command -v ip)"
 command -v systemd-analyze >/dev/null || install systemd-analyze systemd
 systemd-analyze --version | head -1
+command -v ps >/dev/null || install ps procps
+command -v cmake >/dev/null || install CMake cmake
+$cc -fsyntax-only -x c - <<<'#include <cjson/cJSON.h>' 2>/dev/null || install cJSON libcjson-dev
+if [ "${1:-}" = --release ]; then
+	command -v x86_64-w64-mingw32-gcc >/dev/null || install MinGW gcc-mingw-w64-x86-64-win32
+fi
 if [ "${1:-}" = --long ]; then
 	command -v emcc >/dev/null || install Emscripten emscripten
 	echo "Emscripten: $(command -v emcc)"

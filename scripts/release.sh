@@ -2,7 +2,8 @@
 # Usage: scripts/release.sh [FOLDER]
 #
 # Builds what a release consists of, into FOLDER (by default bin/release): a static program for each system, the npm package,
-# the licenses, and SHA256SUMS.
+# the native library for this machine and for Windows, the licenses, and SHA256SUMS. For the C compilers, run
+# scripts/need.sh --release.
 # VERSION names the files; by default it is what git describe says. TARGETS picks systems, such as "linux/amd64".
 set -euo pipefail
 out=${1:-$(dirname "${BASH_SOURCE[0]}")/../bin/release}
@@ -26,9 +27,28 @@ done
 cp LICENSE "$out"
 bash scripts/licenses.sh "$out"/otpd-* >"$out/THIRD_PARTY_LICENSES"
 
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+
+# The archives of all systems unpack into one folder, libotpd.
+for target in $TARGETS; do
+	name=libotpd-$VERSION-${target/\//-}.tar.gz
+	if [ "$target" != windows/amd64 ] && [ "$target" != "$(go env GOHOSTOS)/$(go env GOHOSTARCH)" ]; then
+		echo "left out, because it must be built on that system: $name"
+		continue
+	fi
+
+	echo "$name"
+	folder=$work/$target/libotpd
+	library=$(GOOS=${target%/*} GOARCH=${target#*/} GOFLAGS="${GOFLAGS:-} -trimpath" bash scripts/native.sh "$folder")
+	cp LICENSE "$folder"
+	bash scripts/licenses.sh "$library" >"$folder/THIRD_PARTY_LICENSES"
+	tar -czf "$out/$name" -C "$work/$target" libotpd
+done
+
 # Outside of the repository, the links of the package's README need a full address.
-package=$(mktemp -d)
-trap 'rm -rf "$package"' EXIT
+package=$work/npm
+mkdir "$package"
 cp -r clients/typescript/{dist,package.json,LICENSE} "$package"
 sed "s,](\.\./\.\./,](https://github.com/otpd/otpd/blob/$(git rev-parse HEAD 2>/dev/null || echo main)/,g" \
 	clients/typescript/README.md >"$package/README.md"

@@ -52,6 +52,31 @@ jobs:
           init-shell: none
       - run: make test-integration
 
+  # Only a Mac can link the native library for macOS.
+  libotpd-macos:
+    runs-on: macos-15
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the last tag names the archive
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: ${{ env.GO_VERSION }}
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 20
+      - run: OTPD_TEST_ALL=1 go test -run Native ./cmd/libotpd
+      - run: TARGETS=darwin/arm64 make release
+      - uses: actions/upload-artifact@v4
+        with:
+          name: libotpd-macos
+          path: |
+            bin/release/libotpd-*
+            bin/release/SHA256SUMS
+          if-no-files-found: error
+
   govulncheck:
     runs-on: ubuntu-24.04
     timeout-minutes: 15

@@ -27,9 +27,10 @@ static sigset_t host_mask;
 #ifdef __APPLE__
 /* Go's threads never end, so dlclose must not unmap their code. On Linux, Go links with -z nodelete. */
 __attribute__((constructor)) static void pin_library(void) {
+    static void *pinned;
     Dl_info self;
-    if (dladdr(&host_mask, &self)) {
-        dlopen(self.dli_fname, RTLD_NOW | RTLD_NODELETE);
+    if (dladdr(&pinned, &self)) {
+        pinned = dlopen(self.dli_fname, RTLD_NOW | RTLD_NODELETE);
     }
 }
 

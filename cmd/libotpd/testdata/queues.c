@@ -148,7 +148,7 @@ static void test_no_memory(void) {
 
 static void *play(void *unused) {
     otpd h = otpd_open("");
-    int32_t sent = 0, received = 0, echo[2];
+    int32_t sent = 0, received = 0, echo[2] = {0};
     while (received < ROUNDS) {
         if (sent < ROUNDS) {
             CHECK(otpd_send(h, &sent, sizeof sent) == 0);
