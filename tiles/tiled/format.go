@@ -18,13 +18,14 @@ import (
 	"strings"
 )
 
-// These types have the parts of Tiled's two formats that walls and markers need. JSON matches by the fields' names.
+// These types have the parts of Tiled's two formats that this package needs. JSON matches by the fields' names.
 // See https://doc.mapeditor.org/en/stable/reference/tmx-map-format and json-map-format.
 
 type mapFile struct {
 	XMLName     xml.Name
 	Type        string    `xml:"-"`
 	Orientation string    `xml:"orientation,attr"`
+	RenderOrder string    `xml:"renderorder,attr"`
 	Infinite    bool      `xml:"infinite,attr"`
 	Width       int       `xml:"width,attr"`
 	Height      int       `xml:"height,attr"`
@@ -59,6 +60,7 @@ type tileset struct {
 
 	// Set by readTileset.
 	byID       map[uint32]*tileInfo
+	columns    int     // of its one image
 	collection bool    // each tile has an image of its own
 	fitsGrid   bool    // all tiles have the size of the map's squares
 	problems   []error // why it is unknown which tiles there are
@@ -75,6 +77,8 @@ type imageFile struct {
 		Width  int    `xml:"width,attr"`
 		Height int    `xml:"height,attr"`
 	} `xml:"image"`
+
+	imagePath string // among the map's files; set by readTileset
 }
 
 func (f imageFile) hasImage() bool { return f.Image != "" || f.XMLImage != nil }
@@ -94,8 +98,10 @@ type tileInfo struct {
 	Properties  properties `xml:"properties>property"`
 	ObjectGroup layer      `xml:"objectgroup"` // the collision shapes
 
-	// A tile of a collection has an image. Since Tiled 1.9, it may be only a part of that, with this size.
+	// A tile of a collection has an image. Since Tiled 1.9, it may be only a part of that, with this place and size.
 	imageFile
+	X      int `xml:"x,attr"`
+	Y      int `xml:"y,attr"`
 	Width  int `xml:"width,attr"`
 	Height int `xml:"height,attr"`
 
@@ -109,6 +115,8 @@ type layer struct {
 	Type       string     `xml:"-"`
 	Name       string     `xml:"name,attr"`
 	Visible    *bool      `xml:"visible,attr"` // nil: true
+	Opacity    *float64   `xml:"opacity,attr"` // nil: 1
+	DrawOrder  string     `xml:"draworder,attr"`
 	OffsetX    float64    `xml:"offsetx,attr"`
 	OffsetY    float64    `xml:"offsety,attr"`
 	Properties properties `xml:"properties>property"`
@@ -138,6 +146,7 @@ type object struct {
 	Width    float64 `xml:"width,attr"`
 	Height   float64 `xml:"height,attr"`
 	Rotation float64 `xml:"rotation,attr"`
+	Visible  *bool   `xml:"visible,attr"` // nil: true
 
 	Point    present   `xml:"point"`
 	Ellipse  present   `xml:"ellipse"`

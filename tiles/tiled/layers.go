@@ -23,7 +23,7 @@ func (r *reader) readLayers(layers []layer, group inherited) {
 		r.readLayer(l, inherited{
 			where:    &part{group.where, "layer", l.Name},
 			collides: group.collides || l.Properties.isTrue("collides") || meansWalls(l.Name),
-			hidden:   group.hidden || (l.Visible != nil && !*l.Visible),
+			hidden:   group.hidden || isHidden(l.Visible),
 		})
 	}
 }
@@ -93,9 +93,14 @@ func (r *reader) blockTile(tile stamp, at Tile) {
 		return
 	}
 
+	r.blockStamp(tile, r.placeOnGrid(tile, at))
+}
+
+// placeOnGrid returns the function that moves a point of a painted tile's picture to the map.
+func (r *reader) placeOnGrid(tile stamp, at Tile) func(point) point {
 	left := float64(at.X) * r.side
 	top := float64(at.Y+1)*r.side - tile.size().Y
-	r.blockStamp(tile, func(p point) point { return point{left + p.X, top + p.Y} })
+	return func(p point) point { return point{left + p.X, top + p.Y} }
 }
 
 // blockStamp adds the walls of a tile's shapes. place moves a point of the tile's picture to the map.
@@ -155,16 +160,20 @@ func (r *reader) readTileObject(o object, is inherited) {
 		return
 	}
 
-	size, origin := tile.size(), tile.origin()
-	width, height := cmp.Or(o.Width, size.X), cmp.Or(o.Height, size.Y)
-	place := func(p point) point {
-		return o.place(point{(p.X/size.X - origin.X) * width, (p.Y/size.Y - origin.Y) * height})
-	}
-
+	size, place := tile.size(), o.placeTile(tile)
 	r.mark(o.Name, class, place(point{size.X / 2, size.Y / 2}))
 
 	if o.isWall(is.collides || meansWalls(class) || tile.collides) {
 		r.blockStamp(tile, place)
+	}
+}
+
+// placeTile returns the function that moves a point of a tile object's picture to the map.
+func (o object) placeTile(tile stamp) func(point) point {
+	size, origin := tile.size(), tile.origin()
+	width, height := cmp.Or(o.Width, size.X), cmp.Or(o.Height, size.Y)
+	return func(p point) point {
+		return o.place(point{(p.X/size.X - origin.X) * width, (p.Y/size.Y - origin.Y) * height})
 	}
 }
 

@@ -153,12 +153,14 @@ func TestOnlyRegularFilesOfLimitedSizeAreRead(t *testing.T) {
 
 // checkLoad loads files that may be damaged in any way.
 func checkLoad(t *testing.T, files fs.FS, name string) (loaded bool) {
-	m, err := load(files, name, fewSteps)
+	r, err := read(files, name, fewSteps)
 	if err != nil {
 		require.ErrorContains(t, err, "map "+name+": ")
 		return false
 	}
 
+	m, err := r.picture(maxSprites)
+	require.NoError(t, err)
 	require.Len(t, m.walls, m.Width*m.Height)
 	return true
 }

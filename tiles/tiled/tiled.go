@@ -74,7 +74,15 @@ func (m *Map) HasWalls() bool { return slices.Contains(m.walls, true) }
 func Load(files fs.FS, name string) (*Map, error) { return load(files, name, maxSteps) }
 
 func load(files fs.FS, name string, steps int) (*Map, error) {
-	r := reader{
+	r, err := read(files, name, steps)
+	if err != nil {
+		return nil, err
+	}
+	return r.result, nil
+}
+
+func read(files fs.FS, name string, steps int) (*reader, error) {
+	r := &reader{
 		files:    files,
 		steps:    steps,
 		external: map[string]*tileset{},
@@ -103,7 +111,7 @@ func load(files fs.FS, name string, steps int) (*Map, error) {
 	if len(r.problems) > 0 {
 		return nil, errors.Join(r.problems...)
 	}
-	return r.result, nil
+	return r, nil
 }
 
 type reader struct {

@@ -116,7 +116,11 @@ func (r *reader) readSheet(set *tileset, from string) error {
 	if err != nil {
 		return err
 	}
-	return r.countTiles(set, cmp.Or(r.imageSize(name), size))
+
+	size = cmp.Or(r.imageSize(name), size)
+	set.imagePath = name
+	set.columns = max((size.X-set.Margin+set.Spacing)/max(set.TileWidth+set.Spacing, 1), 1)
+	return r.countTiles(set, size)
 }
 
 // readCollection measures the tiles of a collection of images.
@@ -145,6 +149,7 @@ func (r *reader) measure(tile *tileInfo, from string) error {
 	if err != nil {
 		return err
 	}
+	tile.imagePath = name
 
 	// A browser can measure more formats than Go. Both readers go by the extension, so that they find the same walls.
 	switch strings.ToLower(path.Ext(name)) {
@@ -285,18 +290,22 @@ func (s stamp) shapes() (shapes []shape) {
 		return []shape{rectangle(0, 0, size.X, size.Y)}
 	}
 
-	return moved(shapes, func(p point) point {
-		if s.gid&flippedDiagonal != 0 {
-			p = point{p.Y, p.X}
-		}
-		if s.gid&flippedX != 0 {
-			p.X = size.X - p.X
-		}
-		if s.gid&flippedY != 0 {
-			p.Y = size.Y - p.Y
-		}
-		return p
-	})
+	return moved(shapes, s.flip)
+}
+
+// flip moves a point of the tile as its tileset has it to the tile's picture on the map.
+func (s stamp) flip(p point) point {
+	size := s.size()
+	if s.gid&flippedDiagonal != 0 {
+		p = point{p.Y, p.X}
+	}
+	if s.gid&flippedX != 0 {
+		p.X = size.X - p.X
+	}
+	if s.gid&flippedY != 0 {
+		p.Y = size.Y - p.Y
+	}
+	return p
 }
 
 // origin returns which point of its picture is a tile object's position: 0, 0 is top left, and 1, 1 is bottom right.
