@@ -15,7 +15,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/otpd/otpd/clients/godot"
 	"github.com/otpd/otpd/clients/typescript"
 	"github.com/otpd/otpd/do"
 )
@@ -191,22 +190,4 @@ func writeIfChanged(path string, text []byte) error {
 		return err
 	}
 	return os.Rename(path+"~", path)
-}
-
-// godotDir is the folder of a game's Godot project.
-const godotDir = "godot"
-
-// writeGodot writes the addon and the game's classes, if the game has a Godot project.
-func writeGodot(dir string, schema *do.Schema, generate func(*do.Schema) ([]byte, error)) error {
-	if !hasGodot(dir) {
-		return nil
-	}
-	if err := writeTree(filepath.Join(dir, godotDir), godot.Addon); err != nil {
-		return err
-	}
-	script, err := generate(schema)
-	if err != nil {
-		return err
-	}
-	return writeIfChanged(filepath.Join(dir, godotDir, "game.gd"), script)
 }

@@ -27,6 +27,7 @@ import (
 const (
 	dataDir    = "otpd-data"
 	buildDir   = "otpd-data/dev"
+	addrFile   = "otpd-data/dev.addr" // for engines. Unlike client.addr, it leads through --latency and --loss
 	pageDir    = "page"
 	typesDir   = "gen"
 	configFile = "otpd.yaml"
@@ -68,6 +69,10 @@ func Run(ctx context.Context, cfg Config) (err error) {
 		return fmt.Errorf("port %d is not available: stop the program that uses it, or choose another one with --port: %w", cfg.Port, err)
 	}
 	defer front.Close()
+	if err := writeIfChanged(addrFile, []byte(front.Addr()+"\n")); err != nil {
+		return err
+	}
+
 	s := &session{Config: cfg, url: "http://" + front.Addr(), page: newPage(), gameLogLevel: "info", shown: pageSource{folder: pageDir}}
 	s.page.out = cfg.Out
 	s.page.game, err = devlink.Listen(buildDir, http.HandlerFunc(s.page.serveFiles))

@@ -192,7 +192,7 @@ func (s *session) joined(ctx context.Context) {
 		s.report(fromGame, "The page's types could not be written: "+err.Error())
 	}
 	if err := writeGodot(".", b.schema, s.GDScript); err != nil {
-		s.report(fromGame, "The classes for Godot could not be written: "+err.Error())
+		s.report(fromGame, "The files for Godot could not be written: "+err.Error())
 	}
 	if err := s.writeUnity(".", b.schema, s.Out); err != nil {
 		s.report(fromGame, "The classes for Unity could not be written: "+err.Error())
