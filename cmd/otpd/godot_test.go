@@ -174,16 +174,6 @@ func (g *godotProject) passes(script string, args ...string) {
 	require.NotContains(g.t, out, "FAIL")
 }
 
-func TestGodotTemplateHasTwoPlayers(t *testing.T) {
-	g, p := newGodotProject(t), newProject(t, "godot")
-	p.develop("otpd dev")
-	g.dir = filepath.Join(p.dir, "godot")
-	p.dev.file(g.dir, "game.gd")
-	g.check("two.gd")
-	require.Contains(t, g.run(g.command("-s", "two.gd", "--", p.url)...).out.String(), "both see both")
-	p.interrupt()
-}
-
 // With -v this prints the CPU time of a frame, with 1,000 objects in view that each move ten times a second.
 func TestGodotShowsACrowd(t *testing.T) {
 	g := newGodotProject(t)

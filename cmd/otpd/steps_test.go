@@ -1,6 +1,7 @@
 package main
 
 import (
+	"path"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -10,14 +11,14 @@ import (
 
 // noticesAnotherStep checks that the game's own test compares a client's file with the server, and fails once only that
 // file has changed. The second run must not come from the cache of go test.
-func (p *project) noticesAnotherStep(env, file, old, changed string) {
-	command := env + " go test -vet=off -v -run TestClientsPredictTheSameStep ."
-	require.Contains(p.t, p.sh(command).succeeds().out.String(), "--- PASS: TestClientsPredictTheSameStep/"+file)
+func (p *project) noticesAnotherStep(env, subtest, file, old, changed string) {
+	command := env + " go test -vet=off -v -run TheSameStep ."
+	require.Contains(p.t, p.sh(command).succeeds().out.String(), "--- PASS: "+subtest)
 
 	p.edit(file, old, changed)
 	test := p.sh(command)
 	require.NotZero(p.t, test.wait())
-	require.Contains(p.t, test.out.String(), file+" and the server differ")
+	require.Contains(p.t, test.out.String(), path.Base(subtest)+" and the server differ")
 }
 
 func TestTemplateViteComparesItsStep(t *testing.T) {
@@ -32,7 +33,7 @@ func TestTemplateViteComparesItsStep(t *testing.T) {
 	p.edit("web/rules.ts",
 		"export type", "import { slide } from '@otpd/client/tiles'\nimport { open } from './open'\nexport type",
 		"  return {", "  body = slide(open, body, { X: 0, Y: 0 }, 0.3)\n  return {")
-	p.noticesAnotherStep("", "web/rules.ts", "edge = 20", "edge = 21")
+	p.noticesAnotherStep("", "TestClientsPredictTheSameStep/web/rules.ts", "web/rules.ts", "edge = 20", "edge = 21")
 }
 
 func TestGodotTemplateComparesItsSteps(t *testing.T) {
@@ -40,5 +41,6 @@ func TestGodotTemplateComparesItsSteps(t *testing.T) {
 	home := t.TempDir()
 	env := "GODOT='" + g.engine + "' XDG_DATA_HOME='" + home + "'"
 
-	p.noticesAnotherStep(env, "godot/rules.gd", "SPEED = 6.0", "SPEED = 6.5")
+	p.noticesAnotherStep(env, "TestGodotPredictsTheSameStep/godot/rules_test.gd",
+		"godot/rules.gd", "HALF_WIDTH = 0.3", "HALF_WIDTH = 0.4")
 }

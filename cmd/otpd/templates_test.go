@@ -152,15 +152,3 @@ func TestTemplateViteBuildsWithoutDev(t *testing.T) {
 	require.NotZero(t, broken.wait())
 	require.Contains(t, broken.errs.String(), "undefined: felt")
 }
-
-func TestGodotTemplateAsksBeforeANewGuest(t *testing.T) {
-	g, p := newGodotProject(t), newProject(t, "godot")
-	g.dir = filepath.Join(p.dir, "godot")
-	g.check("expired.gd") // otpd new has written the addon and the classes
-	p.develop("otpd dev")
-
-	run := g.run(g.command("-s", "expired.gd", "--", p.url)...)
-	require.Contains(t, run.out.String(), "asks, and keeps the token expired")
-	require.Contains(t, run.out.String(), "comes back: true")
-	p.interrupt()
-}

@@ -1,5 +1,5 @@
 extends SceneTree
-## Runs the template's scene with a token that is not valid, and then with a good one. The argument is the address.
+## Runs the scene of 0.6's template with an invalid token, and then with a good one. The argument is the address.
 
 const TOKEN_FILE = "res://expired"
 

@@ -1,5 +1,6 @@
 extends SceneTree
-## Runs the template's scene twice. Both players walk right, and each must see the other arrive at the edge. The argument is the address.
+## Runs the scene of 0.6's template twice. Both players walk right, and each must see the other arrive at the edge.
+## The argument is the address.
 
 const Player = preload("res://player.gd")
 
@@ -20,4 +21,4 @@ func _initialize() -> void:
 
 
 func _arrived(node: Node) -> bool:
-	return node is Player and is_equal_approx((node as Player).position.x, Player.Rules.EDGE * Player.PIXELS)
+	return node is Player and is_equal_approx((node as Player).position.x, Player.EDGE * Player.PIXELS)

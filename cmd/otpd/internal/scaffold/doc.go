@@ -9,4 +9,8 @@
 //	about: one line for the list of templates
 //	base: world                # optional: start from the files of another template,
 //	without: [page/main.js]    # except for these files and folders
+//	borrow:                    # optional: add some files and folders of a third template,
+//	  from: phaser
+//	  files: [game.go, web/public]
+//	  replace: {web/public: godot}  # with these changes to their paths and to their Go source
 package scaffold

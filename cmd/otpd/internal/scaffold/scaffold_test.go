@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -21,6 +22,19 @@ func TestTemplatesAreComplete(t *testing.T) {
 		require.NotContains(t, files, manifestFile)
 		require.NotContains(t, files, ownTestFile)
 		require.Contains(t, List(), name)
+	}
+}
+
+func TestBorrowedSourceNamesItsNewNeighbors(t *testing.T) {
+	files, err := templateFiles("godot")
+	require.NoError(t, err)
+	require.Contains(t, files, "godot/maps/village.tmx")
+
+	for name, text := range files {
+		require.NotRegexp(t, `\bweb/|\bnpm\b`, name+" "+string(text))
+		for _, named := range regexp.MustCompile(`godot/\w+\.(gd|tscn)`).FindAllString(string(text), -1) {
+			require.True(t, files[named] != nil || named == "godot/game.gd", "%s names %s", name, named)
+		}
 	}
 }
 

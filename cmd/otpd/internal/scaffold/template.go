@@ -43,6 +43,47 @@ type manifest struct {
 	About   string   `yaml:"about"`
 	Base    string   `yaml:"base"`
 	Without []string `yaml:"without"`
+	Borrow  loan     `yaml:"borrow"`
+}
+
+// loan names files that a template shares with another one.
+type loan struct {
+	From    string            `yaml:"from"`
+	Files   []string          `yaml:"files"`
+	Replace map[string]string `yaml:"replace"`
+}
+
+// addTo adds the borrowed files to those of a template.
+func (l loan) addTo(files map[string][]byte) error {
+	if l.From == "" {
+		return nil
+	}
+	theirs, err := templateFiles(l.From)
+	if err != nil {
+		return err
+	}
+
+	var pairs []string
+	for _, old := range slices.Sorted(maps.Keys(l.Replace)) {
+		pairs = append(pairs, old, l.Replace[old])
+	}
+	replacer := strings.NewReplacer(pairs...)
+
+	for file, text := range theirs {
+		if !isAmong(file, l.Files) {
+			continue
+		}
+		if path.Ext(file) == ".go" {
+			text = []byte(replacer.Replace(string(text)))
+		}
+		files[replacer.Replace(file)] = text
+	}
+	return nil
+}
+
+// isAmong reports whether a list has a file, or one of its folders.
+func isAmong(file string, list []string) bool {
+	return slices.ContainsFunc(list, func(name string) bool { return strings.HasPrefix(file+"/", name+"/") })
 }
 
 func readManifest(name string) (m manifest, err error) {
@@ -86,9 +127,10 @@ func templateFiles(name string) (map[string][]byte, error) {
 		if files, err = templateFiles(cmp.Or(m.Base, commonFolder)); err != nil {
 			return nil, err
 		}
-		maps.DeleteFunc(files, func(file string, _ []byte) bool {
-			return slices.ContainsFunc(m.Without, func(gone string) bool { return strings.HasPrefix(file+"/", gone+"/") })
-		})
+		maps.DeleteFunc(files, func(file string, _ []byte) bool { return isAmong(file, m.Without) })
+		if err := m.Borrow.addTo(files); err != nil {
+			return nil, err
+		}
 	}
 	folder := "templates/" + name
 	err := fs.WalkDir(templates, folder, func(file string, entry fs.DirEntry, err error) error {

@@ -19,7 +19,7 @@ const (
 	fullHealth     = 5
 )
 
-// reach is how many tiles away an avatar can build. It allows for a page that is some steps ahead of the server.
+// reach is how many tiles away an avatar can build. It allows for a client that is some steps ahead of the server.
 const reach = 3
 
 // Avatar is a player. Fields with db are stored, those with broadcast are sent to all who see the avatar, and those
@@ -80,7 +80,7 @@ func (a *AvatarAI) OnGenerate() error {
 	return nil
 }
 
-// respawn puts the avatar at the start. With Teleport, pages draw a jump instead of a slide across the map.
+// respawn puts the avatar at the start. With Teleport, clients draw a jump instead of a slide across the map.
 func (a *AvatarAI) respawn() error {
 	start := a.game.startTile().Center()
 	a.Body.X, a.Body.Y = start.X, start.Y

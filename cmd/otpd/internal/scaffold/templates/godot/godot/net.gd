@@ -1,0 +1,146 @@
+extends Game
+## The autoload Net: the client and its login, which outlive all scenes.
+
+## [member state] or [member status] has changed.
+signal changed
+
+enum State {
+	NEW, ## Nothing has called play yet.
+	CONNECTING, ## Also while it waits to try again.
+	PLAYING, ## Also while the addon reconnects, which it does by itself.
+	REFUSED, ## The token has expired or was revoked, or the account is banned.
+	ENDED, ## The player was thrown out, and decides whether to come back.
+}
+
+const RETRY_SECONDS = 2.0
+
+var state := State.NEW
+## A line for the player.
+var status := ""
+var profile := Profile.new()
+
+## Counts the calls of play, so that an earlier one notices when it is replaced.
+var _attempt := 0
+var _retry := Timer.new()
+
+
+func _ready() -> void:
+	login = _login
+	connection_changed.connect(_on_connection_changed)
+	closed.connect(_on_closed)
+
+	_retry.one_shot = true
+	_retry.timeout.connect(_try_to_connect)
+	add_child(_retry)
+
+
+## Starts a new session with the stored token, or as a new guest. Without a server it keeps trying.
+func play() -> void:
+	_attempt += 1
+	_retry.stop()
+	close()
+
+	_report(State.CONNECTING, "Connecting…")
+	_try_to_connect()
+
+
+func play_as_new_guest() -> void:
+	profile.save_token("")
+	play()
+
+
+## Turns the guest into an account, which keeps everything.
+func sign_up(user: String, password: String) -> OtpdError:
+	var signed := await auth.sign_up(user, password)
+	if signed.error:
+		return signed.error
+
+	var me: Avatar = await own(Avatar)
+	return (await me.rename()).error if me else null
+
+
+## A session never changes its account, so a second client fetches the token. After a wrong password the game goes on.
+func sign_in(user: String, password: String) -> OtpdError:
+	var other := Game.new()
+	other.address = profile.address()
+	other.version = version
+	other.tls = tls
+	other.server_pin = server_pin
+	other.login = _fetch_token.bind(other, user, password)
+	add_child(other)
+
+	var error := await other.connect_to_server()
+	other.queue_free()
+	if not error:
+		play()
+	return error
+
+
+func _fetch_token(other: Game, user: String, password: String) -> OtpdError:
+	var signed := await other.auth.sign_in(user, password)
+	if signed.error:
+		return signed.error
+
+	var token := await other.auth.token(OS.get_name())
+	if not token.error:
+		profile.save_token(token.value.secret)
+	return token.error
+
+
+func _try_to_connect() -> void:
+	var attempt := _attempt
+	address = profile.address()
+	var error := await connect_to_server()
+	if attempt != _attempt or not is_inside_tree():
+		return
+
+	if not error:
+		_on_connection_changed(true)
+	elif _is_temporary(error):
+		_report(State.CONNECTING, error.message + "\nTrying again…")
+		_retry.start(RETRY_SECONDS)
+	else:
+		_on_closed(error)
+
+
+## Runs at the start of each session: also after the server has restarted.
+func _login() -> OtpdError:
+	var secret := profile.load_token()
+	if secret: # guest() alone would answer an expired token with a new, empty account
+		var resumed := await auth.resume(secret)
+		if resumed.error:
+			return resumed.error
+
+	var guest := await auth.guest(secret) # renews a guest's token
+	if guest.error:
+		return guest.error
+	profile.save_token(guest.value.token.secret)
+
+	var around := await follow(await own(Avatar))
+	return around.error
+
+
+func _is_temporary(error: OtpdError) -> bool:
+	if error.code:
+		return error.is_unknown() or error.code in [Code.NO_OBJECT, Code.NO_AI, Code.NOT_READY, Code.TIMEOUT]
+	return error.reason in [0, Reason.FULL, Reason.NOT_READY, Reason.SHUTDOWN]
+
+
+func _on_connection_changed(connected: bool) -> void:
+	var carrier := "QUIC" if network_carrier == "quic" else "WebSocket"
+	_report(State.PLAYING, "Connected by " + carrier if connected else "Reconnecting…")
+
+
+func _on_closed(why: OtpdError) -> void:
+	if why.code == Code.DENIED:
+		_report(State.REFUSED, "Please sign in again: " + why.message)
+	elif why.reason == Reason.LOGGED_IN_ELSEWHERE:
+		_report(State.ENDED, "Your account is now playing somewhere else.")
+	else:
+		_report(State.ENDED, "Disconnected: " + why.message)
+
+
+func _report(new_state: State, text: String) -> void:
+	state = new_state
+	status = text
+	changed.emit()
