@@ -37,6 +37,11 @@
 // returns nil, its changes are sent field by field. The State and the game's AI decide about each. A set is not echoed; if it is refused,
 // the field gets its present value again. A panic in a handler is not caught.
 //
+// In a game engine, call Poll in each frame. Handlers start on the thread that polls, so they may draw. Dial, Poll and
+// Close may be called on different goroutines, one after the other. But a handler that has started on a locked thread
+// (runtime.LockOSThread) can continue only there. Keep that thread locked while the handler waits. If another goroutine
+// polls when the wait is over, the handler fails.
+//
 // # When nothing arrives
 //
 // A game that does not Poll for a minute or two, because it loads a level, keeps its session. It then gets the present view instead of

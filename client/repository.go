@@ -288,6 +288,7 @@ func open(ctx context.Context, conn link.Conn, dial dialFunc, host repository.Ho
 		r.line = host.Connect(r.loop, r.Close, func(b []byte, datagram bool) { r.receive(b, datagram, r.loop.Now()) }, func(err error) { r.lost(err, 0) })
 	} else {
 		r.connect(conn)
+		r.core.Scheduler.Paused = true // Login must start on the thread that will poll
 	}
 	r.core.Start(r.loop.Now())
 	r.loop.Until(ctx, func() bool { return r.core.Ready() || r.core.Err() != nil })
@@ -299,6 +300,8 @@ func open(ctx context.Context, conn link.Conn, dial dialFunc, host repository.Ho
 		r.Close()
 		return nil, fmt.Errorf("client: open: %w", err)
 	}
+
+	r.core.Scheduler.Release()
 	return r, nil
 }
 

@@ -21,6 +21,8 @@ type coroutine struct {
 	again bool     // its handler has failed, and runs again at once
 	dead  bool     // stopped: waiting fails at once
 
+	thread thread // on which it was made
+
 	suspended bool
 	waiter    *Waiter // nil: it does not wait, or only for its turn
 	timeout   Timer   // of waiter
@@ -38,6 +40,7 @@ type scheduler struct {
 	idle     []*coroutine
 	order    []*coroutine // all, in the order of their creation, so that closing is deterministic
 	current  *coroutine
+	thread   thread // that drives it now
 	draining bool
 	Closed   atomic.Bool           // also read by contexts on other goroutines
 	Paused   bool                  // no handler runs: all wait at pause
@@ -67,6 +70,9 @@ func (d *scheduler) Enqueue(r Runnable) { d.ready = append(d.ready, r) }
 func (d *scheduler) Drain() {
 	if d.draining || d.current != nil {
 		return
+	}
+	if d.borrowThread() {
+		defer d.returnThread()
 	}
 	d.draining = true
 	defer func() { d.draining = false }()
@@ -125,26 +131,36 @@ func (d *scheduler) enter(c *coroutine) {
 		d.current = nil
 		d.running.Store(0)
 	}()
-	d.health.run(c)
+	if c.thread == d.here() {
+		d.health.run(c) // without the closure, which would be allocated
+	} else {
+		d.switchTo(c, func() { d.health.run(c) })
+	}
 	if c.Run == nil && !c.dead {
-		if d.Closed.Load() || len(d.idle) >= maxIdle {
-			c.dead = true
-			c.stop()
-			d.forget(c)
+		if d.Closed.Load() || len(d.idle) >= maxIdle || c.thread != d.thread {
+			d.retire(c)
 			return
 		}
 		d.idle = append(d.idle, c)
 	}
 }
 
+// retire ends a coroutine that has no handler.
+func (d *scheduler) retire(c *coroutine) {
+	c.dead = true
+	d.switchTo(c, c.stop)
+	d.forget(c)
+}
+
 // take returns an idle coroutine, or a new one.
 func (d *scheduler) take() *coroutine {
+	here := d.here()
 	if n := len(d.idle); n > 0 {
 		c := d.idle[n-1]
 		d.idle = d.idle[:n-1]
 		return c
 	}
-	c := &coroutine{}
+	c := &coroutine{thread: here}
 	c.timeout.fire = func() { d.wake(c.waiter, nil, c.waiter.unanswered()) }
 	c.next, c.stop = iter.Pull(func(yield func(struct{}) bool) {
 		c.yield = yield
@@ -203,23 +219,27 @@ func (d *scheduler) close() {
 	if d.Closed.Load() {
 		return
 	}
+	if d.borrowThread() {
+		defer d.returnThread()
+	}
 	d.Closed.Store(true)
 	d.ready = nil
+	d.idle = nil
 	closer := d.current
 	for _, c := range d.order {
-		if c == closer {
+		if c == closer || c.dead {
 			continue
 		}
 		d.current, c.dead = c, true
 		d.running.Store(c.gid)
-		c.stop()
+		d.switchTo(c, c.stop)
 	}
 	d.current = closer
 	d.running.Store(0)
 	if closer != nil {
 		d.running.Store(closer.gid)
 	}
-	d.order, d.idle = nil, nil
+	d.order = nil
 }
 
 // Sleep lets a handler wait for d while others run. It fails if ctx ends first or the repository closes. It is a save point.

@@ -81,6 +81,9 @@ func NewLoop(d Driver, s Shell) *Loop {
 	if s, ok := d.(interface{ owner() *loopOwner }); ok {
 		owner = s.owner()
 	}
+	if s.Host == nil {
+		owner.sched.thread = noThread
+	}
 	return &Loop{driver: d, owner: owner, shell: s, now: s.Now, wake: make(chan struct{}, 1), dead: make(chan struct{}), halted: make(chan struct{})}
 }
 
@@ -170,6 +173,13 @@ func (l *Loop) DoWait(ctx context.Context, fn func(ctx context.Context) error) e
 func (l *Loop) Poll() {
 	l.begin()
 	l.polled.Store(true)
+	if l.shell.Dev && l.owner.sched.current == nil {
+		l.driver.OwnLoop() // an engine may have polled on another goroutine before its first frame
+	}
+
+	if l.owner.sched.borrowThread() {
+		defer l.owner.sched.returnThread()
+	}
 	l.round()
 }
 
@@ -244,6 +254,10 @@ func (l *Loop) Until(ctx context.Context, done func() bool) {
 		l.shell.Host.Wait(ctx, done)
 		return
 	}
+	if l.owner.sched.borrowThread() {
+		defer l.owner.sched.returnThread()
+	}
+
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
