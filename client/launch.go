@@ -6,20 +6,10 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/playback"
+	"github.com/otpd/otpd/internal/repository/stage"
 )
-
-// origin names the input that has made a projectile. A game's field Origin has the same members.
-type origin struct {
-	By    do.ID
-	Input uint32
-}
-
-// volley names the projectiles of one class that one input has made.
-type volley struct {
-	origin origin
-	class  reflect.Type
-}
 
 // Launch shows the projectile of the predictor's last input at once: [Draw] lists it among the objects of the class
 // P. flight returns its position at an age, below the parent of the predictor's object. It becomes the server's object
@@ -31,28 +21,23 @@ type volley struct {
 //
 //	client.Launch[Arrow](p, func(age time.Duration) Body { return Fly(from, aim, age) })
 func Launch[P, W, V, T any](p *Predictor[V, T], flight func(age time.Duration) W) {
-	t := p.r.Timeline()
 	input := p.state.Last()
-
-	var parent any = p.object.Location().Parent
-	if shooter := t.actors[p.object.ID()]; shooter != nil {
-		parent, _ = shooter.track.Parent()
+	projectile := &stage.Projectile{
+		Origin: stage.Origin{By: p.object.ID(), Input: input},
+		Class:  reflect.TypeFor[P](),
+		Fits: func(o *repository.Object) bool {
+			_, ok := do.As[P](o.Instance.Target())
+			return ok
+		},
 	}
 
-	a := &actor{target: new(P), origin: origin{By: p.object.ID(), Input: input}}
-	a.fits = func(target any) bool {
-		_, ok := do.As[P](target)
-		return ok
-	}
 	_, rewinds := reflect.TypeFor[P]().FieldByName("Rewind")
-	a.track = t.play.Launch(t.clock(), parent, playback.Flight{
-		Path:   func(age float64) any { return flight(duration(age)) },
-		Used:   func() bool { return p.state.Used(input) },
-		Leads:  rewinds,
-		Volley: volley{a.origin, reflect.TypeFor[P]()},
-		Apart:  apart,
+	p.r.Timeline().stage.Launch(projectile, p.object.Location(), playback.Flight{
+		Path:  func(age float64) any { return flight(duration(age)) },
+		Used:  func() bool { return p.state.Used(input) },
+		Leads: rewinds,
+		Apart: apart,
 	})
-	a.track.Data = a
 }
 
 // apart returns the distance between two positions.
@@ -70,20 +55,4 @@ func number(v reflect.Value) float64 {
 		return v.Convert(float).Float()
 	}
 	return 0
-}
-
-// launched returns the track that Launch has started for a Go object, or nil.
-func (t *Timeline) launched(target any) *playback.Track {
-	field := reflect.ValueOf(target).Elem().FieldByName("Origin")
-	if !field.IsValid() || !field.CanConvert(reflect.TypeFor[origin]()) {
-		return nil
-	}
-	from := field.Convert(reflect.TypeFor[origin]()).Interface().(origin)
-
-	for _, track := range t.play.Tracks {
-		if a := track.Data.(*actor); track.Unmatched() && a.origin == from && a.fits(target) {
-			return track
-		}
-	}
-	return nil
 }

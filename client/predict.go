@@ -3,12 +3,12 @@ package client
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository/predict"
+	"github.com/otpd/otpd/internal/repository/stage"
 )
 
 // ErrAhead is wrapped by the error of [Predictor.Input] while the inputs of a whole second are not confirmed.
@@ -43,33 +43,15 @@ type Predictor[V, T any] struct {
 	r      *Repository
 	object *do.Object
 	state  *predict.State[V, T]
-	actor  *actor // of the object in the timeline; may be nil
-
-	credit float64 // steps that are due as of at; the fraction is how far Shown is into the last one
-	at     int64
-	sent   int64 // when inputs were last sent, or when the first one came that is not sent yet
+	pacer  *predict.Pacer
+	actor  *stage.Actor // of the object in the timeline; may be nil
 
 	before    V     // Value before the last input
 	wrong     [2]V  // before and Value as they would be without the corrections that are being eased
 	corrected int64 // when the last correction came; 0: never
 }
 
-// Times of a Predictor.
-const (
-	defaultEase = 100 * time.Millisecond
-	// longestFrame is the most time that Due makes up for.
-	longestFrame = 250 * time.Millisecond
-	// queueTime is over how long the client leaves out the steps that the AI says are queued there.
-	queueTime = 1250 * time.Millisecond
-	// inputSlack is how much longer than a round trip inputs may stay unconfirmed. Beyond that they wait in an AI that
-	// is too old to say so, and the client slows down to catchUpPace until they are gone.
-	inputSlack  = 200 * time.Millisecond
-	catchUpPace = 0.9
-	// resendInputs is after how long unconfirmed inputs are sent again without a new one. The last send may have been refused.
-	resendInputs = time.Second
-	// leastSendRate keeps inputs well within the time by which an AI lets them be late.
-	leastSendRate = 5
-)
+const defaultEase = 100 * time.Millisecond
 
 // Predict returns a Predictor for the object of which input is a member. step returns the value after one input, as the AI computes it.
 // It runs several times for each input, so it must have no other effect. Make one Predictor for an object, and a new one for the new
@@ -81,61 +63,15 @@ func Predict[V, T any](r *Repository, input *do.Input[T], step func(V, T) V) (*P
 	if err != nil {
 		return nil, fmt.Errorf("client: predict: %w", err)
 	}
-	return &Predictor[V, T]{r: r, object: input.Object(), state: s, credit: 1, at: r.loop.Now(), before: s.Value()}, nil
+
+	pacer := predict.NewPacer(r.core, input.Object().ID(), s.Queue, r.loop.Now())
+	return &Predictor[V, T]{r: r, object: input.Object(), state: s, pacer: pacer, before: s.Value()}, nil
 }
 
 // Due returns how many inputs the rate allows now. Call it in each frame. A game need not use them: while nothing is pressed and nothing
 // moves, it can send no input, and then the next one is due at once. Due is 0 while the inputs of a second are not confirmed, and
 // when the object has left or is not owned.
-func (p *Predictor[V, T]) Due() int {
-	now := p.reconcile()
-	if p.credit >= 1 {
-		p.credit = 1
-	} else {
-		p.credit += p.stepsUntil(now)
-	}
-	p.at = now
-	if !p.r.Owned(p.object) {
-		return 0
-	}
-
-	patience := resendInputs
-	if p.state.Unsent() > 0 {
-		patience = time.Duration(float64(p.packetSize()) / p.state.Rate() * float64(time.Second))
-	}
-	if p.state.Unused() > 0 && now-p.sent >= int64(patience) {
-		p.sent = now
-		_ = p.state.Send() // the next Input reports what is wrong
-	}
-	return min(int(p.credit+1e-6), p.state.Room())
-}
-
-// packetSize returns how many new inputs a packet has.
-func (p *Predictor[V, T]) packetSize() int {
-	if p.SendRate > 0 && p.r.Owned(p.object) { // otherwise Save has an error to return
-		rate := p.state.Rate()
-		return max(1, int(min(math.Ceil(rate/p.SendRate), rate/leastSendRate)))
-	}
-	return 1
-}
-
-// stepsUntil returns the number of steps between the last Due and now.
-func (p *Predictor[V, T]) stepsUntil(now int64) float64 {
-	return min(time.Duration(max(0, now-p.at)), longestFrame).Seconds() * p.state.Rate() * p.pace(now)
-}
-
-// pace returns the share of the rate at which steps are due. It is below 1 while inputs are queued in the AI.
-func (p *Predictor[V, T]) pace(now int64) float64 {
-	if o := p.r.core.Objects[p.object.ID()]; o != nil && o.Timing.Wait > 0 && now-o.Timing.WaitAt < int64(queueTime) {
-		return 1 - min(1, float64(o.Timing.Wait)/float64(queueTime.Milliseconds()))
-	}
-
-	rtt, ok := p.r.RoundTrip()
-	if ok && float64(p.state.Unused()-p.packetSize()) > (rtt+inputSlack).Seconds()*p.state.Rate() {
-		return catchUpPace
-	}
-	return 1
-}
+func (p *Predictor[V, T]) Due() int { return p.pacer.Due(p.reconcile()) }
 
 // Input saves the object with one more input, and applies that. After an error nothing has changed. It wraps [ErrAhead], or is that of
 // Save: the input is outside of its limits, or the object has left or is not owned.
@@ -147,16 +83,14 @@ func (p *Predictor[V, T]) Input(in T) error {
 		setSeen(&in, t.Now())
 	}
 
-	if err := p.state.AddToPacket(in, p.packetSize()); err != nil {
+	if err := p.state.AddToPacket(in, p.pacer.PacketSize()); err != nil {
 		return fmt.Errorf("client: input: %w", err)
 	}
 	if p.eased(now) < 1 {
 		p.wrong = [2]V{p.wrong[1], p.state.Step(p.wrong[1], in)}
 	}
-	if p.state.Unsent() <= 1 {
-		p.sent = now
-	}
-	p.before, p.credit = p.state.Before(), max(0, p.credit-1)
+	p.pacer.Pushed(now)
+	p.before = p.state.Before()
 	return nil
 }
 
@@ -173,7 +107,7 @@ func (p *Predictor[V, T]) Shown() V {
 		return p.state.Value()
 	}
 	ends := p.blend(now, p.state.Value())
-	if f := p.credit + p.stepsUntil(now); f < 1 && !teleported(ends[0], ends[1]) {
+	if f := p.pacer.Steps(now); f < 1 && !teleported(ends[0], ends[1]) {
 		return p.Between(ends[0], ends[1], f)
 	}
 	return ends[1]
@@ -201,24 +135,25 @@ func (p *Predictor[V, T]) joinTimeline() {
 	if p.r.timeline == nil {
 		return
 	}
-	a := p.r.timeline.actors[p.object.ID()]
-	if a == nil || a == p.actor || a.record.Instance != do.InstanceOf(p.object) {
+	a := p.r.timeline.stage.Actors[p.object.ID()]
+	if a == nil || a == p.actor || a.Record.Instance != do.InstanceOf(p.object) {
 		return
 	}
-	if _, predicted := a.record.Class.Inputs(); predicted != a.shape.field {
+	if _, predicted := a.Record.Class.Inputs(); predicted != a.Field {
 		return
 	}
 
 	p.actor = a
-	a.predicted = func() any { return p.Shown() }
+	a.Predicted = func() any { return p.Shown() }
 	if p.Between == nil {
-		p.Between = func(from, to V, f float64) V { return a.shape.between(from, to, f).(V) }
+		p.Between = func(from, to V, f float64) V { return a.Shape.Between(from, to, f).(V) }
 	}
 }
 
 // reconcile takes in the server's newest value, and returns the time.
 func (p *Predictor[V, T]) reconcile() (now int64) {
 	now = p.r.loop.Now()
+	p.pacer.SendRate = p.SendRate
 	p.joinTimeline()
 	if !p.r.Owned(p.object) {
 		p.state.Abandon()

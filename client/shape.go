@@ -1,13 +1,14 @@
 package client
 
 import (
-	"math"
 	"reflect"
 	"time"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/playback"
+	"github.com/otpd/otpd/internal/repository/stage"
 )
 
 // shape says where a Go type has its position, and where that has the members that a Timeline reads.
@@ -32,7 +33,12 @@ type shapeKey struct {
 }
 
 // shapeOf returns nil if the Go type lacks the field.
-func (t *Timeline) shapeOf(object reflect.Type, f *do.Field) *shape {
+func (t *Timeline) shapeOf(o *repository.Object, f *do.Field) stage.Shape {
+	if o.Instance == nil {
+		return nil
+	}
+
+	object := reflect.TypeOf(o.Instance.Target()).Elem()
 	key := shapeKey{object, f}
 	if s := t.shapes[key]; s != nil {
 		return s
@@ -74,13 +80,22 @@ func (t *Timeline) shapeOf(object reflect.Type, f *do.Field) *shape {
 	return s
 }
 
-// present returns the position that a Go object has.
-func (s *shape) present(target any) any {
-	return reflect.ValueOf(target).Elem().FieldByIndex(s.member.Index).Interface()
+// Present returns the position that a Go object has.
+func (s *shape) Present(o *repository.Object) any {
+	return reflect.ValueOf(o.Instance.Target()).Elem().FieldByIndex(s.member.Index).Interface()
 }
 
-// sample decodes a position. The repository reports one that is malformed.
-func (s *shape) sample(encoded []byte) playback.Sample {
+// Origin returns the field Origin of a Go object, or zero.
+func (s *shape) Origin(o *repository.Object) stage.Origin {
+	field := reflect.ValueOf(o.Instance.Target()).Elem().FieldByName("Origin")
+	if !field.IsValid() || !field.CanConvert(reflect.TypeFor[stage.Origin]()) {
+		return stage.Origin{}
+	}
+	return field.Convert(reflect.TypeFor[stage.Origin]()).Interface().(stage.Origin)
+}
+
+// Sample decodes a position. The repository reports one that is malformed.
+func (s *shape) Sample(encoded []byte) playback.Sample {
 	position := reflect.New(s.member.Type).Elem()
 	if encoded, err := s.declared.Reshape(s.field, encoded, nil); err == nil {
 		_, _ = s.codec.Decode(position.Addr().UnsafePointer(), encoded)
@@ -101,19 +116,14 @@ func (s *shape) sample(encoded []byte) playback.Sample {
 	return result
 }
 
-// between interpolates the floats of two positions. Angles turn the short way.
-func (s *shape) between(a, b any, f float64) any {
+// Between interpolates the floats of two positions. Angles turn the short way.
+func (s *shape) Between(a, b any, f float64) any {
 	result := reflect.New(reflect.TypeOf(a)).Elem()
 	result.Set(reflect.ValueOf(a))
 
 	for _, m := range s.floats {
 		member := result.FieldByIndex(m.index)
-		way := reflect.ValueOf(b).FieldByIndex(m.index).Float() - member.Float()
-		if m.mod == 0 {
-			member.SetFloat(member.Float() + way*f)
-		} else {
-			member.SetFloat(math.Mod(member.Float()+math.Remainder(way, m.mod)*f+m.mod, m.mod))
-		}
+		member.SetFloat(stage.Mix(member.Float(), reflect.ValueOf(b).FieldByIndex(m.index).Float(), f, m.mod))
 	}
 	return result.Interface()
 }
