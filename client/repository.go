@@ -212,9 +212,14 @@ func dial(ctx context.Context, addr string, cfg Config, patience time.Duration) 
 	if err != nil {
 		return nil, err
 	}
+	untyped := clientcore.UntypedOf(ctx)
 	again := func(ctx context.Context, addr string) (link.Conn, error) {
 		kept, _ := tickets.LoadOrStore(addr, link.NewTickets())
-		return by(ctx, beside(all, addr), link.DialConfig{TLS: cfg.TLS, NoDatagrams: cfg.NoDatagrams, Tickets: kept.(*link.Tickets)})
+		to, trust := beside(all, addr), cfg.TLS
+		if untyped != nil {
+			to, trust = untyped.Secure(to)
+		}
+		return by(ctx, to, link.DialConfig{TLS: trust, NoDatagrams: cfg.NoDatagrams, Tickets: kept.(*link.Tickets)})
 	}
 	conn, at, err := dialAny(ctx, again, all)
 	if err != nil {
@@ -284,6 +289,9 @@ func open(ctx context.Context, conn link.Conn, dial dialFunc, host repository.Ho
 		Visit:       r.visit,
 	})
 	r.loop = repository.NewLoop(r.core, shell)
+	if untyped := clientcore.UntypedOf(ctx); untyped != nil {
+		untyped.Attach(r.core, r.loop)
+	}
 	if host != nil {
 		r.line = host.Connect(r.loop, r.Close, func(b []byte, datagram bool) { r.receive(b, datagram, r.loop.Now()) }, func(err error) { r.lost(err, 0) })
 	} else {

@@ -11,6 +11,7 @@ package main
 import (
 	"github.com/otpd/otpd/cmd/libotpd/internal/carrier"
 	"github.com/otpd/otpd/cmd/libotpd/internal/mailbox"
+	"github.com/otpd/otpd/cmd/libotpd/internal/player"
 )
 
 // main is never called in a library.
@@ -27,5 +28,5 @@ func run(box mailbox.Box) mailbox.Info {
 	if options.Link {
 		return carrier.Run(box, options)
 	}
-	return mailbox.Info{Error: "options: link must be true"}
+	return player.Run(box, options)
 }

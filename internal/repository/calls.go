@@ -21,7 +21,7 @@ func (s *State) Answerable(o *Object, n fields.Number, args []byte, deadline int
 	switch {
 	case f == nil || f.Kind != do.FieldCall:
 		return wire.CodeNoField, n.String()
-	case o.Answering(n) == nil && (o.Behaviour == nil || !o.Behaviour.Handles(n)):
+	case s.Config.Mirror == nil && o.Answering(n) == nil && (o.Behaviour == nil || !o.Behaviour.Handles(n)):
 		code := wire.CodeNoAI
 		if f.OwnerAnswers() {
 			code = wire.CodeNoOwner

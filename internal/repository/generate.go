@@ -187,7 +187,7 @@ func (s *State) UberDOGRecord(id do.ID, side do.Side) (*Object, error) {
 		}
 		o := s.NewObject(id, s.ClusterSchema.Class(b.Class))
 		o.UberDOG = true
-		if o.createTargetAs(side); o.Instance == nil {
+		if o.createTargetAs(side); o.Instance == nil && s.Config.Mirror == nil {
 			return nil, fmt.Errorf("repository: uberdog %s: %w: no Go type for class %s", id, ErrSchema, b.Class)
 		}
 		s.Objects[id] = o
@@ -198,8 +198,12 @@ func (s *State) UberDOGRecord(id do.ID, side do.Side) (*Object, error) {
 
 // SetClass gives the record of an UberDOG, which has no values, its class in a newer schema. A nil class changes nothing.
 func (o *Object) SetClass(c *do.Class) {
-	if c != nil && c != o.Class {
-		o.Class, o.Values = c, make([][]byte, len(c.Stored()))
+	if c == nil || c == o.Class {
+		return
+	}
+
+	o.Class, o.Values = c, make([][]byte, len(c.Stored()))
+	if o.Instance != nil {
 		o.Instance.SetClass(c)
 	}
 }

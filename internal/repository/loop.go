@@ -423,8 +423,11 @@ type FieldValue struct {
 // ends are the turns at the end of a life.
 var ends = [...]Turn{Disable: Left, Delete: Deleted}
 
-// Tell reports an event to Config.Heard.
+// Tell reports an event to Config.Mirror and Config.Heard.
 func (o *Object) Tell(t Turn, f *do.Field, old, value []byte) {
+	if m := o.s.Config.Mirror; m != nil {
+		m.Hear(o, t, f, value)
+	}
 	if o.s.Config.Heard == nil || (t == Left || t == Deleted) && o.Version.IsZero() { // it has never entered
 		return
 	}

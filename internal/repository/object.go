@@ -280,6 +280,7 @@ func (o *Object) SetTruth(pd *Pending, f *do.Field, value []byte, now uint16) {
 
 // UpdateTarget updates location, owner and version in the Go object.
 func (o *Object) UpdateTarget() {
+	o.touchMirror()
 	o.ReindexZone()
 	if o.Instance != nil {
 		o.Instance.SetLocation(o.At)
@@ -294,6 +295,7 @@ func (o *Object) Store(f *do.Field, value []byte) {
 	o.pending(f.Number) // the answer to an open write has to put its value back
 	o.noteReveal(f, value)
 	o.valueChanged(f)
+	o.touchMirror()
 	old := o.Values[f.Slot]
 	if value == nil {
 		o.Values[f.Slot] = nil

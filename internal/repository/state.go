@@ -42,6 +42,8 @@ type Config struct {
 	Dev bool
 	// Heard, if set, receives events of objects before their handlers run.
 	Heard func(h Heard)
+	// Mirror is set in a client without Go types.
+	Mirror Mirror
 	// Now is the loop's clock. With it, deadlines of contexts from elsewhere are converted. nil: they are used as they are.
 	Now func() int64
 	// Stopwatch returns the real time since some moment, to find slow handlers. Only Health depends on it. nil: none are found.

@@ -42,6 +42,8 @@ type ClientConfig struct {
 // simulation as well as behind a real connection.
 type Client struct {
 	repository.State
+	GameSchema *do.Schema // of a game without Go types; nil: that of the Registry counts
+
 	cc      ClientConfig
 	link    *agentLink
 	small   wire.SmallDecoder
@@ -114,7 +116,7 @@ func (c *Client) Start(now int64) {
 }
 
 func (c *Client) hello(early bool) {
-	s := c.Config.Registry.Schema()
+	s := c.gameSchema()
 	if c.cluster != nil {
 		s = c.cluster
 	}
@@ -208,12 +210,21 @@ func (c *Client) ref(o *repository.Object) wire.Ref {
 
 // UberDOG returns the Go object of an UberDOG, of the class that the schema binds to the id.
 func (c *Client) UberDOG(id do.ID) (any, error) {
+	o, err := c.ReachUberDOG(id)
+	if err != nil {
+		return nil, err
+	}
+	return o.Instance.Target(), nil
+}
+
+// ReachUberDOG returns the record of an UberDOG.
+func (c *Client) ReachUberDOG(id do.ID) (*repository.Object, error) {
 	o, err := c.UberDOGRecord(id, c.Config.Side)
 	if err != nil {
 		return nil, err
 	}
 	c.byAlias[wire.UberDOGAlias(id)] = o // it can send events to this client (rule 171)
-	return o.Instance.Target(), nil
+	return o, nil
 }
 
 // Allow notes that the client may set fields of an object beyond their keywords (rule 90). The agent checks that.
@@ -491,6 +502,10 @@ func (c *Client) receiveCalled(f *wire.ClientCalled) {
 	o.GenerateNow()
 	o.Tell(repository.Called, o.Class.Field(f.Field), nil, f.Args)
 	in.ID = o.ID
+	if m := c.Config.Mirror; m != nil {
+		m.Answer(o, in, f.Args)
+		return
+	}
 	c.Spawn(&repository.Handler{
 		Object: o, OwnerView: o.Answering(f.Field), Field: o.Class.Field(f.Field), Arg: bytes.Clone(f.Args),
 		Call: in,

@@ -110,8 +110,9 @@ func (c *Client) senderOf(alias uint32) *repository.Object {
 	if o := c.byAlias[alias]; o != nil || alias < wire.UberDOGAliases {
 		return o
 	}
-	_, _ = c.UberDOG(do.WellKnown(uint64(alias - wire.UberDOGAliases))) // without a Go type for it, the event is ignored
-	return c.byAlias[alias]
+	// Without a Go type for it, the event is ignored.
+	o, _ := c.ReachUberDOG(do.WellKnown(uint64(alias - wire.UberDOGAliases)))
+	return o
 }
 
 // receiveField applies one field of an update. It skips latest fields: they follow the update a second time with their
@@ -322,7 +323,7 @@ func (c *Client) receiveRefused(f *wire.ClientRefused) {
 func (c *Client) receiveWelcome(f *wire.ClientWelcome) error {
 	c.small.Reset()
 	c.knowsIntervals = false
-	own := c.Config.Registry.Schema()
+	own := c.gameSchema()
 	for _, s := range []*do.Schema{own, c.cluster} {
 		if s == nil {
 			continue
@@ -358,7 +359,7 @@ func (c *Client) receiveSchema(f *wire.ClientSchema) error {
 	if err != nil {
 		return err
 	}
-	if fit, why := do.Compare(s, do.Grow(c.Config.Registry.Schema(), s)); fit == do.Incompatible {
+	if fit, why := do.Compare(s, do.Grow(c.gameSchema(), s)); fit == do.Incompatible {
 		return &wire.Error{Code: wire.CodeSchema, Text: why}
 	}
 	c.cluster = s
@@ -490,6 +491,7 @@ func (c *Client) receiveDeclare(alias uint32, id do.ID, class uint32) error {
 		o.CreateTarget()
 	}
 	o.Declared = true
+	o.UpdateTarget()
 	c.setAlias(o, alias)
 	return nil
 }

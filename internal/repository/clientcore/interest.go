@@ -244,9 +244,15 @@ func (hs *handles) Handles() []*Handle {
 // with outer around so many of the parents above (rule 164). The agent moves the interest with the object.
 func (hs *handles) Follow(x *do.Object, outer int) (*Handle, error) {
 	o, err := hs.c.Record(x, "follow")
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, err
+	}
+	return hs.FollowRecord(o, outer)
+}
+
+// FollowRecord is Follow for a record, which needs no Go object.
+func (hs *handles) FollowRecord(o *repository.Object, outer int) (*Handle, error) {
+	switch {
 	case hs.c.failure != nil:
 		return nil, hs.c.failure
 	case !o.Owned:

@@ -134,7 +134,7 @@ type Projectile struct {
 }
 
 // Launch draws a projectile below the parent of its shooter, which is at the given location.
-func (s *Stage) Launch(p *Projectile, at do.Location, flight playback.Flight) *Actor {
+func (s *Stage) Launch(p *Projectile, at do.Location, flight playback.Flight) {
 	var parent any = at.Parent
 	if shooter := s.Actors[p.Origin.By]; shooter != nil {
 		parent, _ = shooter.Track.Parent()
@@ -143,7 +143,6 @@ func (s *Stage) Launch(p *Projectile, at do.Location, flight playback.Flight) *A
 	flight.Volley = [2]any{p.Origin, p.Class}
 	a := &Actor{Track: s.Play.Launch(s.clock(), parent, flight), Projectile: p}
 	a.Track.Data = a
-	return a
 }
 
 // launched returns the track that Launch has started for an object, or nil.

@@ -35,9 +35,10 @@ type Options struct {
 	// Agents makes a link fetch the addresses of the cluster instead, as its only message.
 	Agents bool `json:"agents"`
 
-	Version string `json:"version"` // of the game
-	Schema  string `json:"schema"`  // the text of the .dc file for which the game was written; may be empty
-	Login   bool   `json:"login"`   // the game logs in at the start of each session
+	Version  string `json:"version"`  // of the game
+	Schema   string `json:"schema"`   // the text of the .dc file for which the game was written; may be empty
+	Login    bool   `json:"login"`    // the game logs in at the start of each session
+	Draining bool   `json:"draining"` // a server that shuts down tells the game, and waits for it
 }
 
 // ParseOptions parses and checks the argument of otpd_open.
@@ -95,8 +96,8 @@ func (o Options) validate() error {
 		return errors.New("pin: want the 64 hex digits of the daemon's file client.pin")
 	case o.Carrier != "" && o.Carrier != QUIC && o.Carrier != WebSocket:
 		return fmt.Errorf("carrier %.40q: want %q or %q, or leave it out", o.Carrier, QUIC, WebSocket)
-	case o.Link && (o.Version != "" || o.Schema != "" || o.Login):
-		return errors.New("version, schema and login cannot be used with link")
+	case o.Link && (o.Version != "" || o.Schema != "" || o.Login || o.Draining):
+		return errors.New("version, schema, login and draining cannot be used with link")
 	case o.Agents && !o.Link:
 		return errors.New("agents needs link")
 	}

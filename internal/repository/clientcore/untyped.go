@@ -1,0 +1,51 @@
+package clientcore
+
+import (
+	"context"
+	"crypto/tls"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/repository"
+)
+
+// Untyped is the native library's way into package client, which offers games nothing of the kind. A context carries
+// it to Dial.
+type Untyped interface {
+	// Attach is given each new client before its hello. It sets the Mirror and the Report of its Config.
+	Attach(c *Client, l *repository.Loop)
+	// Secure returns what to dial for an address, and how to check the server there.
+	Secure(address string) (string, *tls.Config)
+}
+
+type untypedKey struct{}
+
+// WithUntyped returns a context with which client.Dial makes a client without Go types.
+func WithUntyped(ctx context.Context, u Untyped) context.Context {
+	return context.WithValue(ctx, untypedKey{}, u)
+}
+
+// UntypedOf returns the Untyped of a context, or nil.
+func UntypedOf(ctx context.Context) Untyped {
+	u, _ := ctx.Value(untypedKey{}).(Untyped)
+	return u
+}
+
+// gameSchema returns the schema for which the game was written.
+func (c *Client) gameSchema() *do.Schema {
+	if c.GameSchema != nil {
+		return c.GameSchema
+	}
+	return c.Config.Registry.Schema()
+}
+
+// SendEncoded is that of the record, which also refuses values that do not fit into a frame.
+func (c *Client) SendEncoded(o *repository.Object, set fields.Map, to do.Location) error {
+	if err := fits(len(set)); err != nil {
+		return err
+	}
+	return o.SendEncoded(set, to)
+}
+
+// OpenedByLogin has an interest treated as one that Login itself has opened.
+func (c *Client) OpenedByLogin(h *Handle) { h.ofLogin = true }

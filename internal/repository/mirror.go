@@ -1,0 +1,58 @@
+package repository
+
+import (
+	"fmt"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/wire"
+)
+
+// Mirror takes the place of Go objects and their handlers, in a client whose game is written in another language. Its
+// methods are called in the middle of a change, so they only take notes, and keep no bytes.
+type Mirror interface {
+	// Touch says that a record's values, location or ownership may be changing.
+	Touch(o *Object)
+	// Hear is called where a handler of the game would be queued. f and value are as in Heard.
+	Hear(o *Object, t Turn, f *do.Field, value []byte)
+	// Answer takes a call to an object's owner, which it answers once, now or later.
+	Answer(o *Object, call *Incoming, arg []byte)
+}
+
+func (o *Object) touchMirror() {
+	if m := o.s.Config.Mirror; m != nil {
+		m.Touch(o)
+	}
+}
+
+// SendEncoded is Save, Move and SendEvent for a client's record without a Go object. The fields are its class's, and
+// are either values or one event. After an error nothing has changed.
+func (o *Object) SendEncoded(set fields.Map, to do.Location) error {
+	if to != o.At && !o.Owned {
+		return fmt.Errorf("move %s: %w: it is not owned", o, ErrDenied)
+	}
+
+	kind := OpSet
+	for f, value := range o.Class.Entries(set) {
+		if !o.s.port.MaySet(o, f) {
+			return fmt.Errorf("%s of %s: %w", f, o.ID, ErrDenied)
+		}
+		if err := f.Check(value); err != nil {
+			return fmt.Errorf("%s of %s: %w", f, o.ID, &wire.Error{Code: wire.CodeValue, Text: err.Error()})
+		}
+		if !f.HasValue() {
+			kind = OpEvent
+		}
+	}
+
+	var ops []Op
+	if set.Len() > 0 {
+		ops = append(ops, Op{Kind: kind, Object: o, Fields: set, Old: o.saveFields(set)})
+	}
+	if to != o.At {
+		ops = append(ops, o.walkTo(to))
+	}
+	o.touchMirror()
+	o.s.AddOps(o, ops...)
+	return nil
+}
