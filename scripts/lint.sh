@@ -77,7 +77,9 @@ lint_python() {
 	"$python" -m ruff check --no-cache --line-length 120 --extend-select B,E501,I,UP,SIM "${files[@]}"
 	"$python" -m ruff format --no-cache --line-length 120 --diff "${files[@]}"
 
-	# mypy refuses two files of the same name in one run.
+	# mypy refuses two files of the same name in one run. Tests need no types.
+	export MYPYPATH=clients/python
+	find_new '*.py' ':!clients/python/test/*'
 	for file in "${files[@]}"; do
 		"$python" -m mypy --strict --follow-imports=silent --cache-dir="$work/mypy" "$file"
 	done

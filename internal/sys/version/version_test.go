@@ -17,6 +17,7 @@ func TestChangelogAndPackagesHaveTheSameNumber(t *testing.T) {
 		"CHANGELOG.md":                         `(?m)^## (\S+)`,
 		"clients/csharp/Otpd.csproj":           `<Version>(.*)</Version>`,
 		"clients/csharp/package/package.json":  inJSON,
+		"clients/python/pyproject.toml":        `(?m)^version = "(.*)"`,
 		"clients/typescript/package.json":      inJSON,
 		"clients/typescript/package-lock.json": inJSON,
 	} {

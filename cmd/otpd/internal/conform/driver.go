@@ -36,6 +36,7 @@ func (f *failure) Error() string {
 type reply struct {
 	OK    json.RawMessage
 	Error *failure
+	Skip  bool // the library does not offer what a command about vectors needs
 }
 
 // report is any message from a driver.

@@ -203,6 +203,9 @@ func (p *play) command(ctx context.Context, m message) (json.RawMessage, error) 
 	if r.Error != nil {
 		return nil, r.Error
 	}
+	if r.Skip && (m["do"] == "smooth" || m["do"] == "playback") {
+		return nil, fmt.Errorf("%w %s", ErrSkipped, m["do"])
+	}
 	return r.OK, err
 }
 
