@@ -35,7 +35,7 @@ site:
 	@bash scripts/site.sh
 
 lint:
-	@bash scripts/test.sh format vet tidy shellcheck python pages typescript golangci staticcheck bench
+	@bash scripts/test.sh format vet tidy shellcheck c python pages typescript golangci staticcheck bench
 
 # FUZZTIME is the time for each target, e.g. make fuzz FUZZTIME=1m
 fuzz:

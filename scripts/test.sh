@@ -16,8 +16,8 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 quick=(format vet short daemon)
 # make test-integration. Its tests mostly wait for processes and timers, so the linters run beside them. The stage race
 # comes last, alone.
-linters=(tidy shellcheck python pages typescript golangci staticcheck)
-integration=(tests compat csharp godot panda3d deploy)
+linters=(tidy shellcheck c python pages typescript golangci staticcheck)
+integration=(tests compat native csharp godot panda3d deploy)
 # What make test-all adds to both.
 long=(long workers race-all race-processes systems release sim fuzz mutants)
 
@@ -146,9 +146,10 @@ stage_tidy() { go mod tidy -diff; }
 
 stage_staticcheck() { roomy go tool staticcheck ./...; }
 
-# These four check only new code: see scripts/lint.sh.
+# These five check only new code: see scripts/lint.sh.
 stage_golangci() { roomy bash scripts/lint.sh go; }
 stage_shellcheck() { bash scripts/lint.sh shell; }
+stage_c() { bash scripts/lint.sh c; }
 stage_python() { bash scripts/lint.sh python; }
 stage_pages() { bash scripts/lint.sh pages; }
 
@@ -191,6 +192,12 @@ stage_typescript() {
 		echo "clients/typescript/dist is not what src says: run npm ci and npm run build there"
 		return 1
 	fi
+}
+
+# The native library in C and Python, and four players who meet with it. The engines' stages test it as their carrier.
+stage_native() {
+	bash scripts/need.sh
+	OTPD_TEST_ALL=1 go_test -count=1 -p 1 -timeout 20m -run '^TestNative' ./cmd/libotpd/... ./cmd/otpd
 }
 
 # The client for C#, on .NET and on Mono, and its .jslib in Chromium.
@@ -274,7 +281,7 @@ stage_long() {
 	# A test of cmd/otpd can keep a processor busy, and its cluster declares a process dead that gets too little time.
 	# The tests of the engines have stages of their own.
 	local failed=0
-	go_test -shuffle=on -parallel "$processors" -timeout 60m -skip 'Godot|CSharp|Panda3D' ./cmd/otpd || failed=1
+	go_test -shuffle=on -parallel "$processors" -timeout 60m -skip 'Godot|CSharp|Panda3D|^TestNative' ./cmd/otpd || failed=1
 	read_packages without cmd/otpd slowest_first
 	go_test -shuffle=on -p "$processors" -parallel 4 -timeout 30m "${packages[@]}" || failed=1
 	return $failed
@@ -286,7 +293,7 @@ stage_workers() {
 	GOMAXPROCS=6 go_test -count=1 -p 1 -parallel 4 ./internal/daemon ./server || failed=1
 	OTPD_WORKERS=3 OTPD_TEST_ALL=1 go_test -count=1 -parallel "$processors" -timeout 30m \
 		-run 'Session|Player|Drain|Terminated|ComesBack|Returns|Moves|OutlivesItsDaemon|Ledger|Nginx' \
-		-skip Godot ./cmd/otpd || failed=1
+		-skip 'Godot|^TestNative' ./cmd/otpd || failed=1
 	return $failed
 }
 

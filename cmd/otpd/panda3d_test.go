@@ -18,15 +18,14 @@ import (
 )
 
 // panda3D starts a Python that has Panda3D.
-func panda3D(t *testing.T, args ...string) *process {
-	find := start(t, nil, "bash", "../../scripts/panda3d.sh")
-	<-find.done // it may have to install, which takes longer than patience
-	return start(t, []string{"PYTHONDONTWRITEBYTECODE=1"}, strings.TrimSpace(find.succeeds().out.String()), args...)
+func panda3D(t *testing.T, env []string, args ...string) *process {
+	return start(t, env, finish(t, nil, "bash", "../../scripts/panda3d.sh"), args...)
 }
 
 // P49.
 func TestPanda3DWalksTheStreet(t *testing.T) {
 	tier.Long(t)
+	env := pythonWith(buildLibrary(t))
 	s := newStreet(t, "--bots=30", "--hz=5")
 	var all []do.Zone
 	for i := range do.Zone(64) {
@@ -37,7 +36,9 @@ func TestPanda3DWalksTheStreet(t *testing.T) {
 	if picture == "" {
 		picture = filepath.Join(t.TempDir(), "street.png")
 	}
-	p := panda3D(t, "../../examples/panda3d/drive.py", regexp.MustCompile(`JSON lines: (\S+)`).FindStringSubmatch(s.out.String())[1], picture)
+	address := regexp.MustCompile(`clients \[([\d.:]+)`).FindStringSubmatch(s.out.String())[1]
+	p := panda3D(t, env, "../../examples/panda3d/drive.py", address, picture)
+	p.says("plays by quic")
 	p.says(" colours")
 	said := regexp.MustCompile(`(?s)x=(\S+).* (\d+) colours`).FindStringSubmatch(p.out.String())
 	s.sees(watcher, "a Go client sees it where it stands", func(a *tavern.Avatar) bool {
@@ -47,7 +48,8 @@ func TestPanda3DWalksTheStreet(t *testing.T) {
 	colours, _ := strconv.Atoi(said[2])
 	require.Greater(t, colours, 30, "more than sky, ground and boxes")
 	s.signal(syscall.SIGKILL)
-	require.NotZero(t, p.wait())
+	p.says("is reconnecting")
+	require.NotRegexp(t, `Error\(`, p.succeeds().errs.String(), "the client has logged an exception")
 }
 
 func TestPanda3DReadsTheExport(t *testing.T) {
@@ -56,7 +58,7 @@ func TestPanda3DReadsTheExport(t *testing.T) {
 f = DCFile()
 print(f"0x{f.get_hash() & 0xffffffff:08x}" if f.read(sys.argv[1]) and f.all_objects_valid() else "refused")`
 	byPanda := func(path string) string {
-		return strings.TrimSpace(panda3D(t, "-c", read, path).succeeds().out.String())
+		return strings.TrimSpace(panda3D(t, nil, "-c", read, path).succeeds().out.String())
 	}
 	registry := do.NewRegistry()
 	require.NoError(t, tavern.Classes(registry))

@@ -101,7 +101,7 @@ func run(ctx context.Context, d *demo) (Summary, error) {
 		return Summary{}, errors.Join(err, d.world.stop())
 	}
 	if d.world.local != nil {
-		d.say("JSON lines: %s (for nc, and examples/panda3d)", d.world.local.Endpoints()[1].HostPort())
+		d.say("JSON lines: %s (for nc)", d.world.local.Endpoints()[1].HostPort())
 	}
 	d.say("walk there yourself: %s", d.page.url)
 	if opts.Cluster > 0 {
