@@ -425,6 +425,9 @@ func (a *actor) checkQuiet() {
 		}
 		return
 	}
+	if a.w.opts.Early && a.player.client.SessionState() != wire.StateEstablished {
+		return // the client itself holds its interests back, and no AI may be left to log it in
+	}
 	for _, h := range a.player.handles {
 		waits("an interest in zones", h)
 	}
