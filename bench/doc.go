@@ -17,5 +17,6 @@
 //	floor/     a server that does nothing but read and write
 //	load/      the generator
 //	statecost/ a benchmark of its own: the core of a shard's owner, with forty machines
+//	loss/      another one: the C# client by QUIC and by WebSocket, while packets are lost
 //	build.sh   builds them, and the game of otpd new with a larger map
 package main

@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
-# Usage: scripts/csharp.sh test | dotnet | build OTPD DIR
+# Usage: scripts/csharp.sh test | dotnet | build OTPD DIR | loss [-for DURATION]
 #
-#   test    builds clients/csharp with the SDK's analyzers, and runs its unit tests and the conformance suite on .NET and on Mono
+#   test    builds clients/csharp with the SDK's analyzers, and runs its unit tests and the conformance suite on .NET and on Mono,
+#           without the native library and with it
 #   dotnet  prints the path of the .NET SDK's command
 #   build   generates the test classes with the program OTPD, and builds DIR/bin/Otpd.Tests.dll, which is also the suite's driver
+#   loss    measures both carriers while packets are lost: see bench/loss
 #
 # It takes dotnet and mono from PATH. What is missing is installed from conda-forge into the user's cache folder, if micromamba is there.
 # Nothing is written to the checkout, NuGet is not asked, and no build server stays behind.
@@ -21,12 +23,13 @@ find_dotnet() {
 	fi
 }
 
-# Debian's mono-runtime alone cannot load netstandard assemblies.
+# Debian's mono-runtime alone cannot load netstandard assemblies, and lacks Boehm.
 find_mono() {
-	if command -v mono >/dev/null && [ -e "$(dirname "$(readlink -f "$(command -v mono)")")/../lib/mono/4.5/Facades/netstandard.dll" ]; then
+	if command -v mono >/dev/null && [ -x "$(command -v mono)-boehm" ] &&
+		[ -e "$(dirname "$(readlink -f "$(command -v mono)")")/../lib/mono/4.5/Facades/netstandard.dll" ]; then
 		command -v mono
 	else
-		bash "$root/scripts/conda.sh" mono bin/mono mono=6.12 "Mono 6 (on Debian: mono-devel)"
+		bash "$root/scripts/conda.sh" mono bin/mono mono=6.12 "Mono 6 (on Debian: mono-devel, mono-runtime-boehm)"
 	fi
 }
 
@@ -41,9 +44,39 @@ build() {
 	"$dotnet" build "$dir/src/test" --configuration Release --output "$dir/bin" --source "$dir/packages" --disable-build-servers --verbosity quiet
 }
 
-# After build: the library as Unity compiles it for WebGL, with its own tests.
-build_webgl() {
-	"$(find_dotnet)" build "$1/src/webgl" --configuration Release --output "$1/webgl" --source "$1/packages" --disable-build-servers --verbosity quiet
+# build_project DIR NAME builds the project DIR/src/NAME into DIR/NAME.
+build_project() {
+	"$(find_dotnet)" build "$1/src/$2" --configuration Release --output "$1/$2" --source "$1/packages" \
+		--disable-build-servers --verbosity quiet
+}
+
+# conform_fully ARGUMENT... runs the suite, and fails if that skips a scenario.
+conform_fully() {
+	"$work/otpd" conform --timeout 1m "$@" | grep -v '^ok ' | tee "$work/result"
+	grep -q ' 0 skipped' "$work/result"
+}
+
+# test_native RUNTIME MODE tests with libotpd. In the mode pin, the fallback to WebSocket is the library's own.
+test_native() {
+	local tests=(env "OTPD_NATIVE=$2" "$1" "$work/bin/Otpd.Tests.dll")
+	echo "$1 with libotpd: $2"
+	"${tests[@]}"
+	conform_fully -- "${tests[@]}"
+	conform_fully --run '^(latest|small)_' -- "${tests[@]}" signals
+}
+
+measure_loss() {
+	work=$(mktemp -d)
+	trap 'rm -rf "$work"' EXIT
+	go -C "$root" build -o "$work/go/" ./cmd/otpd ./examples/arena ./bench/loss
+	cp -r "$root/clients/csharp" "$work/src"
+	mkdir "$work/packages"
+	"$work/go/arena" --print-schema >"$work/game.dc"
+	"$work/go/otpd" schema cs "$work/game.dc" >"$work/src/loss/Game.cs"
+	build_project "$work" loss
+	bash "$root/scripts/native.sh" "$work/loss" >/dev/null
+
+	"$work/go/loss" "$@" "$work/go/arena" "$(find_dotnet)" "$work/loss/Otpd.Loss.dll"
 }
 
 run_tests() {
@@ -54,7 +87,7 @@ run_tests() {
 	trap 'rm -rf "$work"' EXIT
 	go -C "$root" build -o "$work/otpd" ./cmd/otpd
 	build "$work/otpd" "$work"
-	build_webgl "$work"
+	build_project "$work" webgl # the library as Unity compiles it for WebGL, with its own tests
 	cp "$root/tiles/testdata/vectors.txt" "$work/bin"
 	"${runtimes[0]}" "$work/webgl/Otpd.WebGL.Tests.dll"
 	for runtime in "${runtimes[@]}"; do
@@ -62,14 +95,19 @@ run_tests() {
 		"$runtime" "$work/bin/Otpd.Tests.dll"
 		"$work/otpd" conform --timeout 1m -- "$runtime" "$work/bin/Otpd.Tests.dll" | grep -v '^ok '
 	done
+
+	bash "$root/scripts/native.sh" "$work/bin"
+	test_native "${runtimes[0]}" plain
+	test_native "${runtimes[1]}-boehm" pin
 }
 
 case ${1:-} in
 test) run_tests ;;
 dotnet) find_dotnet ;;
+loss) measure_loss "${@:2}" ;;
 build) build "$2" "$3" ;;
 *)
-	echo "usage: scripts/csharp.sh test | dotnet | build OTPD DIR" >&2
+	echo "usage: scripts/csharp.sh test | dotnet | build OTPD DIR | loss [-for DURATION]" >&2
 	exit 2
 	;;
 esac
