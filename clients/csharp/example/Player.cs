@@ -1,56 +1,73 @@
 #nullable enable
 using System;
 using System.Collections.Generic;
+using System.Threading.Tasks;
 using Game;
 using Otpd;
 
 /// <summary>A player of the game that otpd new creates. It needs no engine.</summary>
 public sealed class Player
 {
-    private readonly Dictionary<Avatar, Smoother<AvatarBody>> others = new();
+    private readonly Timeline timeline;
+    private readonly List<Drawn<Avatar, AvatarBody>> avatars = new();
+    private readonly Action<string> saveToken;
     private Predictor<AvatarBody, AvatarStickInput>? mine;
-    private string token = ""; // save it, and the player keeps the avatar
+    private string token;
 
-    public Player()
+    /// <summary>With the token that was saved last, the player keeps the avatar. An empty one makes a guest.</summary>
+    public Player(string token, Action<string> saveToken)
     {
-        Client.Login = async () =>
-        {
-            token = (await Client.Auth.Guest.Call(new(token))).Token.Secret;
-            await Client.Follow(await Client.Own<Avatar>());
-        };
+        (this.token, this.saveToken) = (token, saveToken);
+        timeline = Timeline.Of(Client);
+        Client.Login = LogIn;
         Client.OnEnter<Avatar>(avatar =>
         {
-            if (avatar.Owned)
-            {
-                mine = avatar.Stick.Predict(avatar.Body, Step);
-                mine.Between = Between;
-                return;
-            }
-            var smoother = others[avatar] = new Smoother<AvatarBody>(Between);
-            smoother.Set(Client.Now, avatar.Body.Value);
-            avatar.Body.Changed += (body, _) => smoother.Add(body.At, body);
-            avatar.Left += _ => others.Remove(avatar);
+            if (avatar.Owned) mine = avatar.Stick.Predict(avatar.Body, Step);
         });
     }
 
     public GameClient Client { get; } = new();
 
-    /// <summary>Call it in each frame. x and y are -1, 0 or 1.</summary>
+    /// <summary>The client has closed because the token has expired or was revoked, or the account is banned.</summary>
+    public bool TokenRefused { get; private set; }
+
+    /// <summary>Call it in each frame, after Poll. x and y are -1, 0 or 1.</summary>
     public void Steer(int x, int y)
     {
         for (int n = mine?.Due() ?? 0; n > 0 && (x != 0 || y != 0); n--) mine!.Input(new((sbyte)x, (sbyte)y));
     }
 
-    /// <summary>Where to draw an avatar: the own one is predicted, and the others are smoothed.</summary>
-    public AvatarBody Place(Avatar avatar) => others.TryGetValue(avatar, out var smoother) ? smoother.At(Client.Now) : mine!.Shown;
+    /// <summary>What this frame shows: the own avatar as it is predicted, and the others a little late.</summary>
+    public List<Drawn<Avatar, AvatarBody>> Draw()
+    {
+        timeline.Advance();
+        return timeline.Draw(avatars);
+    }
 
-    // The same as OnStick in game.go.
+    // Runs at the start of each session.
+    private async Task LogIn()
+    {
+        try
+        {
+            // Guest alone would answer an expired token with a new, empty account.
+            if (token != "") await Client.Auth.Resume.Call(new(token));
+        }
+        catch (ServerException e) when (e.Code == Code.Denied)
+        {
+            TokenRefused = true;
+            throw;
+        }
+
+        token = (await Client.Auth.Guest.Call(new(token))).Token.Secret;
+        saveToken(token);
+        await Client.Follow(await Client.Own<Avatar>());
+    }
+
+    // The same as step in the server's Go code.
     private static AvatarBody Step(AvatarBody body, AvatarStickInput stick)
     {
         body.X = Math.Clamp(body.X + stick.X * 6f / 30, -20, 20);
         body.Y = Math.Clamp(body.Y + stick.Y * 6f / 30, -20, 20);
         return body;
     }
-
-    private static AvatarBody Between(AvatarBody a, AvatarBody b, float f) => new(a.X + (b.X - a.X) * f, a.Y + (b.Y - a.Y) * f, b.At, b.Input);
 }

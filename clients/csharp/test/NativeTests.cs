@@ -28,7 +28,7 @@ namespace Otpd.Tests
             return new Action[]
             {
                 FullQueueEndsTheConnection, EmptyPollAllocatesNothing,
-                mono ? UnloadedDomainLeavesNoConnection : ClusterIsFetchedWithThePin,
+                mono ? UnloadedDomainLeavesNoConnection : PinIsChecked,
             };
         }
 
@@ -94,7 +94,7 @@ namespace Otpd.Tests
             }
         }
 
-        private static void ClusterIsFetchedWithThePin()
+        private static void PinIsChecked()
         {
             using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
             using var certificate = new CertificateRequest("CN=test", key, HashAlgorithmName.SHA256)
@@ -109,6 +109,11 @@ namespace Otpd.Tests
             }
             Equal("127.0.0.1:2", Fetch(certificate.GetCertHashString(HashAlgorithmName.SHA256)));
             Equal("", Fetch(WrongPin));
+
+            _ = Task.Run(() => AnswerOnce(server, certificate));
+            using var client = new GameClient { Pin = WrongPin };
+            string error = Thrown(() => client.Run(() => client.Connect(UrlOf(server.Server).AbsoluteUri)));
+            Equal((error, true), (error, error.Contains("certificate")));
             server.Stop();
         }
 
