@@ -56,11 +56,10 @@ conform_fully() {
 	grep -q ' 0 skipped' "$work/result"
 }
 
-# test_native RUNTIME MODE tests with libotpd. In the mode pin, the fallback to WebSocket is the library's own.
+# test_native RUNTIME MODE runs the suite with libotpd. In the mode pin, the fallback to WebSocket is the library's own.
 test_native() {
 	local tests=(env "OTPD_NATIVE=$2" "$1" "$work/bin/Otpd.Tests.dll")
 	echo "$1 with libotpd: $2"
-	"${tests[@]}"
 	conform_fully -- "${tests[@]}"
 	conform_fully --run '^(latest|small)_' -- "${tests[@]}" signals
 }
@@ -97,6 +96,9 @@ run_tests() {
 	done
 
 	bash "$root/scripts/native.sh" "$work/bin"
+	for runtime in "${runtimes[@]}"; do # not with Boehm, which counts no allocations
+		OTPD_NATIVE=plain "$runtime" "$work/bin/Otpd.Tests.dll"
+	done
 	test_native "${runtimes[0]}" plain
 	test_native "${runtimes[1]}-boehm" pin
 }

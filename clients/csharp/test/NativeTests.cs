@@ -112,7 +112,8 @@ namespace Otpd.Tests
 
             _ = Task.Run(() => AnswerOnce(server, certificate));
             using var client = new GameClient { Pin = WrongPin };
-            string error = Thrown(() => client.Run(() => client.Connect(UrlOf(server.Server).AbsoluteUri)));
+            string address = UrlOf(server.Server) + "game/"; // with a path, nothing waits for QUIC
+            string error = Thrown(() => client.Run(() => client.Connect(address)));
             Equal((error, true), (error, error.Contains("certificate")));
             server.Stop();
         }

@@ -340,8 +340,9 @@ namespace Otpd
                     Use((candidate as Race)?.Winner ?? candidate, address);
                     return;
                 }
+                string cause = state == ConnectionState.Closed ? candidate.Closure.Text : "";
                 candidate.Dispose();
-                if (!Known) NextWay(state == ConnectionState.Closed ? candidate.Closure.Text : "");
+                if (!Known) NextWay(cause);
             }
         }
 
