@@ -101,3 +101,14 @@ func TestPictureFollowsGroupsAndOrders(t *testing.T) {
 	tops := Layer{Name: "Tops", Above: true, OnGrid: true, Opacity: 0.25}
 	require.Equal(t, []Layer{tops, {Opacity: 1}, {Opacity: 1}}, picture.Layers)
 }
+
+func TestOneLargeTileTakesALayerOffTheGrid(t *testing.T) {
+	picture, err := LoadPicture(fstest.MapFS{"a.png": {}, "m.tmx": {Data: []byte(`
+		<map orientation="orthogonal" width="3" height="1" tilewidth="1" tileheight="1">
+			<tileset firstgid="1" tilecount="1" tilewidth="1" tileheight="1"><image source="a.png"/></tileset>
+			<tileset firstgid="2" tilecount="1" tilewidth="1" tileheight="2"><image source="a.png"/></tileset>
+			<layer><data encoding="csv">1,2,1</data></layer>
+		</map>`)}}, "m.tmx")
+	require.NoError(t, err)
+	require.False(t, picture.Layers[0].OnGrid)
+}

@@ -52,6 +52,7 @@ func _initialize() -> void:
 	if "interrupted" in OS.get_cmdline_user_args():
 		tests = [
 			_half_a_login_fails, _half_a_login_runs_again, _established_login_plays_on, _freed_handler_refuses_its_call,
+			_call_ends_with_its_session,
 		]
 
 	for test in tests:
@@ -120,7 +121,7 @@ func _next_scene_takes_the_login_over() -> void:
 
 
 func _half_a_login_fails() -> void:
-	var start := await _begin_login(false)
+	var start := await _begin_login()
 	_menu.free()
 	await _frames()
 	_expect(start.done and "login" in start.error.message, true)
@@ -128,31 +129,40 @@ func _half_a_login_fails() -> void:
 
 
 func _half_a_login_runs_again() -> void:
-	var start := await _begin_login(false)
+	var start := await _begin_login()
 	_replace_menu()
 	await _frames()
 	_expect([start.done, start.error, _menu.logins], [true, null, 1])
 
 
-## A login may change the scene before it returns.
+## A login may change the scene while its last call is on its way.
 func _established_login_plays_on() -> void:
-	var start := await _begin_login(true)
+	var start := await _begin_login()
+	var requests := _game._session.requests
+	var last_call := requests.begin()
+	requests.number(last_call)
 	_menu.free()
+	await _frames()
+
+	_game._session.gate.established = true
+	requests.finish(last_call)
 	await _frames()
 	_expect([start.done, start.error, _game._session.gate.closed], [true, null, false])
 	_expect_error("login")
 
 
 func _freed_handler_refuses_its_call() -> void:
-	await _set_up()
-	var gunner: Game.Gunner = _game.find("#101")
-	gunner.ask_handler = _menu.wait_for_click
-	var ask := _game._session.schema.kinds.Gunner.by_name.ask.number
-	_say(Writer.new().array(6).integer(F.CALLED).integer(7).integer(1).integer(ask).integer(1000).text("Trade?"))
-
+	await _ask_the_menu()
 	_menu.free()
 	var answer := await _next(F.ANSWER)
 	_expect([answer.integer(), answer.integer()], [7, OtpdError.HANDLER])
+	_expect(_game._session.calls._answering.size(), 0)
+
+
+## The next session has another call of that number.
+func _call_ends_with_its_session() -> void:
+	await _ask_the_menu()
+	_eject()
 	_expect(_game._session.calls._answering.size(), 0)
 
 
@@ -213,10 +223,18 @@ func _spawner_does_not_guess() -> void:
 
 
 ## Returns the request of connect_to_server, whose login waits for the menu.
-func _begin_login(established: bool) -> OtpdRequest:
+func _begin_login() -> OtpdRequest:
 	await _connect(_menu.wait_for_click)
-	_game._session.gate.established = established
+	_game._session.gate.established = false
 	return _game._session._start
+
+
+func _ask_the_menu() -> void:
+	await _set_up()
+	var gunner: Game.Gunner = _game.find("#101")
+	gunner.ask_handler = _menu.wait_for_click
+	var ask := _game._session.schema.kinds.Gunner.by_name.ask.number
+	_say(Writer.new().array(6).integer(F.CALLED).integer(7).integer(1).integer(ask).integer(1000).text("Trade?"))
 
 
 func _replace_menu() -> void:

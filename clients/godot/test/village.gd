@@ -38,6 +38,10 @@ func first_window() -> void:
 
 	await _keeps_a_registered_player()
 
+	print(_player().avatar.name, " waits for a ban")
+	await _shows("Menu", "%Status", "cheating")
+	assert(Net.state == Net.State.ENDED)
+
 
 ## Walks up to the first player, who then builds a fence.
 func second_window() -> void:
