@@ -449,7 +449,7 @@ case ${1:-} in
 "")
 	run "${quick[@]}"
 	left="Left to make test-integration: PostgreSQL, clusters, browsers, proxies, earlier releases, the clients for
-    TypeScript, C# and Godot, the linters, the files in deploy, and the race detector."
+    TypeScript, C#, Godot, C and Python, the linters, the files in deploy, and the race detector."
 	;;
 --integration)
 	run_integration
