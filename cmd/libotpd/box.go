@@ -10,6 +10,7 @@ import (
 	"io"
 	"log"
 	"runtime"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"time"
@@ -21,6 +22,8 @@ import (
 const (
 	// maxProcs keeps Go's threads and caches from growing with the player's cores.
 	maxProcs = 2
+	// gcPercent is half of Go's default. The heap is small, and a collection stops no thread of the game.
+	gcPercent = 50
 	// maxError is the length of Info.Error that always fits the mailbox. JSON needs up to six bytes for one.
 	maxError = C.MAILBOX_INFO / 8
 	// memoryPause is how long Put waits after malloc has failed.
@@ -30,6 +33,7 @@ const (
 // A library has no other place to start from.
 func init() {
 	runtime.GOMAXPROCS(maxProcs)
+	debug.SetGCPercent(gcPercent)
 	log.SetOutput(io.Discard) // stderr is the host's, and quic-go would warn of small UDP buffers there
 	go dispatch()
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/hex"
 	"fmt"
 	"math"
-	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -235,11 +234,14 @@ func (m *mapper) encode(v *value, d *do.FieldDecl, in *typ) (err error) {
 	return nil
 }
 
-// objectMethod reports whether every object has a method with that name.
-func objectMethod(name string) bool {
-	_, ok := reflect.TypeFor[*do.Object]().MethodByName(name)
-	return ok
+// objectMethods are the methods of do.Object. Finding them by reflection would make the linker keep every exported
+// method of the program, which adds megabytes to libotpd.
+var objectMethods = []string{
+	"Class", "Commit", "Delete", "ID", "IsSet", "Location", "Move", "Owner", "Save", "Touch", "Unset", "Version",
 }
+
+// objectMethod reports whether every object has a method with that name.
+func objectMethod(name string) bool { return slices.Contains(objectMethods, name) }
 
 // fieldType returns the type of a parameter field or an atomic field: none without arguments, that of the argument if there is
 // one, and a struct of several.
