@@ -117,6 +117,22 @@ static void test_full_queues(void) {
     end(other);
 }
 
+static void test_busy_handle_leaves_others_their_turn(void) {
+    otpd quiet = open_and_announce();
+    otpd busy = open_and_announce();
+    CHECK(otpd_send(quiet, "a", 1) == 0);
+
+    bool served = false;
+    for (int i = 0; i < 2; i++) {
+        CHECK(otpd_send(busy, "a", 1) == 0);
+        served |= mailbox_wait().handle == quiet;
+        free(mailbox_take(busy));
+    }
+    CHECK(served);
+    end(quiet);
+    end(busy);
+}
+
 static void test_limit_of_handles(void) {
     otpd all[MAILBOX_HANDLES];
     for (int i = 0; i < MAILBOX_HANDLES; i++) {
@@ -195,6 +211,7 @@ int main(void) {
     test_last_message_comes_before_the_end();
     test_released_handle_keeps_what_was_sent();
     test_full_queues();
+    test_busy_handle_leaves_others_their_turn();
     test_limit_of_handles();
     test_no_memory();
     test_threads();

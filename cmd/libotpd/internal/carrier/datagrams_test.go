@@ -108,7 +108,7 @@ func TestDatagramsWaitUntilAliasesAreAgreed(t *testing.T) {
 
 // A game without vsync may set a position in each frame. What is allowed by WebSocket must not get it ejected.
 func TestCopiesKeepAClientWithinItsRate(t *testing.T) {
-	for rate, want := range map[int]int{60: 60, 240: 240, 900: 0} {
+	for rate, want := range map[int]int{60: 60, 240: 240, 400: 100, 900: 0} {
 		s := newSender(t, &wire.ClientWelcome{})
 		copies := 0
 		for i := range 3 * rate {
@@ -120,6 +120,16 @@ func TestCopiesKeepAClientWithinItsRate(t *testing.T) {
 		}
 		require.Equal(t, want, copies, "in the third second at %d Hz", rate)
 	}
+}
+
+func TestCopiesResumeAfterAFlood(t *testing.T) {
+	s := newSender(t, &wire.ClientWelcome{})
+	for i := range 10000 {
+		s.sends(setLatest(5, uint16(i), 1))
+	}
+
+	s.now = s.now.Add(maxDebt)
+	require.NotEmpty(t, s.sends(setLatest(5, 10000, 1)))
 }
 
 var (
@@ -150,9 +160,11 @@ func TestDatagramsBecomeUncountedFrames(t *testing.T) {
 		var in inbound
 		require.NoError(t, eachFrame(c.stream, in.noteStream), name)
 
-		got, err := in.appendDatagram(nil, c.datagram)
-		require.NoError(t, err, name)
-		require.Equal(t, c.want, got, name)
+		for range 2 { // a datagram changes no base
+			got, err := in.appendDatagram(nil, c.datagram)
+			require.NoError(t, err, name)
+			require.Equal(t, c.want, got, name)
+		}
 	}
 }
 

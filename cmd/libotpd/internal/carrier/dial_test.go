@@ -135,6 +135,8 @@ func TestRepeatedAttemptProbesABusyServer(t *testing.T) {
 	a.Close()
 	b.Close()
 	require.Contains(t, a.Wait().Error, "canceled")
+	b.Wait()
+	require.Zero(t, serverFor(options).attempts.Load(), "the next attempt needs no probe")
 
 	probe, err := busy.Accept()
 	require.NoError(t, err)
