@@ -83,6 +83,7 @@ own TLS: websocket
 (?s:.*)untrusted: No server answers .* certificate is not trusted.
 wrong pin: Cannot connect to .*pin.*
 short pin: Cannot connect to .* 64 hex digits .*
+after a refused message: same session, quic
 own roots: websocket
 bad arguments: \[-2, -2, -2, -2, -2, -2, -1, -1\]
 `, g.run(command...).out.String())
@@ -94,6 +95,7 @@ bad arguments: \[-2, -2, -2, -2, -2, -2, -1, -1\]
 func TestGodotKeepsWhatDatagramsBring(t *testing.T) {
 	g := newTimingProject(t, "overtaking.gd")
 	require.Contains(t, g.run(g.command("-s", "overtaking.gd")...).out.String(), `
+without datagrams: 0.0
 counted: 0
 after older frames: [7.0, 7.0, 7.0, 7.0]
 after a current one: 0.0

@@ -20,6 +20,7 @@ func _initialize() -> void:
 		await _try("untrusted", "wss://" + address)
 		await _try("wrong pin", address, "0".repeat(64))
 		await _try("short pin", address, "00")
+		await _send_too_much(address)
 		ProjectSettings.set_setting("network/tls/certificate_bundle_override", "res://roots.crt")
 		await _try("own roots", address)
 		_pass_bad_arguments()
@@ -38,6 +39,25 @@ func _try(what: String, address: String, pin := "", tls: TLSOptions = null) -> v
 	while not error and address.count("/") == 0 and game._session.line.dialer.others.is_empty():
 		await process_frame
 	print("%s: %s" % [what, error.message if error else game.network_carrier])
+	game.queue_free()
+
+
+## No frame may follow one that the library has refused, so the session has to go on with another connection.
+func _send_too_much(address: String) -> void:
+	var game := Game.new()
+	game.address = address
+	root.add_child(game)
+	await game.connect_to_server()
+	var line := game._session.line
+	while line._token.is_empty():
+		await process_frame
+
+	var session := line._session
+	var bytes := PackedByteArray()
+	bytes.resize(17 << 20)
+	line._send(bytes)
+	await line.carried
+	print("after a refused message: %s session, %s" % ["same" if line._session == session else "new", line._link.carrier])
 	game.queue_free()
 
 

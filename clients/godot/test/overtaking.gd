@@ -8,9 +8,13 @@ func _initialize() -> void:
 	process_frame.connect(_keep_calm)
 	await _connect(Callable())
 
+	_enter("Bolt", 2)
+	_step(2, 5, 0)
 	_serial = 65535
 	_enter("Bolt", 2)
 	var bolt := _game.find("#102") as Game.Bolt
+	print("without datagrams: ", bolt.pos.x)
+
 	var received := _game._session.line._received
 	_say(_with_position(Writer.new().array(5).integer(F.DATAGRAM_LATEST).integer(2).integer(1), 7, 0))
 	print("counted: ", _game._session.line._received - received)

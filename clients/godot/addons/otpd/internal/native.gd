@@ -4,7 +4,8 @@ extends RefCounted
 enum { CONNECTING, OPEN, CLOSED }
 
 const CLASS = &"OtpdNative"
-const FULL = -3
+## OTPD_ERR_CLOSED.
+const ENDED = -4
 ## How many bytes one poll takes at most, so that a fast server cannot keep the frame from ending.
 const TAKE_AT_MOST = 1 << 20
 
@@ -33,9 +34,9 @@ func state() -> int:
 	return CLOSED if result < 0 else result
 
 
-## Returns false if the queue has no room for the frames.
+## Returns false if the library refuses the frames. After the end of the connection, the reason is still to be read.
 func send(frames: PackedByteArray) -> bool:
-	return _call(&"send", frames) != FULL
+	return _call(&"send", frames) in [0, ENDED]
 
 
 ## Appends the messages that have arrived. Returns whether there were any.
