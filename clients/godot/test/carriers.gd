@@ -57,7 +57,8 @@ func _send_too_much(address: String) -> void:
 	bytes.resize(17 << 20)
 	line._send(bytes)
 	await line.carried
-	print("after a refused message: %s session, %s" % ["same" if line._session == session else "new", line._link.carrier])
+	var which := "same" if line._session == session else "new"
+	print("after a refused message: %s session, %s" % [which, game.network_carrier])
 	game.queue_free()
 
 
