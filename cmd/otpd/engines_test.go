@@ -74,7 +74,8 @@ func buildCSharpWalker(t *testing.T, library, schema string) (dotnet, program st
 	require.NoError(t, os.WriteFile(filepath.Join(project, "Game.cs"), []byte(classes), 0o600))
 
 	dotnet = finish(t, nil, "bash", "../../scripts/csharp.sh", "dotnet")
-	finish(t, quietDotnet, dotnet, "build", project, "--output", out, "--source", t.TempDir(), "--disable-build-servers")
+	finish(t, quietDotnet, dotnet, "build", project,
+		"--output", out, "--source", t.TempDir(), "--disable-build-servers")
 	return dotnet, filepath.Join(out, "Walker.dll")
 }
 
@@ -130,7 +131,8 @@ func TestNativePlayersMeetAndOutliveADaemon(t *testing.T) {
 	}
 	first.kill()
 	for name, p := range players {
-		p.until(func() bool { return strings.Count(p.out.String(), "connected by") > connections[name] }, "%s is back", name)
+		back := func() bool { return strings.Count(p.out.String(), "connected by") > connections[name] }
+		p.until(back, "%s is back", name)
 	}
 	seeEachOtherWalk(players)
 

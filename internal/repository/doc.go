@@ -48,6 +48,7 @@
 //	gate.go          the one way in which a handler waits until it may go on
 //	line.go          the order of the waiting handlers of an object
 //	coroutine.go     the scheduler, which runs handlers on coroutines
+//	thread.go        coroutines in a game that locks threads
 //	wait.go          waits for answers inside a run
 //	context.go       a handler's context
 //	calls.go         incoming calls: checks, middleware, overload and tracing
@@ -113,6 +114,7 @@
 //	object.go        the record of one object
 //	apply.go         values from others, and the beginning and end of an object
 //	generate.go      the cache of Go objects, and deferred OnGenerate
+//	mirror.go        records of a game without Go types
 //	ownerview.go     owner views
 //	places.go        objects by parent and zone
 //	near.go          objects by position

@@ -88,7 +88,9 @@ func FuzzCommands(f *testing.F) {
 	}
 	f.Add(`{"do":"set","id":"#3","values":{"Spot":{"X":"NaN","Y":"-Infinity"}}}`)
 	f.Add(`{"do":"input","id":"#4","launch":[{"class":"Hero","path":[{"X":-1e308},{"X":1e308}],"every":1}]}`)
-	f.Add(`{"do":"predict","id":"#4","rate":1e-300}` + "\n" + `{"do":"input","id":"#4"}` + "\n" + `{"do":"due","id":"#4"}`)
+	f.Add(`{"do":"predict","id":"#4","rate":1e-300}
+		{"do":"input","id":"#4"}
+		{"do":"due","id":"#4"}`)
 
 	w := newWorld(f)
 	f.Fuzz(func(t *testing.T, commands string) {
@@ -132,7 +134,8 @@ func TestSetKeepsTheMembersThatAreLeftOut(t *testing.T) {
 	g.ok(`"do":"set","id":"#3","values":{"Spot":{"X":1}}`)
 	update := g.next("update")
 	require.Contains(t, update, `"X":1.0`)
-	require.WithinDuration(t, time.Now(), parse[struct{ Values struct{ Spot Spot } }](t, update).Values.Spot.At, time.Hour)
+	spot := parse[struct{ Values struct{ Spot Spot } }](t, update).Values.Spot
+	require.WithinDuration(t, time.Now(), spot.At, time.Hour)
 }
 
 func TestLastWriteArrivesAfterClose(t *testing.T) {

@@ -60,7 +60,8 @@ func TestPositionsAreSampledAndInterpolated(t *testing.T) {
 
 	text, err := json.Marshal(s.Between(from.Value, to.Value, 0.5))
 	require.NoError(t, err)
-	require.Equal(t, Spot{X: 3, Heading: 10, At: time.UnixMilli(1500).UTC(), Teleports: 3}, parse[Spot](t, string(text)))
+	want := Spot{X: 3, Heading: 10, At: time.UnixMilli(1500).UTC(), Teleports: 3}
+	require.Equal(t, want, parse[Spot](t, string(text)))
 }
 
 func TestFlightGoesOnAfterItsPath(t *testing.T) {
