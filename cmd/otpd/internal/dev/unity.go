@@ -15,7 +15,8 @@ import (
 )
 
 const (
-	unityMarker = "ProjectSettings/ProjectVersion.txt" // every Unity project has it
+	unityMarker  = "ProjectSettings/ProjectVersion.txt" // every Unity project has it
+	unityPackage = "io.github.otpd.client"
 
 	// The file in Assets, and its namespace, for a project that has no generated classes yet.
 	unityFile      = "Game.cs"
@@ -58,22 +59,24 @@ type classesFile struct{ path, namespace string }
 
 // unityScripts are those scripts of a project that decide where its classes go.
 type unityScripts struct {
-	generated []classesFile
-	namesake  string          // a Game.cs of the user, whose class would clash with the namespace
-	seen      map[string]bool // by real paths, since links may lead to a file twice, or in a circle
+	generated   []classesFile
+	lacksClient bool            // the project lists its packages, and otpd is neither among them nor copied into it
+	namesake    string          // a Game.cs of the user, whose class would clash with the namespace
+	seen        map[string]bool // by real paths, since links may lead to a file twice, or in a circle
 }
 
 // findUnityScripts looks wherever Unity compiles the user's scripts: in Assets, and in embedded and local packages.
 func findUnityScripts(project string) *unityScripts {
 	s := &unityScripts{seen: map[string]bool{}}
 	packages := filepath.Join(project, "Packages")
-	s.visit(filepath.Join(project, "Assets"))
-	s.visit(packages)
 
 	var manifest struct{ Dependencies map[string]string }
 	text, _ := os.ReadFile(filepath.Join(packages, "manifest.json"))
 	_ = json.Unmarshal(text, &manifest) // Unity reports a damaged one
+	s.lacksClient = len(text) > 0 && !bytes.Contains(text, []byte(unityPackage))
 
+	s.visit(filepath.Join(project, "Assets"))
+	s.visit(packages)
 	for _, source := range manifest.Dependencies {
 		if folder, local := strings.CutPrefix(source, "file:"); local {
 			if !filepath.IsAbs(folder) {
@@ -108,6 +111,10 @@ func (s *unityScripts) visit(path string) {
 	entries, _ := os.ReadDir(path)
 	for _, entry := range entries {
 		name := entry.Name()
+		if name == "Otpd.asmdef" || name == "Otpd.dll" {
+			s.lacksClient = false
+		}
+
 		hiddenFromUnity := strings.HasPrefix(name, ".") || strings.HasSuffix(name, "~")
 		if !hiddenFromUnity && (!entry.Type().IsRegular() || filepath.Ext(name) == ".cs") {
 			s.visit(filepath.Join(path, name))
@@ -123,6 +130,8 @@ func (s *unityScripts) target(project string) (classesFile, error) {
 	case len(s.generated) > 1:
 		return classesFile{}, fmt.Errorf("both %s and %s are generated. Remove one, or update them with otpd schema cs",
 			s.generated[0].path, s.generated[1].path)
+	case s.lacksClient: // they would not compile, and Unity would then run none of the project's scripts
+		return classesFile{}, fmt.Errorf("%s does not have the package %s", project, unityPackage)
 	case s.namesake != "":
 		return classesFile{}, fmt.Errorf("%s is your own. Save the output of otpd schema cs --namespace Net %s "+
 			"under another name in Assets, and that file is kept current", s.namesake, dataDir)

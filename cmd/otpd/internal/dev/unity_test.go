@@ -73,6 +73,15 @@ func TestUnityGetsOneFileOfClasses(t *testing.T) {
 			has:     tree{"u/Assets/Old~/A.cs": old, "u/Assets/.A.cs": old, "u/Library/A.cs": old},
 			written: tree{"u/Assets/Game.cs": "Game"},
 		},
+		"with the client": {
+			has:     tree{"u/Packages/manifest.json": `{"dependencies": {"io.github.otpd.client": "0.7.0"}}`},
+			written: tree{"u/Assets/Game.cs": "Game"},
+		},
+		"with a copy of the client": {
+			has:     tree{"u/Packages/manifest.json": "{}", "u/Assets/Otpd/Otpd.asmdef": ""},
+			written: tree{"u/Assets/Game.cs": "Game"},
+		},
+		"another client":   {has: tree{"u/Packages/manifest.json": manifest}, notice: "does not have the package"},
 		"embedded package": {has: tree{"u/Packages/n/A.cs": old}, written: tree{"u/Packages/n/A.cs": "My.Net"}},
 		"UTF-16":           {has: tree{"u/Assets/A.cs": wide}, written: tree{"u/Assets/A.cs": "My.Net"}},
 		"the user's":       {has: tree{"u/Assets/Game.cs": "namespace Game {}"}, notice: "Game.cs is your own"},
