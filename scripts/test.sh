@@ -349,6 +349,7 @@ stage_sim() {
 	go_test -run 'TestSecrets|TestHandovers' -count=1 -v -timeout 0 ./internal/test/sim -seed "$SEED" -seeds "$SEEDS"
 	go run ./internal/test/sim/cmd/simulate -crowds -seed $((SEED ? SEED : RANDOM << 15 | RANDOM)) -seeds $((SEEDS / 3))
 	go run ./internal/test/sim/cmd/simulate -bypass -seed $((SEED ? SEED : RANDOM << 15 | RANDOM)) -seeds $((SEEDS / 3))
+	go run ./internal/test/sim/cmd/simulate -early -seed $((SEED ? SEED : RANDOM << 15 | RANDOM)) -seeds $((SEEDS / 3))
 	go_test -run TestGames -count=1 -v -timeout 0 ./internal/test/games -seed "$SEED" -games "$SEEDS"
 }
 
