@@ -325,6 +325,7 @@ stage_systems() {
 
 # A release, for one processor of each system.
 stage_release() {
+	bash scripts/need.sh --release
 	out=$(mktemp -d)
 	trap 'rm -rf "$out"' EXIT
 	local native
@@ -333,6 +334,7 @@ stage_release() {
 
 	cd "$out"
 	sha256sum --check SHA256SUMS
+	tar -tzf libotpd-test-windows-amd64.tar.gz libotpd/libotpd.dll libotpd/otpd.h
 	grep -q '^==> github.com/quic-go/quic-go@' THIRD_PARTY_LICENSES
 	"./otpd-test-${native/\//-}" version
 	npm install --silent --no-audit --no-fund --offline --prefix . ./otpd-client-*.tgz

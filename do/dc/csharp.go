@@ -16,7 +16,7 @@ const (
 	csAnyMembers    = "Equals Finalize GetHashCode GetType MemberwiseClone ReferenceEquals ToString "
 	csObjectMembers = csAnyMembers + "Bind ClassName Here Id Left Location Move Moved Owned Set "
 	csClientMembers = csAnyMembers + "Account All Closed Connect Connected ConnectedChanged Dial Dispose Draining Find Follow GameClient " +
-		"Login Meta Now OnEnter OnError Open Own Poll RetryLogin RoundTrip Run Version"
+		"Login Meta NetworkCarrier Now OnEnter OnError Open Own Poll RetryLogin RoundTrip Run ServerPin Version"
 )
 
 // csScalars are the types of C# for the kinds that have a codec of their name.

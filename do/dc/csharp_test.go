@@ -88,6 +88,9 @@ func TestUnityPackageHasItsMetaFiles(t *testing.T) {
 		if err != nil || path == root {
 			return err
 		}
+		if strings.HasSuffix(path, "~") { // Unity does not import such a folder
+			return fs.SkipDir
+		}
 		if asset, isMeta := strings.CutSuffix(path, ".meta"); isMeta {
 			_, err = os.Stat(asset)
 			return err

@@ -7,7 +7,7 @@ player.Client.Closed += why => closed = why;
 player.Client.Run(async () => // polls the client, as an engine's frames would
 {
     await player.Client.Connect(args[0]);
-    Console.WriteLine($"Connected by {player.Client.Carrier}");
+    Console.WriteLine($"Connected by {player.Client.NetworkCarrier}");
 
     for (int frame = 0; closed == null; frame++)
     {

@@ -67,7 +67,7 @@ namespace Otpd.Loss
         public Player(string label, string address, string pin)
         {
             Label = label;
-            Client.Pin = pin;
+            Client.ServerPin = pin;
             Client.Login = async () =>
             {
                 await Client.Auth.Guest.Call(new(""));
@@ -76,7 +76,7 @@ namespace Otpd.Loss
                 await Client.Follow(me);
             };
             Client.OnEnter<Ferry>(entered => ferry = entered);
-            Client.ConnectedChanged += _ => Carriers.Add(Client.Carrier);
+            Client.ConnectedChanged += _ => Carriers.Add(Client.NetworkCarrier);
             Client.Connect(address);
         }
 

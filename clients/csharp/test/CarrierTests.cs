@@ -19,17 +19,17 @@ namespace Otpd.Tests
             using var s = new Script();
             foreach (string? wrong in new[] { null, "\n", "abc", new string('g', 64) })
             {
-                Equal("Pin must be the 64 hex digits of the daemon's file client.pin.",
-                    Thrown(() => s.Client.Pin = wrong!));
+                Equal("ServerPin must be the 64 hex digits of the daemon's file client.pin.",
+                    Thrown(() => s.Client.ServerPin = wrong!));
             }
 
-            s.Client.Pin = new string('a', 64) + "\n";
-            Equal("Pin cannot be used with Dial. Check the certificate in Dial.", Thrown(() => s.Connect()));
-            Equal((0, ""), (s.Links.Count, s.Client.Carrier));
+            s.Client.ServerPin = new string('a', 64) + "\n";
+            Equal("ServerPin cannot be used with Dial. Check the pin there.", Thrown(() => s.Connect()));
+            Equal((0, ""), (s.Links.Count, s.Client.NetworkCarrier));
 
-            s.Client.Pin = "";
-            Equal("websocket", s.Connect().Client.Carrier);
-            Equal("Set Pin before you call Connect.", Thrown(() => s.Client.Pin = new string('a', 64)));
+            s.Client.ServerPin = "";
+            Equal("websocket", s.Connect().Client.NetworkCarrier);
+            Equal("Set ServerPin before you call Connect.", Thrown(() => s.Client.ServerPin = new string('a', 64)));
         }
 
         private static void DatagramsAreNotCounted()

@@ -114,10 +114,9 @@ namespace Otpd.Tests
             switch (c["do"]!.Text)
             {
                 case "connect":
-                    if (Program.Native == "pin") client.Pin = Get<string>("pin");
+                    if (Program.Native == "pin") client.ServerPin = Get<string>("pin");
                     await Connect(Get<IReadOnlyList<string>>("addresses"), Get<string>("version"), Get<bool>("login"));
                     break;
-                case "carrier": return client.Carrier;
                 case "fail-login": failLogin = true; break;
                 case "disconnect": client.Dispose(); break;
                 case "view": return client.All<DistributedObject>().Select(Show).ToList();

@@ -39,9 +39,9 @@ namespace Otpd.Tests
         private static void PinNeedsTheLibrary()
         {
             using var server = SilentServer();
-            using var client = new GameClient { Pin = WrongPin };
+            using var client = new GameClient { ServerPin = WrongPin };
             string error = Thrown(() => client.Connect(UrlOf(server.Client).AbsoluteUri));
-            Check(error.StartsWith("Pin needs the library libotpd", StringComparison.Ordinal));
+            Check(error.StartsWith("ServerPin needs libotpd", StringComparison.Ordinal));
         }
 
         private static void FullQueueEndsTheConnection()
@@ -111,7 +111,7 @@ namespace Otpd.Tests
             Equal("", Fetch(WrongPin));
 
             _ = Task.Run(() => AnswerOnce(server, certificate));
-            using var client = new GameClient { Pin = WrongPin };
+            using var client = new GameClient { ServerPin = WrongPin };
             string address = UrlOf(server.Server) + "game/"; // with a path, nothing waits for QUIC
             string error = Thrown(() => client.Run(() => client.Connect(address)));
             Equal((error, true), (error, error.Contains("certificate")));

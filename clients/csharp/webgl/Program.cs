@@ -69,7 +69,7 @@ namespace Otpd.Tests
             Equal((Frame.Return, 1), (First(next.Up), Sockets.Count(s => !s.Freed)));
             next.Down.Array(3).Int((int)Frame.Returned).Bytes(new byte[16]).Int(1);
             client.Poll();
-            Equal((true, "websocket"), (client.Connected, client.Carrier));
+            Equal((true, "websocket"), (client.Connected, client.NetworkCarrier));
 
             (next.State, next.Code, next.Text) = (Closed, 4000 + Reason.Version, "zu alt für uns");
             client.Poll();
@@ -87,7 +87,7 @@ namespace Otpd.Tests
 
         private static void PinIsRefused()
         {
-            using var client = new GameClient { Pin = new string('a', 64) };
+            using var client = new GameClient { ServerPin = new string('a', 64) };
             try
             {
                 client.Connect("play.example.com:7198");

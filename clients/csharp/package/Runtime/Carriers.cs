@@ -11,21 +11,21 @@ namespace Otpd
         /// <summary>Returns the function that dials. It throws if that could not check the game's pin.</summary>
         public static Func<Uri, IConnection> Choose(Client game)
         {
-            string pin = game.Pin;
+            string pin = game.ServerPin;
             if (game.Dial != null)
             {
                 if (pin == "") return game.Dial;
-                throw new InvalidOperationException("Pin cannot be used with Dial. Check the certificate in Dial.");
+                throw new InvalidOperationException("ServerPin cannot be used with Dial. Check the pin there.");
             }
 
 #if UNITY_WEBGL && !UNITY_EDITOR
             if (pin == "") return url => new BrowserConnection(url);
-            throw new PlatformNotSupportedException("A browser cannot check Pin. Use a certificate that it trusts.");
+            throw new PlatformNotSupportedException("A browser cannot check ServerPin. Use a public certificate.");
 #else
             if (NativeHandle.Unavailable is { } why)
             {
                 if (pin == "") return url => new WebSocketConnection(url);
-                throw new PlatformNotSupportedException($"Pin needs the library libotpd, which did not load: {why}");
+                throw new PlatformNotSupportedException($"ServerPin needs libotpd, which did not load: {why}");
             }
 
             if (pin != "") return url => new NativeConnection(url, pin);
@@ -43,7 +43,7 @@ namespace Otpd
         }
 
         /// <summary>For how many milliseconds QUIC is tried alone. A short outage must not cost datagrams.</summary>
-        private static double HeadStart(Client game) => game.Carrier switch
+        private static double HeadStart(Client game) => game.NetworkCarrier switch
         {
             Quic => 4000,
             WebSocket => 0,

@@ -70,17 +70,17 @@ namespace Otpd
         /// </summary>
         /// <exception cref="ArgumentException">It is not 64 hex digits.</exception>
         /// <exception cref="InvalidOperationException">Connect was called already.</exception>
-        public string Pin
+        public string ServerPin
         {
             get => pin;
             set
             {
-                if (Session.Started) throw new InvalidOperationException("Set Pin before you call Connect.");
+                if (Session.Started) throw new InvalidOperationException("Set ServerPin before you call Connect.");
 
                 string digits = value?.Trim() ?? "";
                 if (value != "" && (digits.Length != 64 || !digits.All(Uri.IsHexDigit)))
                 {
-                    throw new ArgumentException("Pin must be the 64 hex digits of the daemon's file client.pin.");
+                    throw new ArgumentException("ServerPin must be the 64 hex digits of the daemon's file client.pin.");
                 }
                 pin = digits;
             }
@@ -90,7 +90,7 @@ namespace Otpd
         /// "quic" or "websocket": what the connection uses, or the last one did. Empty before the first. QUIC needs
         /// the native library libotpd.
         /// </summary>
-        public string Carrier => Session.Line.Carrier;
+        public string NetworkCarrier => Session.Line.Carrier;
 
         /// <summary>The client has a session, on a connection that answers.</summary>
         public bool Connected => Session.Online;

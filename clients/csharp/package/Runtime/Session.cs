@@ -86,7 +86,7 @@ namespace Otpd
             if (ready != null || Requests.Over != null) throw new InvalidOperationException("A client connects once. Make a new one.");
             var dial = Carriers.Choose(game);
             var result = ready = new TaskCompletionSource<bool>();
-            var search = new Search(Loop, addresses, game.Login != null, game.Dial == null) { Pin = game.Pin };
+            var search = new Search(Loop, addresses, game.Login != null, game.Dial == null) { Pin = game.ServerPin };
             start = () => Line.Start(search, dial);
             start();
             Loop.When(() => result.Task.IsCompleted || cancel.IsCancellationRequested, () =>

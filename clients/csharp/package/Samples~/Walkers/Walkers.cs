@@ -51,7 +51,7 @@ public sealed class Walkers : MonoBehaviour
     {
         if (closed == null)
         {
-            GUILayout.Label(player.Client.Connected ? $"Connected by {player.Client.Carrier}" : "Connecting...");
+            GUILayout.Label(player.Client.Connected ? $"Connected by {player.Client.NetworkCarrier}" : "Connecting...");
         }
         else if (player.TokenRefused)
         {

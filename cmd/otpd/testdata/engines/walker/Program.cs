@@ -37,7 +37,7 @@ client.Run(async () =>
 });
 
 void TellCarrier(bool connected) =>
-    Console.WriteLine(connected ? $"connected by {client.Carrier}".ToLowerInvariant() : "reconnecting");
+    Console.WriteLine(connected ? $"connected by {client.NetworkCarrier}".ToLowerInvariant() : "reconnecting");
 
 static FighterBody Step(FighterBody body, FighterStickInput stick)
 {
