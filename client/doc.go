@@ -20,6 +20,8 @@
 //		return err
 //	})
 //
+// A development server has a certificate of its own: see [Pinned].
+//
 // How players log in is up to an UberDOG: see [github.com/otpd/otpd/uberdog/auth]. Zones, interests and owners are
 // explained in https://github.com/otpd/otpd/blob/main/docs/games/concepts.md.
 //
@@ -40,7 +42,8 @@
 // In a game engine, call Poll in each frame. Handlers start on the thread that polls, so they may draw. Dial, Poll and
 // Close may be called on different goroutines, one after the other. But a handler that has started on a locked thread
 // (runtime.LockOSThread) can continue only there. Keep that thread locked while the handler waits. If another goroutine
-// polls when the wait is over, the handler fails.
+// polls when the wait is over, the handler fails. And a handler that has started on an ordinary goroutine never moves
+// to a locked thread.
 //
 // # When nothing arrives
 //

@@ -11,16 +11,17 @@ import logging
 import socket
 import time
 from collections import deque
-from collections.abc import Awaitable, Callable, Coroutine, Generator, Iterator
+from collections.abc import Awaitable, Callable, Coroutine, Iterator
 from dataclasses import dataclass
 from typing import Any, Literal
 from urllib.error import HTTPError, URLError
 
+from ._interrupts import deferred_interrupt
 from ._library import Handle
 from ._objects import Entry, Interest, Object
 from ._predictor import Predictor, Step
-from ._requests import LINK_LOST, Closed, Error, Json, Request, T
-from ._schema import Schema
+from ._requests import LINK_LOST, Closed, Error, Json, NextPoll, Request, T, run_by_client
+from ._schema import Schema, decoded
 from ._timeline import Timeline
 
 Handler = Callable[..., Any]
@@ -59,11 +60,12 @@ class Client:
         carrier: Literal["", "quic", "websocket"] = "",
         on_draining: Callable[[int], object] | None = None,
     ) -> None:
+        self._failures: deque[Request[Any]] = deque()  # that the game has not looked at yet
+
         self.objects: dict[str, Object] = {}  # by id
         self.connected = False
-        self.ready: Request[None] = Request(self._report)  # done after the first login, or else the first connection
+        self.ready: Request[None] = Request(self._failures)  # done after the first login, or else on connecting
         self.timeline = Timeline(self)
-        self.on_error: Callable[[Exception], object] = _log  # gets refused writes, and the exceptions of handlers
 
         self._login = login
         self._login_failure: Exception | None = None
@@ -73,7 +75,7 @@ class Client:
         self._inbox: deque[Json] = deque()
         self._open: dict[int, tuple[Request[Any], Callable[[Any], Any] | None]] = {}
         self._handlers: dict[tuple[str, str], dict[int, tuple[str, Handler]]] = {}  # by report and field
-        self._tasks: list[_Task] = []
+        self._tasks: deque[_Task] = deque()
         self._running: _Task | None = None
         self._polling = False
         self._closed: Closed | None = None
@@ -97,19 +99,12 @@ class Client:
         if self._polling or self._running:
             raise RuntimeError("poll and wait cannot be called in a handler: make it an async def, and use await")
 
-        self._polling = True
-        try:
-            self._inbox.extend(self._handle.receive())
-            while self._inbox:
-                self._take(self._inbox.popleft())
-            if self._handle.closed:
-                self._end(Closed(self._handle.info().get("error", "the client is closed")))
-
-            tasks, self._tasks = self._tasks, []
-            for task in tasks:
-                self._resume(task)
-        finally:
-            self._polling = False
+        with deferred_interrupt():
+            self._polling = True
+            try:
+                self._poll()
+            finally:
+                self._polling = False
 
         if self._closed:
             raise self._closed.with_traceback(None)
@@ -135,7 +130,7 @@ class Client:
         while not condition():
             if self._closed:
                 raise self._closed
-            await _NextPoll()
+            await NextPoll()
 
     def close(self) -> None:
         """Sends what is queued, and ends the session. All objects leave."""
@@ -145,6 +140,7 @@ class Client:
 
     def all(self, class_name: str) -> list[Object]:
         """Returns the objects of a class and its subclasses that are in view or owned."""
+        self._schema.check(class_name)
         return [found for found in self.objects.values() if found.here and found.is_a(class_name)]
 
     def uberdog(self, name: str) -> Object:
@@ -177,8 +173,9 @@ class Client:
     def on_enter(self, class_name: str, handler: Callable[[Object], object]) -> Remove:
         """Handles the objects that enter, and at once those that are here."""
         remove = self._add("enter", "", class_name, handler)
-        for present in self.all(class_name):
-            self._run(handler, present)
+        for present in list(self.objects.values()):
+            if present.here and present.is_a(class_name):
+                self._run(handler, present)
         return remove
 
     def on_leave(self, class_name: str, handler: Callable[[Object], object]) -> Remove:
@@ -196,6 +193,10 @@ class Client:
     def on_connected(self, handler: Callable[[bool], object]) -> Remove:
         """Handles the changes of connected. The client reconnects by itself."""
         return self._add("connected", "", "", handler)
+
+    def on_error(self, handler: Callable[[Exception], object]) -> Remove:
+        """Gets the errors that nobody waits for, and the exceptions of handlers. Without one they are logged."""
+        return self._add("error", "", "", handler)
 
     def on_caught_up(self, handler: Callable[[int], object]) -> Remove:
         """Gets the number of events that were missed during a long time without a poll."""
@@ -245,17 +246,40 @@ class Client:
             self._start(result)
 
     def _report(self, error: Exception) -> None:
-        try:
-            self.on_error(error)
-        except Exception as worse:
-            _log(worse)
+        for handler in list(self._handlers_of("error", "", error)) or [_log]:
+            try:
+                handler(error)
+            except Exception as worse:
+                _log(worse)
+
+    def _report_failures(self) -> None:
+        failures = list(self._failures)
+        self._failures.clear()
+        for request in failures:
+            if request._error and not request._watched:
+                self._report(request._error)
+
+    def _poll(self) -> None:
+        self._report_failures()
+        self._inbox.extend(self._handle.receive())
+        while self._inbox:
+            self._take(self._inbox.popleft())
+        if self._handle.closed:
+            self._end(Closed(self._handle.info().get("error", "the client is closed")))
+
+        for _ in range(len(self._tasks)):
+            self._resume(self._tasks.popleft())
+
+    def _refuse(self, why: Error) -> Request[Any]:
+        request: Request[Any] = Request(self._failures)
+        request._fail(self._closed or why)
+        return request
 
     def _ask(self, command: Json, convert: Callable[[Any], Any] | None = None) -> Request[Any]:
-        request: Request[Any] = Request(self._report)
         if self._closed:
-            request._fail(self._closed)
-            return request
+            return self._refuse(self._closed)
 
+        request: Request[Any] = Request(self._failures)
         number = next(self._numbers)
         self._handle.send(command | {"n": number, "login": self._running.login if self._running else 0})
         self._open[number] = (request, convert)
@@ -266,7 +290,7 @@ class Client:
         async def run() -> T:
             return await awaitable
 
-        request: Request[T] = Request(self._report)
+        request: Request[T] = Request(self._failures)
         request._watched = watched
         request._cancel = lambda: request._fail(Error("the coroutine was cancelled"))
         self._resume(_Task(run(), request, login))
@@ -274,6 +298,7 @@ class Client:
 
     def _resume(self, task: _Task) -> None:
         outer, self._running = self._running, task
+        mark = run_by_client.set(True)
         try:
             if task.request._done:
                 task.coroutine.close()
@@ -287,6 +312,7 @@ class Client:
         except Exception as error:
             task.request._fail(error)
         finally:
+            run_by_client.reset(mark)
             self._running = outer
 
     def _take(self, message: Json) -> None:
@@ -301,7 +327,7 @@ class Client:
                 self._leave(self.objects[message["id"]], saw == "delete")
             case "event":
                 sender = self.objects.get(message["id"]) or self.uberdog(message["id"])
-                self._tell("field", message["field"], sender, message["value"])
+                self._tell("field", message["field"], sender, sender._decode(message["field"], message["value"]))
             case "call":
                 self._start(self._answer(self.objects[message["id"]], message))
             case "schema":
@@ -323,6 +349,9 @@ class Client:
                 self._end(Closed(**message.get("error", {"text": "the client is closed"})))
 
     def _take_answer(self, answer: Json) -> None:
+        if answer["n"] not in self._open:  # Ctrl-C came just as its command was sent
+            return
+
         request, convert = self._open.pop(answer["n"])
         if "error" in answer:
             request._fail(Error(**answer["error"]))
@@ -345,12 +374,16 @@ class Client:
     def _update(self, changed: Object, report: Json) -> None:
         changed._apply(report)
         for entry in report.get("entries", ()):
-            self._tell("entry", entry["field"], changed, Entry(entry["key"], entry.get("old"), entry.get("value")))
+            element = self._schema.type_of(changed.class_name, entry["field"])["of"]
+            old, value = decoded(element, entry.get("old")), decoded(element, entry.get("value"))
+            self._tell("entry", entry["field"], changed, Entry(entry["key"], old, value))
+
         for field in report.get("changed", ()):
-            self._tell("field", field, changed, report["values"][field])
+            self._tell("field", field, changed, changed._values[field])
 
     def _leave(self, left: Object, deleted: bool) -> None:
         del self.objects[left.id]
+        left._left = True
         if left.here:
             left.here = left.owned = False
             left.deleted = deleted
@@ -364,7 +397,7 @@ class Client:
             if not handler:
                 raise Error(f"no handler for {call['field']}")
 
-            result = handler(called, call["value"])
+            result = handler(called, called._decode(call["field"], call["value"]))
             self._ask(answer | {"value": await result if inspect.isawaitable(result) else result})
         except Error as refusal:
             self._ask(answer | {"error": {"text": str(refusal)}})
@@ -401,14 +434,10 @@ class Client:
         for request, _ in self._open.values():
             request._fail(Closed(str(why), why.code, True, why.reason, why.until))
         self._open.clear()
+        self._report_failures()
 
         for left in list(self.objects.values()):
             self._leave(left, False)
-
-
-class _NextPoll:
-    def __await__(self) -> Generator[None, None, None]:
-        yield
 
 
 def _login_error(error: Exception) -> Json:

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator
+from collections.abc import Callable, Generator
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from ._library import plain
-from ._requests import Json, Request
-from ._schema import merged
+from ._requests import NO_OBJECT, Error, Json, Request
+from ._schema import decoded, merged, rounded
 
 if TYPE_CHECKING:
     from ._client import Client
@@ -29,6 +30,7 @@ class Object:
 
         self._client = client
         self._classes = classes
+        self._left = False
         self._values: Json = {}
         self._written: dict[str, tuple[Request[None], Any]] = {}  # by field: the last write, and its value
         self._predictor: Predictor | None = None
@@ -64,29 +66,40 @@ class Object:
 
     def send(self, field: str, value: Any = None) -> Request[None]:
         """Sends an event."""
-        return self._client._ask({"do": "send", "id": self.id, "field": field, "value": value})
+        return self._ask({"do": "send", "field": field, "value": value})
 
     def call(self, field: str, value: Any = None, *, timeout: float = 0) -> Request[Any]:
         """Makes a call. timeout is in seconds; by default it is the field's, or else 10."""
-        command = {"do": "call", "id": self.id, "field": field, "value": value, "timeout": round(timeout * 1000)}
-        return self._client._ask(command)
+        command = {"do": "call", "field": field, "value": value, "timeout": round(timeout * 1000)}
+        return self._ask(command, lambda result: self._decode(field, result, "reply"))
 
     def allow(self, field: str) -> Request[None]:
         """Notes that the game has granted this session a field beyond its keywords."""
-        return self._client._ask({"do": "allow", "id": self.id, "field": field})
+        return self._ask({"do": "allow", "field": field})
+
+    def _ask(self, command: Json, convert: Callable[[Any], Any] | None = None) -> Request[Any]:
+        if self._left:  # the library may have another object with this id, whose values this one does not show
+            return self._client._refuse(Error(f"{self} has left: find it again if it is back", NO_OBJECT))
+        return self._client._ask(command | {"id": self.id}, convert)
 
     def _write(self, command: Json, values: Json) -> Request[None]:
-        request: Request[None] = self._client._ask(command | {"id": self.id, "values": values})
+        request: Request[None] = self._ask(command | {"values": values})
 
         # The library's update comes with a later poll, but the game must read what it has just written.
         for field, value in plain(values).items():
-            if self.here and field in self._values:
-                kind = self._client._schema.fields[self.class_name][field]["type"]
-                self._written[field] = (request, merged(kind, self[field], value))
+            with suppress(LookupError, TypeError, ValueError, OverflowError, AttributeError):  # the library says why
+                kind = self._client._schema.type_of(self.class_name, field)
+                self._written[field] = (request, rounded(kind, merged(kind, self[field], decoded(kind, value))))
         return request
 
+    def _decode(self, field: str, value: Any, part: str = "type") -> Any:
+        schema = self._client._schema
+        class_name = schema.uberdogs.get(self.id, self.class_name)
+        return decoded(schema.type_of(class_name, field, part), value)
+
     def _apply(self, report: Json) -> None:
-        self._values.update(report.get("values", ()))
+        for field, value in report.get("values", {}).items():
+            self._values[field] = self._decode(field, value)
         if "parent" in report:
             self.parent = report["parent"]
             self.zone = report["zone"]
@@ -111,7 +124,7 @@ class Interest:
         self._name = str(next(client._numbers))
         self.opened: Request[None] = client._ask(command | {"interest": self._name})
 
-    def __await__(self) -> Generator[None, None, Interest]:
+    def __await__(self) -> Generator[Any, None, Interest]:
         yield from self.opened.__await__()
         return self
 

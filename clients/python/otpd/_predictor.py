@@ -36,7 +36,6 @@ class Predictor:
 
     def __init__(self, steered: Object, step: Step, send_rate: float) -> None:
         self.ease = 0.1  # how many seconds shown takes to follow a correction
-        self.on_corrected: Callable[[Json, Json], object] | None = None  # gets the wrong value and the right one
 
         self._client = steered._client
         inputs = self._client._schema.marked(steered.class_name, "input")
@@ -46,6 +45,7 @@ class Predictor:
 
         self._object = steered
         self._step = step
+        self._on_corrected: list[Callable[[Json, Json], object]] = []
         self._field: str = predicted["name"]
         self._type: Json = predicted["type"]
         self._input_type: Json = inputs["type"]["of"]["Inputs"]["of"]
@@ -62,7 +62,11 @@ class Predictor:
         self._ends = self._replay()  # the values before and after the last input
         self._wrong = self._ends  # the same without the corrections that are being eased
         steered._predictor = self
-        self._client._ask({"do": "predict", "id": steered.id, "rate": send_rate})
+        steered._ask({"do": "predict", "rate": send_rate})
+
+    def on_corrected(self, handler: Callable[[Json, Json], object]) -> None:
+        """Handles each wrong prediction. The handler gets that, and the right value."""
+        self._on_corrected.append(handler)
 
     def due(self) -> Iterator[None]:
         """Yields once for each step that is due. A game that stands still need not give an input for it."""
@@ -86,8 +90,8 @@ class Predictor:
         after = self._apply(self._ends[1], given)
 
         launch = [{"class": p.class_name, "path": p.path, "every": p.every * 1000} for p in projectiles]
-        command = {"do": "input", "id": self._object.id, "value": self._seen(value), "launch": launch}
-        request: Request[int] = self._client._ask(command)
+        command = {"do": "input", "value": self._seen(value), "launch": launch}
+        request: Request[int] = self._object._ask(command)
 
         self._unconfirmed.append((request, given))
         self._ends = (self._ends[1], after)
@@ -157,8 +161,8 @@ class Predictor:
         self._ends = replayed
         self._wrong = shown
         self._corrected_at = -math.inf if _teleported(wrong, replayed[1]) else time.perf_counter()
-        if self.on_corrected:
-            self._client._run(self.on_corrected, wrong, dict(replayed[1]))
+        for handler in self._on_corrected:
+            self._client._run(handler, wrong, dict(replayed[1]))
 
     def _waits(self, request: Request[int]) -> bool:
         """Whether the server has yet to use an input. Numbers wrap around."""

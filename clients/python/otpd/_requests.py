@@ -1,5 +1,8 @@
 """Errors, and results that come later."""
 
+import asyncio
+import contextvars
+from collections import deque
 from collections.abc import Callable, Generator
 from typing import Any, Generic, TypeVar
 
@@ -7,8 +10,31 @@ Json = dict[str, Any]
 T = TypeVar("T")
 
 # The codes of the protocol that this package gives itself.
+NO_OBJECT = 1
 OVERLOAD = 21
 LINK_LOST = 24
+
+_ASYNCIO_STEP_SECONDS = 0.005
+
+# Whether a client runs the present coroutine, and not asyncio or an engine.
+run_by_client = contextvars.ContextVar("run_by_client", default=False)
+
+
+class NextPoll:
+    """Suspends a coroutine until it is worth looking again."""
+
+    def __await__(self) -> Generator[Any, None, None]:
+        if run_by_client.get() or not _in_asyncio():
+            yield  # for a poll, or a frame of the engine
+        else:
+            yield from asyncio.sleep(_ASYNCIO_STEP_SECONDS).__await__()
+
+
+def _in_asyncio() -> bool:
+    try:
+        return asyncio.current_task() is not None
+    except RuntimeError:
+        return False
 
 
 class Error(Exception):
@@ -35,13 +61,13 @@ class Closed(Error):
 class Request(Generic[T]):
     """A result that a later poll brings. Await it, give it to Client.wait, or look at done in each frame.
 
-    If it fails before the game has done any of these, Client.on_error is told.
+    If it fails and the game has done none of these by the next poll, Client.on_error is told.
     """
 
     _result: T
 
-    def __init__(self, report: Callable[[Exception], None]) -> None:
-        self._report = report
+    def __init__(self, failures: "deque[Request[Any]]") -> None:
+        self._failures = failures
         self._done = False
         self._watched = False
         self._error: Exception | None = None
@@ -66,9 +92,9 @@ class Request(Generic[T]):
         if not self.done and self._cancel:
             self._cancel()
 
-    def __await__(self) -> Generator[None, None, T]:
+    def __await__(self) -> Generator[Any, None, T]:
         while not self.done:
-            yield
+            yield from NextPoll().__await__()
         return self.result()
 
     def _succeed(self, result: T) -> None:
@@ -83,4 +109,4 @@ class Request(Generic[T]):
         self._done = True
         self._error = error
         if not self._watched and not isinstance(error, Closed):  # poll raises that
-            self._report(error)
+            self._failures.append(self)

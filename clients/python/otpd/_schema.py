@@ -8,7 +8,7 @@ from ._requests import Json
 
 FLOATS = ("float32", "float64", "packed")
 
-_ZEROS = {"bool": False, "string": "", "bytes": "0x", "id": "none", "time": "0001-01-01T00:00:00Z"}
+_ZEROS = {"bool": False, "string": "", "bytes": b"", "id": "none", "time": "0001-01-01T00:00:00Z"}
 
 
 class Schema:
@@ -23,6 +23,32 @@ class Schema:
     def marked(self, class_name: str, mark: str) -> Json | None:
         """Returns the field of a class that has a member such as "input"."""
         return next((field for field in self.fields[class_name].values() if field.get(mark)), None)
+
+    def check(self, class_name: str) -> None:
+        """Refuses a class that the game does not have, once that is known."""
+        if self.fields and class_name not in self.fields:
+            raise ValueError(f"the game has no class {class_name!r}")
+
+    def type_of(self, class_name: str, field: str, part: str = "type") -> Json:
+        """Returns the type of a field, or that of its reply."""
+        kind: Json = self.fields[class_name][field][part]
+        return kind
+
+
+def decoded(kind: Json, value: Any) -> Any:
+    """Returns a value with numbers and bytes where JSON has strings for them."""
+    match value:
+        case dict() if kind["is"] == "struct":
+            return {name: decoded(kind["of"][name], member) for name, member in value.items()}
+        case dict():
+            return {key: decoded(kind["of"], element) for key, element in value.items()}
+        case list():
+            return [decoded(kind["of"], element) for element in value]
+        case str() if kind["is"] == "bytes":
+            return bytes.fromhex(value.removeprefix("0x"))
+        case str() if kind["is"] not in _ZEROS:
+            return float(value) if kind["is"] in FLOATS else int(value)
+    return value
 
 
 def merged(kind: Json, present: Any, given: Any) -> Any:
@@ -41,7 +67,7 @@ def rounded(kind: Json, value: Any) -> Any:
     """
     match kind["is"]:
         case "struct":
-            return {name: rounded(of, (value or {}).get(name)) for name, of in kind["of"].items()}
+            return {name: rounded(of, (value or {}).get(name)) for name, of in kind.get("of", {}).items()}
         case "list":
             zero = [None] * kind.get("min", 0)
             return [rounded(kind["of"], element) for element in value or zero]

@@ -53,6 +53,8 @@ class Timeline:
 
     def draw(self, class_name: str | None = None) -> list[Drawn]:
         """Returns all objects with a position, or those of a class and its subclasses."""
+        if class_name:
+            self._client._schema.check(class_name)
         lineage = self._client._schema.lineage
         found = [d for d in self._frame.values() if not class_name or class_name in lineage.get(d.class_name, ())]
 

@@ -142,7 +142,7 @@ class Driver:
         self.suite.send({"saw": "login"})
 
     def listen(self, client):
-        client.on_error = self.failed
+        client.on_error(self.failed)
         client.on_connected(lambda value: self.suite.send({"saw": "connected", "value": value}))
         for name in "Avatar", "Bell":
             client.on_enter(name, partial(self.saw, "enter", ""))
@@ -185,7 +185,7 @@ class Driver:
             case "predict":
                 self.predictor = self.client.predict(kart, drive, send_rate=c.get("rate", 0))
                 self.corrections = []
-                self.predictor.on_corrected = lambda *values: self.corrections.append(values)
+                self.predictor.on_corrected(lambda *values: self.corrections.append(values))
             case "input":
                 for pedal in c["inputs"]:
                     await self.predictor.input(pedal)

@@ -1,6 +1,8 @@
 """What the conformance suite does not ask. OTPD_ARENA is the address of a running examples/arena."""
 
+import asyncio
 import os
+import signal
 import subprocess
 import sys
 import unittest
@@ -8,7 +10,7 @@ from datetime import datetime, timedelta, timezone
 
 import otpd
 from otpd._library import plain
-from otpd._schema import between, rounded
+from otpd._schema import between, decoded, rounded
 
 ARENA = os.environ["OTPD_ARENA"]
 
@@ -26,7 +28,7 @@ class ClientTest(unittest.TestCase):
     def connect(self, login=enter, **options):
         self.errors = []
         client = otpd.Client(ARENA, login=login, **options)
-        client.on_error = self.errors.append
+        client.on_error(self.errors.append)
         self.addCleanup(client.close)
         return client
 
@@ -57,6 +59,8 @@ class ClientTest(unittest.TestCase):
         client.wait(client.ready)
         client.on_enter("Figther", print)
         self.assertRegex(str(self.errors), "Wuonds.*Figther")
+        self.assertRaisesRegex(ValueError, "Gloem", client.all, "Gloem")
+        self.assertRaisesRegex(ValueError, "Gloem", client.timeline.draw, "Gloem")
 
     def test_a_write_shows_until_it_is_refused(self):
         client, me = self.play()
@@ -94,7 +98,7 @@ class ClientTest(unittest.TestCase):
     def test_a_right_step_is_never_corrected(self):
         client, me = self.play()
         predictor, corrections, shown = client.predict(me, step), [], []
-        predictor.on_corrected = lambda *values: corrections.append(values)
+        predictor.on_corrected(lambda *values: corrections.append(values))
 
         while me["Body"]["Input"] < 20:
             for _ in predictor.due():
@@ -130,6 +134,54 @@ class ClientTest(unittest.TestCase):
             keys |= {arrow.key for arrow in client.timeline.draw("Arrow")}
         self.assertEqual(1, len(keys))
 
+    def test_ctrl_c_waits_for_the_end_of_the_poll(self):
+        self.addCleanup(signal.signal, signal.SIGINT, signal.signal(signal.SIGINT, signal.default_int_handler))
+        client, seen = self.connect(), []
+        client.on_enter("Golem", lambda _: signal.raise_signal(signal.SIGINT))
+        client.on_enter("Golem", seen.append)
+
+        self.assertRaises(KeyboardInterrupt, client.wait, client.ready)
+        client.wait(client.ready)
+        self.assertEqual(1, len(seen))
+        self.assertIs(signal.default_int_handler, signal.getsignal(signal.SIGINT))
+
+    def test_asyncio_sleeps_while_it_waits(self):
+        client, checks = self.connect(), []
+
+        async def main():
+            waiting = asyncio.ensure_future(client.until(lambda: checks.append(1) or client.ready.done))
+            for _ in range(1000):
+                await asyncio.sleep(0)
+            self.assertLess(len(checks), 500)
+
+            while not waiting.done():
+                client.poll()
+                await asyncio.sleep(0.01)
+            await client.ready
+
+        asyncio.run(main())
+
+    def test_an_object_that_has_left_cannot_write_to_its_successor(self):
+        client = self.connect(lambda client: client.uberdog("Auth").call("Guest"))
+        me = client.wait(client.own("Fighter"))
+        around = client.wait(client.follow(me))
+        [golem] = client.all("Golem")
+        client.wait(around.close())
+        client.wait(client.follow(me))
+
+        with self.assertRaisesRegex(otpd.Error, "has left"):
+            client.wait(golem.set(Wounds=1))
+
+    def test_an_error_that_the_game_reads_is_not_reported(self):
+        client, me = self.play()
+        request = me.set(Wounds=1)
+        while not request._done:
+            client.poll()
+
+        self.assertRaises(otpd.Error, request.result)
+        client.wait(client.session())
+        self.assertEqual([], self.errors)
+
     def test_a_missing_library_is_explained(self):
         command = [sys.executable, "-c", "import otpd; otpd.Client('127.0.0.1:1')"]
         env = os.environ | {"OTPD_LIBRARY": "missing.so"}
@@ -141,6 +193,12 @@ class ValueTest(unittest.TestCase):
     def test_python_values_get_their_json_form(self):
         values = (b"\x0a", float("-inf"), timedelta(seconds=2), {"At": datetime(2030, 1, 2, tzinfo=timezone.utc)})
         self.assertEqual(["0x0a", "-Infinity", 2 * 10**9, {"At": "2030-01-02T00:00:00+00:00"}], plain(values))
+
+    def test_numbers_and_bytes_are_never_strings(self):
+        members = {"N": {"is": "bigint"}, "F": {"is": "float32"}, "B": {"is": "bytes"}, "S": {"is": "string"}}
+        kind = {"is": "map", "of": {"is": "list", "of": {"is": "struct", "of": members}}}
+        value = {"a": [{"N": str(2**60), "F": "Infinity", "B": "0x0a", "S": "12"}]}
+        self.assertEqual({"a": [{"N": 2**60, "F": float("inf"), "B": b"\n", "S": "12"}]}, decoded(kind, value))
 
     def test_packed_floats_round_and_turn_as_on_the_server(self):
         tenths = {"is": "packed", "scale": 10}

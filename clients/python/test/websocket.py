@@ -7,6 +7,8 @@ import struct
 import threading
 from urllib.parse import urlsplit
 
+from otpd._library import plain
+
 TEXT = 1
 CLOSE = 8
 
@@ -30,7 +32,7 @@ class WebSocket:
         threading.Thread(target=self.read, daemon=True).start()
 
     def send(self, message):
-        text = json.dumps(message).encode()
+        text = json.dumps(plain(message)).encode()
         self.socket.sendall(struct.pack(">BBQ4x", 0x80 | TEXT, 0xFF, len(text)) + text)  # with a mask of zeros
 
     def close(self):

@@ -132,7 +132,7 @@ func malformed(err error) error {
 	case wrong.Field == "":
 		return refuse(wire.CodeMalformed, "a command is a JSON object")
 	}
-	return refuse(wire.CodeMalformed, "%s cannot be this %.40s", wrong.Field, wrong.Value)
+	return refuse(wire.CodeMalformed, "%s: got the JSON %.40s, want %s", wrong.Field, wrong.Value, wrong.Type.Kind())
 }
 
 // handle starts a command, or answers with the error of parsing it.

@@ -8,6 +8,7 @@ package player
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -20,6 +21,7 @@ import (
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/clientcore"
 	"github.com/otpd/otpd/internal/repository/stage"
+	"github.com/otpd/otpd/wire"
 )
 
 // maxTaken is how many commands may have left the game's queue without having started.
@@ -57,6 +59,9 @@ func Run(box mailbox.Box, options mailbox.Options) mailbox.Info {
 		incoming:  map[int64]incomingCall{},
 	}
 	err := p.play()
+	if errors.Is(err, wire.CodeSchema) {
+		err = fmt.Errorf(`%w ("old" is the server's schema here, and "new" the game's)`, err)
+	}
 
 	info := mailbox.Info{Carrier: string(p.carrier)}
 	closed := message{"saw": "closed"}

@@ -27,7 +27,7 @@ var mistakes = []struct {
 }{
 	{`"do":"jump"`, wire.CodeMalformed, "want one of allow, alter"},
 	{`"do":"set","id":"#3","value":1`, wire.CodeMalformed, `set has no member "value"`},
-	{`"do":"set","id":3`, wire.CodeMalformed, "id cannot be this number"},
+	{`"do":"set","id":3`, wire.CodeMalformed, "id: got the JSON number, want string"},
 	{`"do":"set","id":"Hero"`, wire.CodeMalformed, "want an object's id"},
 	{`"do":"set","id":"#99"`, wire.CodeNoObject, "#99"},
 	{`"do":"set","id":"#3","values":{"Level":1,"Lok":1}`, wire.CodeNoField, `Hero has no field "Lok"`},
