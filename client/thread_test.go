@@ -115,6 +115,21 @@ func TestLockedThreadContinuesHandlersThatWait(t *testing.T) {
 	require.ErrorIs(t, ended[1], ErrClosed)
 }
 
+func TestHandlerAfterOneThatWaitedStartsOnTheLockedThread(t *testing.T) {
+	r := openInEngine(t, nil)
+	var resume func(error)
+	require.NoError(t, r.Do(func(ctx context.Context) error {
+		return r.core.State.Elsewhere(ctx, "load", func(done func(error)) { resume = done })
+	}))
+	require.NoError(t, r.Poll())
+
+	locked := false
+	r.loop.Post(func() { resume(nil) })
+	require.NoError(t, r.Do(func(context.Context) error { locked = lockedToThread(); return nil }))
+	onLockedThread(func() { assert.NoError(t, r.Poll()) })
+	require.True(t, locked)
+}
+
 // Go cannot end such a handler's goroutine, so the test needs a process of its own.
 func TestHandlerThatLosesItsThreadFails(t *testing.T) {
 	if os.Getenv("OTPD_TEST_CHILD") == "" {

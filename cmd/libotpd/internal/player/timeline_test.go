@@ -3,6 +3,7 @@ package player
 import (
 	"context"
 	"encoding/json"
+	"strings"
 	"testing"
 	"time"
 
@@ -73,4 +74,32 @@ func TestFlightGoesOnAfterItsPath(t *testing.T) {
 	for age, x := range map[float64]float64{0: 0, 50: 5, 150: 11, 400: 16} {
 		require.InDelta(t, x, f.at(age).(position).number("X"), 1e-9)
 	}
+}
+
+func TestInputsEndWithTheOwnership(t *testing.T) {
+	w := newWorld(t)
+	g := w.enter(&w.kart.Object)
+	g.ok(`"do":"open","parent":"#2","zones":[1]`)
+	g.ok(`"do":"predict","id":"#4","rate":5`)
+	g.ok(`"do":"input","id":"#4","value":{"X":2}`) // waits for the rest of its packet
+
+	w.do(func(ctx context.Context) error { return w.ai.SetOwner(ctx, kartID, do.Channel{}) })
+	g.next(`"owned":false,"saw":"update"`)
+	require.Contains(t, g.ok(`"do":"due","id":"#4"`), `"inputs":[]`)
+}
+
+func TestPredictionIsHeldUntilItsParentIsKnown(t *testing.T) {
+	w := newWorld(t)
+	g := w.enter(&w.kart.Object)
+	g.ok(`"do":"predict","id":"#4"`)
+	for !strings.Contains(g.ok(`"do":"draw"`), `"predicted":true}`) {
+		continue
+	}
+
+	w.do(func(context.Context) error {
+		w.kart.Ride = Ride{X: 7, Teleports: 16} // as when it boards a ship
+		return nil
+	})
+	g.next(`"Teleports":16`)
+	require.Regexp(t, `"X":0.0.*"held":true`, g.ok(`"do":"draw","still":true`))
 }

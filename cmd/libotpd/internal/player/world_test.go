@@ -56,8 +56,9 @@ type Pedal struct {
 }
 
 type Ride struct {
-	X, Y  float64
-	Input uint32
+	X, Y      float64
+	Input     uint32
+	Teleports uint8
 }
 
 type Kart struct {
@@ -98,6 +99,7 @@ type world struct {
 	t       testing.TB
 	address string
 	schema  string
+	daemon  *daemon.Daemon
 	ai      *ai.Repository
 
 	// Owned by the AI's loop.
@@ -120,7 +122,7 @@ func newWorld(t testing.TB) *world {
 		registry.Class(Land{}), registry.Class(Hero{}), registry.UberDOG(doorID, Door{}, true),
 		registry.Behave(func() *KartAI { return &KartAI{} }), registry.Behave(func() *DoorUD { return &DoorUD{} }),
 	))
-	w := &world{t: t, address: d.Addrs()[0].String(), schema: string(registry.Schema().Text())}
+	w := &world{t: t, daemon: d, address: d.Addrs()[0].String(), schema: string(registry.Schema().Text())}
 	w.ai, err = ai.Connect(t.Context(), ai.Config{Director: d.Director(), Registry: registry, Name: "game", Log: log})
 	require.NoError(t, err)
 	require.NoError(t, uberdog.Serve(w.ai, doorID, &DoorUD{w: w}))
