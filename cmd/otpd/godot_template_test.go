@@ -77,6 +77,10 @@ func TestGodotTemplatePlays(t *testing.T) {
 	v.dev = v.sh("otpd dev --port " + strings.TrimPrefix(v.url, "http://127.0.0.1:"))
 	v.dev.says("Console at")
 
+	v.reaches(first, "waits for another port")
+	v.interrupt()
+	v.develop("otpd dev")
+
 	v.reaches(first, "waits for a ban")
 	guest := regexp.MustCompile(`guest#\w+`).FindString(first.out.String())
 	v.sh("otpd account ban --for 1h " + guest + " cheating").succeeds()

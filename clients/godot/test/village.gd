@@ -18,7 +18,10 @@ func _ready() -> void:
 
 func first_window() -> void:
 	await _shows("Menu", "%Status", "No server answers")
+	get_tree().paused = true
 	print("waits for a server")
+	await _until(func() -> bool: return Net.online)
+	get_tree().paused = false
 	await _in_world()
 	await _stops_at_walls_and_fences()
 
@@ -36,11 +39,18 @@ func first_window() -> void:
 	assert(Net.account == account)
 	await _walk_until_blocked(KEY_LEFT)
 
+	var address := Net.address
+	print("waits for another port")
+	await _until(func() -> bool: return Net.address != address)
+	await _in_world()
+	assert(Net.account == account)
+
 	await _keeps_a_registered_player()
 
 	print(_player().avatar.name, " waits for a ban")
 	await _shows("Menu", "%Status", "cheating")
 	assert(Net.state == Net.State.ENDED)
+	assert(not (_node("%NewGuest") as Button).visible, "a guest cannot sign out")
 
 
 ## Walks up to the first player, who then builds a fence.
@@ -81,6 +91,8 @@ func _keeps_a_registered_player() -> void:
 	var account := Net.account
 	await _tap(KEY_ESCAPE)
 	await _shows("Menu", "%Status", "Connected")
+	(_node("%Password") as LineEdit).text_submitted.emit("")
+	await _shows("Menu", "%Problem", "at least 8")
 	await _submit("%SignIn", "short", "at least 8")
 	await _submit("%SignIn", PASSWORD, "is wrong")
 	assert(Net.account == account)
@@ -110,9 +122,10 @@ func _get_thrown_out() -> void:
 	other.queue_free()
 
 	await _shows("Menu", "%Status", "somewhere else")
-	assert(not (_node("%NewGuest") as Button).visible)
+	var sign_out: Button = _node("%NewGuest")
+	assert(sign_out.visible and sign_out.text == "Sign out flippy" and not (_node("%SignUp") as Button).visible)
 	_click("%Play")
-	await _shows("Menu", "%Status", "Please sign in again")
+	await _shows("Menu", "%Status", "The login was refused")
 	assert(Net.profile.load_token() == token)
 
 

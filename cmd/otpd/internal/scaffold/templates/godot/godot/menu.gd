@@ -10,6 +10,7 @@ var _busy := false
 
 @onready var _status: Label = %Status
 @onready var _problem: Label = %Problem
+@onready var _advice: Label = %Advice
 @onready var _user: LineEdit = %User
 @onready var _password: LineEdit = %Password
 @onready var _play: Button = %Play
@@ -23,12 +24,13 @@ func _ready() -> void:
 	_new_guest.pressed.connect(Net.play_as_new_guest)
 	_sign_in.pressed.connect(_submit.bind(Net.sign_in))
 	_sign_up.pressed.connect(_submit.bind(Net.sign_up))
+	_user.text_submitted.connect(_password.grab_focus.unbind(1))
+	_password.text_submitted.connect(_submit.bind(Net.sign_in).unbind(1))
 	Net.changed.connect(_refresh)
 
 	if Net.state == Net.State.NEW:
 		Net.play()
 	_refresh()
-	_user.grab_focus()
 
 
 func _process(_delta: float) -> void:
@@ -41,7 +43,13 @@ func _process(_delta: float) -> void:
 func _refresh() -> void:
 	_status.text = Net.status
 	_play.disabled = _busy or Net.state == Net.State.CONNECTING
-	_new_guest.visible = Net.state == Net.State.REFUSED
+
+	var guest := Net.signed_in_as.is_empty()
+	_advice.visible = guest
+	_sign_up.visible = guest
+	_new_guest.visible = not guest or Net.state == Net.State.REFUSED # a guest would lose the account
+	_new_guest.text = "Start as a new guest" if guest else "Sign out " + Net.signed_in_as
+
 	_new_guest.disabled = _busy
 	_sign_in.disabled = _busy
 	_sign_up.disabled = _busy or Net.state != Net.State.PLAYING
@@ -54,6 +62,8 @@ func _on_play_pressed() -> void:
 
 
 func _submit(action: Callable) -> void:
+	if _busy:
+		return
 	if _user.text.is_empty() or _password.text.length() < MIN_PASSWORD:
 		_problem.text = "Enter a name, and a password of at least %d characters." % MIN_PASSWORD
 		return

@@ -17,6 +17,8 @@ const RETRY_SECONDS = 2.0
 var state := State.NEW
 ## A line for the player.
 var status := ""
+## The name with which the player has signed up or in. A guest has none.
+var signed_in_as := ""
 var profile := Profile.new()
 
 ## Counts the calls of play, so that an earlier one notices when it is replaced.
@@ -30,7 +32,8 @@ func _ready() -> void:
 	closed.connect(_on_closed)
 
 	_retry.one_shot = true
-	_retry.timeout.connect(_try_to_connect)
+	_retry.process_mode = PROCESS_MODE_ALWAYS
+	_retry.timeout.connect(_on_retry_timeout)
 	add_child(_retry)
 
 
@@ -46,6 +49,7 @@ func play() -> void:
 
 func play_as_new_guest() -> void:
 	profile.save_token("")
+	signed_in_as = ""
 	play()
 
 
@@ -55,6 +59,7 @@ func sign_up(user: String, password: String) -> OtpdError:
 	if signed.error:
 		return signed.error
 
+	signed_in_as = signed.value.name
 	var me: Avatar = await own(Avatar)
 	return (await me.rename()).error if me else null
 
@@ -97,7 +102,8 @@ func _try_to_connect() -> void:
 	if not error:
 		_on_connection_changed(true)
 	elif _is_temporary(error):
-		_report(State.CONNECTING, error.message + "\nTrying again…")
+		var why := "The server is not ready." if error.code or error.reason == Reason.NOT_READY else error.message
+		_report(State.CONNECTING, why + "\nTrying again…")
 		_retry.start(RETRY_SECONDS)
 	else:
 		_on_closed(error)
@@ -115,6 +121,7 @@ func _login() -> OtpdError:
 	if guest.error:
 		return guest.error
 	profile.save_token(guest.value.token.secret)
+	signed_in_as = "" if guest.value.identity.name.begins_with("guest#") else guest.value.identity.name
 
 	var around := await follow(await own(Avatar))
 	return around.error
@@ -129,11 +136,26 @@ func _is_temporary(error: OtpdError) -> bool:
 func _on_connection_changed(connected: bool) -> void:
 	var carrier := "QUIC" if network_carrier == "quic" else "WebSocket"
 	_report(State.PLAYING, "Connected by " + carrier if connected else "Reconnecting…")
+	if not connected:
+		_retry.start(RETRY_SECONDS)
+
+
+func _on_retry_timeout() -> void:
+	var reconnecting := state == State.PLAYING and not online
+	if state == State.CONNECTING:
+		_try_to_connect()
+	elif reconnecting and address != profile.address(): # otpd dev is back on another port
+		play()
+	elif reconnecting:
+		_retry.start(RETRY_SECONDS)
 
 
 func _on_closed(why: OtpdError) -> void:
 	if why.code == Code.DENIED:
-		_report(State.REFUSED, "Please sign in again: " + why.message)
+		_report(State.REFUSED, "The login was refused: " + why.message)
+	elif why.reason == Reason.SCHEMA:
+		_report(State.ENDED, "This version of the game does not fit the server. Please update it.")
+		print(why.message)
 	elif why.reason == Reason.LOGGED_IN_ELSEWHERE:
 		_report(State.ENDED, "Your account is now playing somewhere else.")
 	else:
