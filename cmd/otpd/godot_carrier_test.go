@@ -73,6 +73,8 @@ func TestGodotChoosesItsCarrier(t *testing.T) {
 	require.Contains(t, g.run(command...).out.String(), "development: websocket\npin: A pin needs the native library.")
 
 	g.addLibrary()
+	withLibrary := g.run(command...)
+	require.Equal(t, 1, strings.Count(withLibrary.errs.String(), "Cannot reconnect"))
 	require.Regexp(t, `
 development: quic
 pin: quic
@@ -81,12 +83,12 @@ no UDP, pin: websocket
 path: websocket
 own TLS: websocket
 (?s:.*)untrusted: No server answers .* certificate is not trusted.
-wrong pin: Cannot connect to .*pin.*
+wrong pin: Cannot connect to .* does not match server_pin.
 short pin: Cannot connect to .* 64 hex digits .*
 after a refused message: same session, quic
 own roots: websocket
 bad arguments: \[-2, -2, -2, -2, -2, -2, -1, -1\]
-`, g.run(command...).out.String())
+`, withLibrary.out.String())
 
 	afterLongFrame := g.run(g.command("-s", "loading.gd", "--", address)...).out.String()
 	require.Contains(t, afterLongFrame, "connected [true, true, true]\n")

@@ -28,7 +28,7 @@ public sealed class Player
 
     public GameClient Client { get; } = new();
 
-    /// <summary>The client has closed because the token has expired or was revoked, or the account is banned.</summary>
+    /// <summary>The client has closed because the token is expired, revoked or damaged, or the account is banned.</summary>
     public bool TokenRefused { get; private set; }
 
     /// <summary>Call it in each frame, after Poll. x and y are -1, 0 or 1.</summary>
@@ -52,7 +52,7 @@ public sealed class Player
             // Guest alone would answer an expired token with a new, empty account.
             if (token != "") await Client.Auth.Resume.Call(new(token));
         }
-        catch (ServerException e) when (e.Code == Code.Denied)
+        catch (Exception e) when (e is ServerException { Code: Code.Denied } or ArgumentException)
         {
             TokenRefused = true;
             throw;

@@ -12,6 +12,7 @@ namespace Otpd.Tests
         public static readonly Action[] All =
         {
             PinIsNeverIgnored, DatagramsAreNotCounted, DatagramOvertakesASnapshot, FirstToOpenWins,
+            ChangedCertificateIsReportedOnce,
         };
 
         private static void PinIsNeverIgnored()
@@ -30,6 +31,17 @@ namespace Otpd.Tests
             s.Client.ServerPin = "";
             Equal("websocket", s.Connect().Client.NetworkCarrier);
             Equal("Set ServerPin before you call Connect.", Thrown(() => s.Client.ServerPin = new string('a', 64)));
+        }
+
+        private static void ChangedCertificateIsReportedOnce()
+        {
+            using var s = new Script().Connect();
+            (s.Begins, s.Cause) = (ConnectionState.Closed, "link: " + Carriers.WrongPin);
+            s.Links[^1].Dispose();
+            for (; s.Links.Count < 5; s.Now += 100) s.Client.Poll();
+
+            Equal(1, s.Errors.Count);
+            Check(s.Errors[0].Message.Contains("ServerPin"));
         }
 
         private static void DatagramsAreNotCounted()

@@ -114,7 +114,7 @@ namespace Otpd.Tests
             using var client = new GameClient { ServerPin = WrongPin };
             string address = UrlOf(server.Server) + "game/"; // with a path, nothing waits for QUIC
             string error = Thrown(() => client.Run(() => client.Connect(address)));
-            Equal((error, true), (error, error.Contains("certificate")));
+            Equal((error, true), (error, error.Contains("does not match ServerPin")));
             server.Stop();
         }
 

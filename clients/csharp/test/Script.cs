@@ -16,7 +16,7 @@ namespace Otpd.Tests
             Client.OnError = Errors.Add;
             Client.Dial = url =>
             {
-                Links.Add(new Link(url) { State = Begins });
+                Links.Add(new Link(url) { State = Begins, Closure = (0, Cause) });
                 return Links[^1];
             };
         }
@@ -28,6 +28,9 @@ namespace Otpd.Tests
 
         /// <summary>The state of new connections.</summary>
         public ConnectionState Begins { get; set; } = ConnectionState.Open;
+
+        /// <summary>Why the next connections end.</summary>
+        public string Cause { get; set; } = "";
 
         public List<Exception> Errors { get; } = new();
 
@@ -117,7 +120,7 @@ namespace Otpd.Tests
 
             public ConnectionState State { get; set; } = ConnectionState.Open;
 
-            public (int Code, string Text) Closure => (0, "");
+            public (int Code, string Text) Closure { get; set; } = (0, "");
 
             public void Send(ReadOnlySpan<byte> bytes) => Up.Raw(bytes);
 

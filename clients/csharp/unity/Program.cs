@@ -10,7 +10,19 @@ const BindingFlags Private = BindingFlags.Instance | BindingFlags.NonPublic;
 const string Key = "otpd.token";
 
 var sample = new Walkers();
-typeof(Walkers).GetField("address", Private).SetValue(sample, args[0]);
+var address = typeof(Walkers).GetField("address", Private);
+
+address.SetValue(sample, "");
+Send("OnEnable");
+Until("the address is refused", () => GUILayout.Shown.Contains("is not a server address"));
+Send("OnDisable");
+address.SetValue(sample, args[0]);
+
+PlayerPrefs.SetString(Key, new string('0', 500));
+Send("OnEnable");
+Until("a damaged token is refused", () => GUILayout.Shown.Contains("The saved login was refused"));
+Send("OnDisable");
+GUILayout.Shown = "";
 
 PlayerPrefs.SetString(Key, "expired");
 Send("OnEnable");

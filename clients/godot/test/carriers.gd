@@ -21,6 +21,7 @@ func _initialize() -> void:
 		await _try("wrong pin", address, "0".repeat(64))
 		await _try("short pin", address, "00")
 		await _send_too_much(address)
+		await _outlive_the_certificate(address, pin)
 		ProjectSettings.set_setting("network/tls/certificate_bundle_override", "res://roots.crt")
 		await _try("own roots", address)
 		_pass_bad_arguments()
@@ -59,6 +60,24 @@ func _send_too_much(address: String) -> void:
 	await line.carried
 	var which := "same" if line._session == session else "new"
 	print("after a refused message: %s session, %s" % [which, game.network_carrier])
+	game.queue_free()
+
+
+func _outlive_the_certificate(address: String, pin: String) -> void:
+	var game := Game.new()
+	game.address = address
+	game.server_pin = pin
+	game.login = func() -> OtpdError: return null
+	root.add_child(game)
+	await game.connect_to_server()
+
+	var line := game._session.line
+	line.dialer.pin = "0".repeat(64)
+	line._link.abort()
+	for attempt in 2:
+		line.dialer.failure = ""
+		while "server_pin" not in line.dialer.failure:
+			await process_frame
 	game.queue_free()
 
 

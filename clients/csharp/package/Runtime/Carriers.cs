@@ -7,6 +7,8 @@ namespace Otpd
     internal static class Carriers
     {
         public const string Quic = "quic", WebSocket = "websocket";
+        /// <summary>A part of the library's error for a server with another certificate.</summary>
+        public const string WrongPin = "not the pinned one";
 
         /// <summary>Returns the function that dials. It throws if that could not check the game's pin.</summary>
         public static Func<Uri, IConnection> Choose(Client game)

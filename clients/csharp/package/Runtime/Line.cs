@@ -82,6 +82,8 @@ namespace Otpd
         private bool stalled;
         private int quickPings, restarts;
         private double polledAt, heardAt, beatAt, pingAt, nextWayAt, doubtAt = Never, giveUpAt = Never;
+        /// <summary>The game was told of a wrong certificate since the last connection.</summary>
+        private bool pinReported;
 
         public Line(Loop loop, ILineUser user) => (this.loop, this.user, Clock) = (loop, user, new Clock(loop.Now));
 
@@ -343,8 +345,18 @@ namespace Otpd
                 string cause = state == ConnectionState.Closed ? candidate.Closure.Text : "";
                 candidate.Dispose();
                 if (!Known) NextWay(cause);
+                else if (!pinReported && cause.Contains(Carriers.WrongPin))
+                {
+                    pinReported = true; // unlike other failures, it does not pass by itself
+                    loop.Report(Unreachable(address, cause));
+                    return; // the handler may have closed the client
+                }
             }
         }
+
+        private static ServerException Unreachable(Uri? server, string cause) => cause.Contains(Carriers.WrongPin)
+            ? new($"The certificate of {server?.Authority} does not match ServerPin.", 0)
+            : new($"The server at {server} does not answer. {cause}".TrimEnd(), 0);
 
         /// <summary>Whether a recent attempt waits for that server, so that another one would only add work.</summary>
         private bool IsBusy(Uri to) => attempts.Exists(a =>
@@ -373,7 +385,7 @@ namespace Otpd
             giveUpAt = Never;
             nextWayAt = loop.Now + Search.DialEvery;
             if (ways.TryDequeue(out var way)) Attempt(way);
-            else if (attempts.Count == 0 && !StartsOver()) user.Fail(new ServerException($"The server at {url} does not answer. {cause}".TrimEnd(), 0));
+            else if (attempts.Count == 0 && !StartsOver()) user.Fail(Unreachable(url, cause));
         }
 
         /// <summary>Tries again if a long frame may be why the first session has not begun.</summary>
@@ -398,6 +410,7 @@ namespace Otpd
             if (!Known) attempts.ForEach(other => ways.Enqueue(other.Url)); // in case this one stays silent
             Abandon();
             (link, url, Carrier) = (next, address, Carriers.NameOf(next));
+            pinReported = false;
             if (!Known) giveUpAt = loop.Now + (ways.Count > 0 ? Patience : WelcomeWithin);
             if (token != null) link.Send(Begin(Frame.Return, 3).Id(session).Bytes(token).Int(received).Span);
             else

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/cmd/libotpd/internal/mailbox"
+	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/rig/relay"
 	"github.com/otpd/otpd/wire"
@@ -46,7 +47,8 @@ func TestLoginEndsWithItsSession(t *testing.T) {
 	g.Send([]byte(`{"n":7,"login":1,"do":"call","id":"Door","field":"Enter"}`))
 	require.JSONEq(t, `{"n":7,"login":1,"ok":true}`, g.next(`"n":7`))
 
-	session := w.session
+	var session do.Channel
+	w.do(func(context.Context) error { session = w.session; return nil })
 	w.enterDraining()
 	w.daemon.Drain(daemon.Drain{For: time.Hour}) // so no other session begins
 	w.do(func(context.Context) error { return w.ai.Session(session).Eject(348, "try again") })

@@ -71,7 +71,15 @@ public sealed class Walkers : MonoBehaviour
         player = new Player(token, SaveToken);
         player.Client.OnError = Debug.LogException;
         player.Client.Closed += why => closed = why;
-        _ = player.Client.Connect(address); // if it fails, Closed says why
+
+        try
+        {
+            _ = player.Client.Connect(address); // if the server does not answer, Closed says so
+        }
+        catch (ArgumentException malformed)
+        {
+            closed = malformed;
+        }
     }
 
     private void SaveToken(string token)

@@ -16,6 +16,8 @@ const DIAL_MOST = 4
 const DIAL_BUSY = 2.0
 ## How long a session dials only its own daemon before it also asks the others.
 const ELSEWHERE_AFTER = 3.0
+## A part of the library's error for a server with another certificate.
+const WRONG_PIN = "not the pinned one"
 
 var given: Array[String]
 var tls: TLSOptions
@@ -48,6 +50,7 @@ var _last := ""
 var _began := 0.0
 var _wait := DIAL_EVERY
 var _next := 0.0
+var _pin_reported := false
 
 
 ## Normalizes a URL or host:port. Returns "" if it is neither.
@@ -102,7 +105,7 @@ func poll(now: float, returns: bool) -> Link:
 			_attempts.erase(link)
 			return link
 		if link.state == Link.State.CLOSED and pin:
-			failure = link.closure().message
+			_note_failure(link)
 		if link.state == Link.State.CLOSED or now > link.deadline:
 			_give_up(link)
 		elif link.repeats and not _once:
@@ -132,6 +135,7 @@ func found(url: String) -> void:
 		successor = ""
 	at = url
 	first = ""
+	_pin_reported = false
 	_once = false
 	stop()
 
@@ -149,6 +153,18 @@ static func host_of(url: String) -> String:
 
 
 ## The name may have another address by now, and the engine would keep the old one until the process ends.
+## Unlike other failures, a changed certificate does not pass by itself, so a game that reconnects is told of it.
+func _note_failure(link: Link) -> void:
+	failure = link.closure().message
+	if not failure.contains(WRONG_PIN):
+		return
+
+	failure = "The server's certificate does not match server_pin."
+	if not _once and not _pin_reported:
+		_pin_reported = true
+		push_error("otpd: Cannot reconnect. " + failure)
+
+
 func _give_up(link: Link) -> void:
 	_attempts.erase(link)
 	link.abort()
