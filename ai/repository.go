@@ -306,6 +306,7 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 	r.loop.Post(r.core.Begin)
 	r.loop.Post(r.beginRoutes)
 	r.loop.Post(r.core.StartCourier)
+	r.loop.Post(r.core.Scores().Start)
 	if cfg.RestoreAtStart {
 		r.loop.Post(func() {
 			if !r.closed.Load() { // Close runs what was posted, also for a game that has failed to start

@@ -11,6 +11,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/courier"
+	"github.com/otpd/otpd/internal/repository/scorekeeper"
 	"github.com/otpd/otpd/internal/rules/serials"
 	"github.com/otpd/otpd/wire"
 )
@@ -82,6 +83,7 @@ type AI struct {
 	farGrids   farGrids
 	unstored   unstored
 	courier    *courier.Courier
+	scores     *scorekeeper.Keeper
 	pool       pool
 	arrivals   arrivals
 
@@ -105,6 +107,7 @@ func NewAI(cfg repository.Config, ac AIConfig) *AI {
 	a.SharedGrids = make(map[do.ID]do.Grid)
 	a.courier = courier.New(&a.State, courierHost{a}, courier.Config{Guest: ac.Guest, PreferRows: ac.PreferRows})
 	a.MessageSender = a.courier
+	a.scores = scorekeeper.New(&a.State, courierHost{a})
 	a.mistakes = mistakes{a: a, warned: make(map[*do.Behaviour]bool), placed: make(map[*do.Class]bool), parents: make(map[do.ID]int64)}
 	a.takeovers, a.farGrids.byParent = takeovers{a: a, byRoot: make(map[do.ID]*takeover)}, make(map[do.ID]*farGrid)
 	a.view = zoneView{

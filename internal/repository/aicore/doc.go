@@ -16,5 +16,6 @@
 //	reloads        asks States again after a link was lost
 //	restorer       lets the game create lost objects again
 //	courier        sends and delivers durable messages, in a package of its own
+//	scorekeeper    has the changes of leaderboards applied, likewise
 //	mistakes       finds code that compiles and does nothing
 package aicore

@@ -39,7 +39,7 @@ func (r remote) ChangeAlarm(of [16]byte, kind *messagekind.Kind, change messagek
 	return r.a.courier.ChangeAlarm(of, kind, change, at)
 }
 
-// courierHost is an AI with the methods of courier.Host that nobody else needs.
+// courierHost is an AI with the methods that only courier.Host and scorekeeper.Host need.
 type courierHost struct{ *AI }
 
 func (h courierHost) Partitions() uint16                 { return h.partitions }

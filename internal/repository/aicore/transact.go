@@ -146,6 +146,7 @@ func (ts *transactions) decided(t *transaction, committed bool) {
 	if committed {
 		ts.apply(t)
 		ts.a.courier.Committed(t.rows.Ops)
+		ts.a.scores.Committed(t.rows.Ops)
 	}
 	ts.open = slices.DeleteFunc(ts.open, func(x *transaction) bool { return x == t })
 	for i := range t.parts {

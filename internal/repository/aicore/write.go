@@ -32,6 +32,7 @@ func (a *AI) SendWrite(w *repository.Write) {
 	}
 	a.unstored.note(a, w)
 	a.courier.Watch(w)
+	a.scores.Watch(w)
 	alone := w.Reply == nil && len(w.After)+len(w.Expect) == 0 && len(w.Ops) == 1 &&
 		len(w.Ops[0].Listeners())+len(w.Ops[0].Secrecy()) == 0
 	if alone && hasPlainMessage(w, &w.Ops[0]) && !a.CreatesEntries(&w.Ops[0]) {

@@ -1,0 +1,278 @@
+package scores
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/wire"
+)
+
+const (
+	// Pause is the time between two rounds on a board that keeps changing. It lets more changes share a transaction.
+	Pause = 50 * time.Millisecond
+
+	// A keeper claims a board for minLease, plus three times what its reads have taken.
+	minLease = 5 * Pause
+	maxLease = 5 * time.Second
+)
+
+// Round is the result of one look at the waiting changes of a board.
+type Round struct {
+	// Board is the board after the round.
+	Board *Board
+	// Drained says that Board has all changes that were committed before the round began.
+	Drained bool
+	// Idle says that no change was waiting.
+	Idle bool
+	// Applied says that the round has committed a transaction, and Behind that it has left changes for the next.
+	Applied, Behind bool
+
+	Dropped  bool // it has dropped the board
+	Reversed int  // scores that were made for another order than the board has
+}
+
+// Follows reports whether a round has all changes that were committed before an earlier one began, whoever has applied
+// them. The next transaction after that one may have read its changes too early, but the second cannot.
+func (r Round) Follows(earlier Round) bool {
+	since := r.Board.drains
+	if r.Board.id == earlier.Board.id { // otherwise the row is new, and has counted from 0
+		since -= earlier.Board.drains
+	}
+	return r.Drained || since >= 2
+}
+
+// NoFurtherThan reports whether the same rounds follow this one and an earlier one.
+func (r Round) NoFurtherThan(earlier Round) bool {
+	return r.Board.id == earlier.Board.id && r.Board.drains == earlier.Board.drains
+}
+
+// Apply applies the oldest waiting changes of a board, unless another process is doing that.
+func (s *Store) Apply(ctx context.Context, name string) (Round, error) {
+	began := s.Now()
+	oldest, err := s.first(ctx, s.changes(name), 1)
+	if err != nil {
+		return Round{}, err
+	}
+	b, err := s.board(ctx, name)
+	if err != nil {
+		return Round{}, err
+	}
+
+	if len(oldest) == 0 {
+		return Round{Board: b, Drained: true, Idle: true}, nil
+	}
+	if left := time.Duration(b.keptUntil - s.Now().UnixNano()); b.keeper != s.Keeper && left > 0 && left <= maxLease {
+		return Round{Board: b}, nil
+	}
+
+	t := newTransaction(s, b)
+	if err := t.prepare(ctx); err != nil {
+		return Round{}, err
+	}
+	if len(t.changes) == 0 { // another process has taken them
+		return Round{Board: b}, nil
+	}
+
+	err = s.commit(ctx, t.writes(began))
+	if isRace(err) {
+		return Round{Board: b}, nil
+	}
+	return t.round(), err
+}
+
+// transaction applies some changes of one board. All that it reads is guarded by the version of the board's row,
+// because every other transaction writes that, too.
+type transaction struct {
+	*Store
+	next    Board
+	changes []Change
+	slots   []*slot // in the order of their first changes
+	result  Round
+}
+
+// slot is an entrant's entry before and after a transaction. nil stands for none.
+type slot struct {
+	entrant   do.ID
+	old, next *Entry
+	deleted   bool // the entrant is, with its account
+}
+
+func newTransaction(s *Store, b *Board) *transaction {
+	t := &transaction{Store: s, next: *b}
+	t.next.counts = slices.Clone(b.counts)
+	return t
+}
+
+// prepare reads the changes and what they concern, and works out their effect.
+func (t *transaction) prepare(ctx context.Context) error {
+	rows, err := t.first(ctx, t.Store.changes(t.next.Name), MaxPage)
+	if err != nil || len(rows) == 0 {
+		return err
+	}
+	for i := range rows {
+		t.changes = append(t.changes, readChange(&rows[i]))
+	}
+	t.result.Drained = len(rows) < MaxPage
+
+	if t.next.id.IsZero() {
+		t.next.id = t.newID(rows[0].DO.Partition())
+	}
+	if i := slices.IndexFunc(t.changes, func(c Change) bool { return c.Action == Drop }); i >= 0 {
+		t.drop(i)
+		return nil
+	}
+
+	if err := t.tendRanges(ctx); err != nil {
+		return err
+	}
+	slots, err := t.readSlots(ctx)
+	if err != nil {
+		return err
+	}
+
+	isEmpty := t.next.counts.total() == 0
+	for i := range t.changes {
+		c := &t.changes[i]
+		if isEmpty && c.Action.isScore() {
+			t.next.Order, isEmpty = c.Order, false
+		}
+		t.apply(c, slots[c.Entrant])
+	}
+	return nil
+}
+
+// drop ends the board with one of the changes. Those before it no longer matter, and those after it are for a new row.
+func (t *transaction) drop(at int) {
+	t.result.Dropped = true
+	t.result.Drained = t.result.Drained && at == len(t.changes)-1
+	t.changes = t.changes[:at+1]
+}
+
+// readSlots reads the entries that the changes concern.
+func (t *transaction) readSlots(ctx context.Context) (map[do.ID]*slot, error) {
+	slots := make(map[do.ID]*slot, len(t.changes))
+	for i := range t.changes {
+		if id := t.changes[i].Entrant; slots[id] == nil && !id.IsZero() {
+			slots[id] = &slot{entrant: id}
+			t.slots = append(t.slots, slots[id])
+		}
+	}
+
+	return slots, t.each(ctx, len(t.slots), func(ctx context.Context, i int) (err error) {
+		s := t.slots[i]
+		s.old, err = t.entry(ctx, t.next.id, s.entrant)
+		s.next = s.old
+		if err == nil && s.old == nil {
+			s.deleted, err = t.isDeleted(ctx, s.entrant)
+		}
+		return err
+	})
+}
+
+// apply takes one change. s is nil if that has no entrant.
+func (t *transaction) apply(c *Change, s *slot) {
+	switch {
+	case c.Action == Close:
+		t.next.Closed = true
+	case s == nil || s.deleted:
+	case c.Action == Remove:
+		s.next = nil
+	case c.Action.isScore() && !t.next.Closed:
+		if c.Order != t.next.Order {
+			t.result.Reversed++
+		}
+		s.next = t.scored(c, s.next)
+	}
+}
+
+// scored returns an entry after a Set, an Add or a Best. old may be nil.
+func (t *transaction) scored(c *Change, old *Entry) *Entry {
+	e := &Entry{
+		Entrant: c.Entrant, Score: c.Score, Reached: time.Unix(0, c.Made).UTC(),
+		id: entryID(t.next.id, c.Entrant), board: t.next.id,
+	}
+
+	if old != nil {
+		switch {
+		case c.Action == Add:
+			e.Points, e.Tiebreak = sum(old.Points, c.Points), sum(old.Tiebreak, c.Tiebreak)
+		case c.Action == Best && t.next.Order.compare(c.Score, old.Score) > 0:
+			e.Score = old.Score
+		}
+		if t.next.Order.compare(e.Score, old.Score) == 0 { // it keeps its place among equal scores
+			e.Reached = old.Reached
+		}
+		e.Name = cmp.Or(c.Name, old.Name)
+		e.version = old.version
+	}
+
+	e.key = keyPrefix(e.board) + t.next.Order.position(e)
+	return e
+}
+
+// writes returns all rows of the transaction, and completes the board. began is when its reads did.
+func (t *transaction) writes(began time.Time) []wire.DBWrite {
+	rows := make([]wire.DBWrite, 1, 1+len(t.slots)+len(t.changes))
+	for _, s := range t.slots {
+		if write, changed := t.move(s); changed {
+			rows = append(rows, write)
+		}
+	}
+	for i := range t.changes {
+		rows = append(rows, removal(t.Change, t.changes[i].id))
+	}
+
+	b := &t.next
+	b.counts = b.counts.merged()
+	if t.result.Drained {
+		b.drains++
+	}
+	b.keeper, b.keptUntil = t.Keeper, 0
+	if now := t.Now(); t.Keeper != 0 {
+		b.keptUntil = now.Add(min(minLease+3*now.Sub(began), maxLease)).UnixNano()
+	}
+
+	stored := *b
+	if t.result.Dropped {
+		stored.Name = droppedName(b.id)
+	}
+	rows[0] = creation(t.Board, b.id, stored.fields())
+	if b.version != 0 {
+		rows[0].Kind, rows[0].Row = wire.DBWriteSet, b.version
+	}
+	return rows
+}
+
+// move returns the write of a slot, and counts its entry in the new range instead of the old.
+func (t *transaction) move(s *slot) (write wire.DBWrite, changed bool) {
+	if s.old == s.next || (s.old != nil && s.next != nil && *s.old == *s.next) {
+		return write, false
+	}
+
+	if s.old != nil {
+		t.next.counts.add(s.old.position(), -1)
+	}
+	if s.next == nil {
+		return removal(t.Entry, s.old.id), true
+	}
+
+	t.next.counts.add(s.next.position(), 1)
+	write = creation(t.Entry, s.next.id, s.next.fields())
+	if s.old != nil {
+		write.Kind, write.Row = wire.DBWriteSet, s.old.version
+	}
+	return write, true
+}
+
+// round describes the committed transaction.
+func (t *transaction) round() Round {
+	r := t.result
+	r.Board, r.Applied, r.Behind = &t.next, true, !r.Drained
+	if r.Dropped {
+		r.Board = &Board{Name: t.next.Name, counts: counts{{}}}
+	}
+	return r
+}

@@ -1,0 +1,264 @@
+package scores
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/wire"
+)
+
+// RankedBoard is the row of a leaderboard.
+type RankedBoard struct {
+	do.Object
+	Name   string `do:"required,db,unique,maxlen=200"` // of a dropped board: see droppedName
+	Order  Order  `do:"required,db"`
+	Closed bool   `do:"required,db"`
+	Counts []byte `do:"required,db,maxlen=1000000"` // see counts.encode
+
+	// Drains counts the transactions that have applied all the changes that they could see.
+	Drains uint64 `do:"required,db"`
+
+	// Others leave the changes to Keeper until KeptUntil, in unix nanoseconds. That only saves them conflicts.
+	Keeper    uint64 `do:"required,db"`
+	KeptUntil int64  `do:"required,db"`
+}
+
+// RankedEntry is the row with one entrant's score on one board. A row without a board is a tombstone: see Store.Bury.
+type RankedEntry struct {
+	do.Object
+	Key      string `do:"required,db,index,maxlen=100"` // see keyPrefix and position
+	Entrant  do.ID  `do:"required,db,index"`
+	Board    do.ID  `do:"required,db"`
+	Name     string `do:"required,db,maxlen=400"`
+	Points   int64  `do:"required,db"`
+	Tiebreak int64  `do:"required,db"`
+	Reached  int64  `do:"required,db"` // unix nanoseconds
+}
+
+// RankedChange is the row of a change that has not been applied.
+type RankedChange struct {
+	do.Object
+	Key      string `do:"required,db,index,maxlen=220"` // see changeKey
+	Entrant  do.ID  `do:"required,db,index"`
+	Action   Action `do:"required,db"`
+	Order    Order  `do:"required,db"`
+	Name     string `do:"required,db,maxlen=400"`
+	Points   int64  `do:"required,db"`
+	Tiebreak int64  `do:"required,db"`
+	Made     int64  `do:"required,db"` // unix nanoseconds
+}
+
+// The numbers of the fields, in the order of their declarations.
+const (
+	boardName fields.Number = iota
+	boardOrder
+	boardClosed
+	boardCounts
+	boardDrains
+	boardKeeper
+	boardKeptUntil
+)
+
+const (
+	entryKey fields.Number = iota
+	entryEntrant
+	entryBoard
+	entryName
+	entryPoints
+	entryTiebreak
+	entryReached
+)
+
+const (
+	changeKeyField fields.Number = iota
+	changeEntrant
+	changeAction
+	changeOrder
+	changeName
+	changePoints
+	changeTiebreak
+	changeMade
+)
+
+// Register registers the three classes.
+func Register(r *do.Registry) error {
+	return errors.Join(r.Class(RankedBoard{}), r.Class(RankedEntry{}), r.Class(RankedChange{}))
+}
+
+// ChangeClass is the name of the class of changes.
+const ChangeClass = "RankedChange"
+
+// Classes are the three classes as a cluster has them.
+type Classes struct{ Board, Entry, Change *do.Class }
+
+// ClassesIn returns the classes in a schema, which may be nil. A game without boards may use the names for its own.
+func ClassesIn(s *do.Schema) (c Classes, ok bool) {
+	if s == nil {
+		return c, false
+	}
+
+	c = Classes{s.Class("RankedBoard"), s.Class("RankedEntry"), s.Class(ChangeClass)}
+	return c, has(c.Board, boardKeptUntil, "KeptUntil") && has(c.Entry, entryReached, "Reached") &&
+		has(c.Change, changeMade, "Made")
+}
+
+func has(c *do.Class, n fields.Number, name string) bool {
+	return c != nil && c.Field(n) != nil && c.Field(n).Name == name
+}
+
+// Limits in bytes.
+const (
+	MaxBoardName = 200
+	MaxScoreName = 400
+)
+
+// ErrInvalid is wrapped by errors about arguments.
+var ErrInvalid = errors.New("invalid argument")
+
+// CheckName returns an error if a board cannot have a name.
+func CheckName(name string) error {
+	if name == "" || len(name) > MaxBoardName || !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl) {
+		return fmt.Errorf("%w: the name of a board has 1 to %d bytes of UTF-8, and no control characters",
+			ErrInvalid, MaxBoardName)
+	}
+	return nil
+}
+
+// droppedPrefix begins the names of dropped boards. No other name can have it.
+const droppedPrefix = "\t"
+
+// droppedName is the name of a board from its drop until its entries are removed. So its own name is free at once.
+func droppedName(id do.ID) string { return droppedPrefix + id.String() }
+
+// Action is what a change does.
+type Action uint8
+
+// The actions. Their numbers are stored.
+const (
+	Set    Action = 1
+	Add    Action = 2
+	Best   Action = 3
+	Remove Action = 4
+	Close  Action = 5
+	Drop   Action = 6
+)
+
+func (a Action) isScore() bool { return a == Set || a == Add || a == Best }
+
+// Score is what an entrant has on a board.
+type Score struct {
+	Points, Tiebreak int64
+	Name             string
+}
+
+// Change is a change of a board.
+type Change struct {
+	Board   string
+	Action  Action
+	Order   Order
+	Entrant do.ID // zero for Close and Drop
+	Score
+	Made int64 // unix nanoseconds; changes that wait together are applied in this order
+
+	id do.ID
+}
+
+// changeKey sorts the changes of a board by their times.
+func changeKey(board string, made int64) string { return changePrefix(board) + hexOf(uint64(made)) }
+
+func changePrefix(board string) string { return board + "\t" }
+
+// Row returns the Go object that a handler inserts.
+func (c *Change) Row() *RankedChange {
+	return &RankedChange{
+		Key: changeKey(c.Board, c.Made), Entrant: c.Entrant, Action: c.Action, Order: c.Order,
+		Name: c.Name, Points: c.Points, Tiebreak: c.Tiebreak, Made: c.Made,
+	}
+}
+
+func (c *Change) fields() fields.Map {
+	return rowOf(text(changeKey(c.Board, c.Made)), idValue(c.Entrant), unsigned(uint64(c.Action)),
+		unsigned(uint64(c.Order)), text(c.Name), signed(c.Points), signed(c.Tiebreak), signed(c.Made))
+}
+
+func readChange(o *wire.DBObject) Change {
+	v := values(o.Fields)
+	return Change{
+		Board: BoardOfChange(o.Fields), Action: Action(v.unsigned(changeAction)), Order: Order(v.unsigned(changeOrder)),
+		Entrant: v.id(changeEntrant), Made: v.signed(changeMade), id: o.DO,
+		Score: Score{Points: v.signed(changePoints), Tiebreak: v.signed(changeTiebreak), Name: v.text(changeName)},
+	}
+}
+
+// BoardOfChange returns the name of the board in the values of a RankedChange.
+func BoardOfChange(row fields.Map) string {
+	name, _, _ := strings.Cut(values(row).text(changeKeyField), "\t")
+	return name
+}
+
+// Entry is an entrant's place on a board.
+type Entry struct {
+	Entrant do.ID
+	Score
+	Reached time.Time
+	Rank    int // from 1; 0: not known
+
+	id, board do.ID
+	version   uint64
+	key       string
+}
+
+// position returns the part of the key that sorts the entry on its board.
+func (e *Entry) position() string { return strings.TrimPrefix(e.key, keyPrefix(e.board)) }
+
+func (e *Entry) fields() fields.Map {
+	return rowOf(text(e.key), idValue(e.Entrant), idValue(e.board), text(e.Name), signed(e.Points), signed(e.Tiebreak),
+		signed(e.Reached.UnixNano()))
+}
+
+func readEntry(o *wire.DBObject) Entry {
+	v := values(o.Fields)
+	return Entry{
+		Entrant: v.id(entryEntrant), Reached: time.Unix(0, v.signed(entryReached)).UTC(),
+		Score: Score{Points: v.signed(entryPoints), Tiebreak: v.signed(entryTiebreak), Name: v.text(entryName)},
+		id:    o.DO, version: o.Row, board: v.id(entryBoard), key: v.text(entryKey),
+	}
+}
+
+// Board is the row of a board at one moment. One without an id has no row, and so no entries.
+type Board struct {
+	Name   string
+	Order  Order
+	Closed bool
+
+	id        do.ID
+	version   uint64 // 0: the row has yet to be created
+	counts    counts
+	drains    uint64
+	keeper    uint64
+	keptUntil int64
+}
+
+func (b *Board) dropped() bool { return strings.HasPrefix(b.Name, droppedPrefix) }
+
+func (b *Board) fields() fields.Map {
+	return rowOf(text(b.Name), unsigned(uint64(b.Order)), fields.AppendBool(nil, b.Closed),
+		fields.AppendBin(nil, b.counts.encode()), unsigned(b.drains), unsigned(b.keeper), signed(b.keptUntil))
+}
+
+func readBoard(o *wire.DBObject) *Board {
+	v := values(o.Fields)
+	closed, _, _ := fields.ReadBool(v.get(boardClosed))
+	encoded, _, _ := fields.ReadBin(v.get(boardCounts))
+	return &Board{
+		Name: v.text(boardName), Order: Order(v.unsigned(boardOrder)), Closed: closed,
+		id: o.DO, version: o.Row, counts: decodeCounts(encoded),
+		drains: v.unsigned(boardDrains), keeper: v.unsigned(boardKeeper), keptUntil: v.signed(boardKeptUntil),
+	}
+}
