@@ -17,6 +17,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/stored/scores"
 	"github.com/otpd/otpd/otpdtest"
+	"github.com/otpd/otpd/wire"
 )
 
 // abandon commits changes in a process that dies before it has applied them.
@@ -225,4 +226,40 @@ func (m model) play(w *world, b boards.Board, r *ai.Repository, random *rand.Ran
 		}
 		return err
 	})
+}
+
+// The cost of a rank is that of counting its range.
+func TestRangesStaySmallAmongEqualScores(t *testing.T) {
+	w := newWorld(t)
+	for first := 0; first < 5000; first += 500 {
+		w.write(func() (err error) {
+			for i := first; i < first+500 && err == nil; i++ {
+				err = w.board.Set(scored(i, 0, 0))
+			}
+			return err
+		})
+		w.Advance(time.Second)
+	}
+
+	var counted uint64
+	w.Do(w.game, func(ctx context.Context) error {
+		classes, _ := scores.ClassesIn(w.game.Schema())
+		ask := func(ctx context.Context, to do.Channel, build func(uint32) wire.Body) (wire.Body, error) {
+			answer, err := w.game.Request(ctx, to, build)
+			if n, ok := answer.(*wire.DBCounted); ok {
+				counted = max(counted, n.Count)
+			}
+			return answer, err
+		}
+		store := scores.Store{Classes: classes, Ask: ask, Now: w.game.Now}
+
+		board, err := store.Settle(ctx, season)
+		for i := 49; i < 5000 && err == nil; i += 50 {
+			var page scores.Page
+			page, err = store.Around(ctx, board, player(i), 0)
+			require.Equal(t, i+1, page.Entries[0].Rank)
+		}
+		return err
+	})
+	require.Less(t, counted, uint64(1024))
 }

@@ -131,6 +131,9 @@ func runScriptGame() {
 		if os.Getenv("SOUK") != "" {
 			game = withSouk(game)
 		}
+		if os.Getenv("RACES") != "" {
+			game = withRaces(game)
+		}
 		if os.Getenv("POST") != "" {
 			game = withPost(game)
 		}

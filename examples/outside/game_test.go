@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/ai/boards"
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/otpdtest"
@@ -184,8 +185,7 @@ func TestLeaderboardIsPublicAndKept(t *testing.T) {
 	s := newStage(t, "")
 	score := func(name string, score int64) {
 		s.Do(s.game.repo, func(context.Context) error {
-			_, err := ai.Insert(s.game.repo, &Hero{Account: do.NewID(1, score, 1), Name: name, Score: score, Gems: 7})
-			return err
+			return boards.Named(s.game.repo, "heroes").Set(do.NewID(1, score, 1), boards.Score{Points: score, Name: name})
 		})
 	}
 	score("Ann", 5)

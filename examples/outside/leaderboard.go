@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/ai/boards"
 	"github.com/otpd/otpd/uberdog/auth/accounts"
 )
 
@@ -50,10 +51,10 @@ func (g *game) ranks(ctx context.Context) ([]rank, error) {
 
 	var ranks []rank
 	err := g.repo.DoWait(ctx, func(ctx context.Context) error {
-		rows, err := ai.Select[Hero](ctx, g.repo, ai.Order{By: "Score", Desc: true}, nil, 10)
-		ranks = make([]rank, len(rows))
-		for i, row := range rows {
-			ranks[i] = rank{Name: row.Object.Name, Score: row.Object.Score}
+		top, err := boards.Named(g.repo, "heroes").Top(ctx, "", 10)
+		ranks = make([]rank, len(top.Entries))
+		for i, entry := range top.Entries {
+			ranks[i] = rank{Name: entry.Name, Score: entry.Points}
 		}
 		return err
 	})

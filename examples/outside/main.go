@@ -11,6 +11,7 @@ import (
 	"os"
 
 	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/ai/boards"
 	"github.com/otpd/otpd/ai/jobs"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/server"
@@ -68,7 +69,7 @@ func (g *game) server() server.Game {
 
 func (g *game) classes(r *do.Registry) error {
 	return errors.Join(
-		auth.Register(r), accounts.Register(r), jobs.Register(r),
+		auth.Register(r), accounts.Register(r), jobs.Register(r), boards.Register(r),
 		r.Class(Town{}), r.Class(Receipt{}),
 		r.Behave(func() *HeroAI { return &HeroAI{game: g} }),
 	)

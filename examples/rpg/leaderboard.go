@@ -12,6 +12,7 @@ type Board struct {
 }
 
 // OnRanking returns the ten best heroes, online or not, and this one's place among all. Equal heroes share a place.
+// It counts all heroes at each call, which suits a small world. Package ai/boards ranks a large one.
 func (h *HeroAI) OnRanking(ctx context.Context, _ none) (Board, error) {
 	repo := h.game.repo
 	best, err := ai.Select[Hero](ctx, repo, ai.Order{By: "XP", Desc: true}, nil, 10)

@@ -315,7 +315,15 @@ func (r *Request) World() (*belongings.World, error) {
 		answer, err := r.Bus().Ask(ctx, to, build)
 		return answer, Unquoted(err)
 	}
-	return &belongings.World{Schema: schema, Ask: ask}, nil
+	sleep := func(d time.Duration) error {
+		select {
+		case <-time.After(d):
+			return nil
+		case <-r.Context().Done():
+			return r.Context().Err()
+		}
+	}
+	return &belongings.World{Schema: schema, Ask: ask, Now: r.Server.Director.Now, Sleep: sleep}, nil
 }
 
 // HasLedger reports whether the last schema that this daemon has seen marks a field.

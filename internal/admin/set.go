@@ -14,6 +14,7 @@ import (
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/rules/secret"
 	"github.com/otpd/otpd/internal/stored/accountrow"
+	"github.com/otpd/otpd/internal/stored/scores"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -276,7 +277,8 @@ func withoutText(err error) error {
 	return err
 }
 
-// CheckEditable refuses the rows of Auth. Their fields depend on each other, so an edit could lock a player out.
+// CheckEditable refuses the rows of Auth and of leaderboards. Their fields depend on each other, so an edit could lock
+// a player out, or falsify ranks.
 func (r *Request) CheckEditable(c *do.Class) error {
 	schema, err := r.Server.Schema(r.Context())
 	if err != nil {
@@ -289,6 +291,8 @@ func (r *Request) CheckEditable(c *do.Class) error {
 			"an account cannot be edited: use otpd account rename, roles, password or ban")
 	case c.Name() == "AccountLogin" && LoginsClass(schema) != nil:
 		return Errorf(http.StatusUnprocessableEntity, "a login cannot be edited: use otpd account link or unlink")
+	case scores.IsClass(schema, c):
+		return Errorf(http.StatusUnprocessableEntity, "a leaderboard cannot be edited: use otpd scores remove")
 	}
 	return nil
 }

@@ -171,6 +171,10 @@ func exportFromBackup(
 		if err != nil {
 			return export, err
 		}
+		export.Scores, err = w.ScoresOf(account.ID, set)
+		if err != nil {
+			return export, err
+		}
 	}
 	export.Stored.Omitted, err = w.Omitted(account.ID, set)
 	return export, err

@@ -50,6 +50,7 @@ type Commands struct {
 	AIs     aisCmd     `cmd:"" name:"ais" help:"Show what each AI runs, and its slow handlers and panics."`
 
 	Messages messagesCmd `cmd:"" help:"List, retry or drop durable messages."`
+	Scores   scoresCmd   `cmd:"" help:"Show leaderboards, or remove a cheater's scores."`
 
 	// The operators.
 	Console  consoleCmd  `cmd:"" help:"Print the link to the console of a daemon on this machine."`

@@ -13,6 +13,7 @@ import (
 	"github.com/otpd/otpd/internal/admin"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/operator/belongings"
+	"github.com/otpd/otpd/internal/stored/scores"
 	"github.com/otpd/otpd/internal/rules/secret"
 )
 
@@ -67,7 +68,7 @@ func findReferences(
 
 	var scans []*tableScan
 	for _, class := range w.Schema.Classes() {
-		if class.Name() == "Account" {
+		if class.Name() == "Account" || scores.IsClass(w.Schema, class) {
 			continue
 		}
 

@@ -8,6 +8,7 @@ import (
 	"github.com/otpd/otpd/internal/admin/accounts"
 	"github.com/otpd/otpd/internal/admin/gifts"
 	"github.com/otpd/otpd/internal/admin/history"
+	"github.com/otpd/otpd/internal/admin/leaderboards"
 	"github.com/otpd/otpd/internal/admin/moderation"
 )
 
@@ -36,7 +37,7 @@ func (a *API) added() []admin.Subject {
 	return slices.Concat(
 		a.accounts.Subjects(),
 		a.Moderation.Subjects(),
-		[]admin.Subject{gifts.Subject()},
+		[]admin.Subject{gifts.Subject(), leaderboards.Subject()},
 		a.History.Subjects(),
 	)
 }

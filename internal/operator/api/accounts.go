@@ -94,6 +94,8 @@ type AccountExport struct {
 
 	Receipts []ExportedObject `json:"receipts,omitempty"` // of the player's payments; a restore ignores them
 
+	Scores []Score `json:"scores,omitempty"` // on leaderboards; a restore ignores them
+
 	SetAside []json.RawMessage `json:"set_aside,omitempty"` // each has object, class, field, why and value
 	Ledger   []json.RawMessage `json:"ledger,omitempty"`    // each has time, kind, object, class and what has changed
 	Stored   *StoredForm       `json:"stored,omitempty"`    // with ?stored=true

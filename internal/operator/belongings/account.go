@@ -176,6 +176,9 @@ func (p *planner) planAccount(now time.Time) error {
 		next = withRoles(saved, now, p.withoutStaffRoles)
 		p.Notes = append(p.Notes, "the deletion has ended any mute, and any later ban than that of the source: "+
 			"otpd audit "+saved.ID.String()+" lists them")
+		if p.Boards() != nil {
+			p.Notes = append(p.Notes, "the deletion has removed any scores, and they do not come back")
+		}
 	}
 	next = p.planLogins(Unlocked(next, now, accountrow.BeingDeleted, accountrow.BeingRestored), saved, old == nil)
 

@@ -10,6 +10,7 @@ import (
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/rules/secret"
 	"github.com/otpd/otpd/internal/stored/messagerow"
+	"github.com/otpd/otpd/internal/stored/scores"
 )
 
 // No game runs on a backup, so nobody can be asked what belongs to an account there. The operator names the fields by
@@ -73,6 +74,9 @@ func (w *World) links(names []string) (all []link, err error) {
 		if messagerow.Is(base) {
 			return nil, fmt.Errorf("%q: messages are listed in any case, and never restored", name)
 		}
+		if scores.IsClass(w.Schema, base) {
+			return nil, fmt.Errorf("%q: scores are exported in any case, and never restored", name)
+		}
 
 		for _, class := range w.Schema.Classes() {
 			if class.IsA(base) {
@@ -97,6 +101,10 @@ func (w *World) unlisted(l link, account do.ID, listed []*Row) ([]*Row, error) {
 // Omitted counts the rows outside of a set that a game could find from it by an index.
 func (w *World) Omitted(account do.ID, set *Set) (omitted []api.OmittedRows, err error) {
 	for _, class := range w.Schema.Classes() {
+		if scores.IsClass(w.Schema, class) {
+			continue
+		}
+
 		for _, f := range StoredFields(class) {
 			if !isLink(f) || !IsIndexed(f) || f == class.AccountField() || secret.Is(f) || messagerow.Is(class) {
 				continue

@@ -7,6 +7,7 @@
 //   - So does each persistent object inside of these, at any depth, unless it names an account itself.
 //   - A restore keeps the ids. So it never makes a second copy of an object, and repeating it changes nothing.
 //   - Messages to these objects are exported and deleted with them, and never restored.
+//   - So are their scores on leaderboards.
 //   - Receipts of payments are only exported.
 //   - A restore is one bundle: steps for the objects in memory, and writes with versions for the other rows.
 //   - The things on a map are restored in the same way, by zone or id. Many of them take several bundles.

@@ -40,6 +40,10 @@ func (w *World) ExportRows(account do.ID, set *Set, now time.Time) (api.AccountE
 	if err != nil {
 		return export, err
 	}
+	export.Scores, err = w.ScoresOf(account, set)
+	if err != nil {
+		return export, err
+	}
 	export.Messages, err = w.MessagesOf(account, IDs(set.Rows))
 	return export, err
 }

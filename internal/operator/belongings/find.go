@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
@@ -16,6 +17,10 @@ type World struct {
 	Schema *do.Schema
 	// Ask sends the request that build makes, and waits for its answer. The error of a refusal wraps its wire.Code.
 	Ask func(to do.Channel, build func(context uint32) wire.Body) (wire.Body, error)
+
+	// Now returns the world's time, and Sleep waits. A backup has neither.
+	Now   func() time.Time
+	Sleep func(d time.Duration) error
 }
 
 // pageRows is how many rows are read at once.

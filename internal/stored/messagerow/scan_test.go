@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/stored/idscan"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -40,7 +41,7 @@ func TestScanVisitsTheMessagesOfItsTargetsOnce(t *testing.T) {
 				targets = append(targets, target, target)
 			}
 
-			for i := range []uint64{0, 0, 1, 2, scanPage, 3 * scanPage}[random.IntN(6)] {
+			for i := range []uint64{0, 0, 1, 2, idscan.Page, 3 * idscan.Page}[random.IntN(6)] {
 				id := do.NewID(1, int64(100-n), i)
 				x.rows = append(x.rows, Row{ID: id, Target: target})
 				if wanted {

@@ -83,6 +83,29 @@ func (s *Store) Apply(ctx context.Context, name string) (Round, error) {
 	return t.round(), err
 }
 
+// Settle returns a board once it has all changes that were committed before.
+func (s *Store) Settle(ctx context.Context, name string) (*Board, error) {
+	var first Round
+	for {
+		round, err := s.Apply(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		if first.Board == nil {
+			first = round
+		}
+		if round.Follows(first) {
+			return round.Board, nil
+		}
+
+		if !round.Behind {
+			if err := s.Sleep(ctx, Pause); err != nil {
+				return nil, err
+			}
+		}
+	}
+}
+
 // transaction applies some changes of one board. All that it reads is guarded by the version of the board's row,
 // because every other transaction writes that, too.
 type transaction struct {
@@ -97,6 +120,7 @@ type transaction struct {
 type slot struct {
 	entrant   do.ID
 	old, next *Entry
+	removed   bool // one of the changes removes the entry
 	deleted   bool // the entrant is, with its account
 }
 
@@ -154,10 +178,16 @@ func (t *transaction) drop(at int) {
 // readSlots reads the entries that the changes concern.
 func (t *transaction) readSlots(ctx context.Context) (map[do.ID]*slot, error) {
 	slots := make(map[do.ID]*slot, len(t.changes))
-	for i := range t.changes {
-		if id := t.changes[i].Entrant; slots[id] == nil && !id.IsZero() {
-			slots[id] = &slot{entrant: id}
-			t.slots = append(t.slots, slots[id])
+	for _, c := range t.changes {
+		if c.Entrant.IsZero() {
+			continue
+		}
+		if slots[c.Entrant] == nil {
+			slots[c.Entrant] = &slot{entrant: c.Entrant}
+			t.slots = append(t.slots, slots[c.Entrant])
+		}
+		if c.Action == Remove {
+			slots[c.Entrant].removed = true
 		}
 	}
 
@@ -165,7 +195,7 @@ func (t *transaction) readSlots(ctx context.Context) (map[do.ID]*slot, error) {
 		s := t.slots[i]
 		s.old, err = t.entry(ctx, t.next.id, s.entrant)
 		s.next = s.old
-		if err == nil && s.old == nil {
+		if err == nil && (s.old == nil || s.removed) { // a deletion removes every entry, so others need no check
 			s.deleted, err = t.isDeleted(ctx, s.entrant)
 		}
 		return err
@@ -177,8 +207,8 @@ func (t *transaction) apply(c *Change, s *slot) {
 	switch {
 	case c.Action == Close:
 		t.next.Closed = true
-	case s == nil || s.deleted:
-	case c.Action == Remove:
+	case s == nil:
+	case c.Action == Remove, s.deleted:
 		s.next = nil
 	case c.Action.isScore() && !t.next.Closed:
 		if c.Order != t.next.Order {

@@ -20,7 +20,7 @@
 //	apply.go     applies the waiting changes of a board
 //	ranges.go    checks and splits ranges
 //	read.go      finds pages and ranks
-//	entrant.go   finds and removes all scores of one entrant
+//	entrant.go   finds and removes all scores of some entrants
 //	sweep.go     finds work that a crash has left, and removes dropped boards
 //
 // The tests of package ai/boards use all of it in whole worlds.

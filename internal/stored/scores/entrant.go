@@ -8,31 +8,10 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/stored/idscan"
 	"github.com/otpd/otpd/wire"
 )
-
-// Settle returns a board once it has all changes that were committed before.
-func (s *Store) Settle(ctx context.Context, name string) (*Board, error) {
-	var first Round
-	for {
-		round, err := s.Apply(ctx, name)
-		if err != nil {
-			return nil, err
-		}
-		if first.Board == nil {
-			first = round
-		}
-		if round.Follows(first) {
-			return round.Board, nil
-		}
-
-		if !round.Behind {
-			if err := s.Sleep(ctx, Pause); err != nil {
-				return nil, err
-			}
-		}
-	}
-}
 
 // Standing is an entry together with its board.
 type Standing struct {
@@ -40,27 +19,46 @@ type Standing struct {
 	Entry
 }
 
-// Standings returns the stored entries of an entrant, by the names of their boards, and without ranks. It only reads.
-func (s *Store) Standings(ctx context.Context, entrant do.ID) ([]Standing, error) {
-	all, err := s.standings(ctx, entrant)
+// scan visits the rows of some entrants.
+func (s *Store) scan(ctx context.Context, c *do.Class, f fields.Number, ids []do.ID, visit func(*wire.DBObject)) error {
+	ask := func(q wire.DBSelect) (*wire.DBFound, error) {
+		return query[*wire.DBFound](ctx, s, func(context uint32) wire.Body {
+			q.Context, q.Class = context, c.Number()
+			return &q
+		})
+	}
+	return idscan.Scan(f, ids, ask, func(row *wire.DBObject) bool {
+		visit(row)
+		return true
+	})
+}
+
+// Standings returns the stored entries of some entrants, by the names of their boards and without ranks. It only reads.
+func (s *Store) Standings(ctx context.Context, entrants ...do.ID) ([]Standing, error) {
+	all, err := s.standings(ctx, entrants)
 	return slices.DeleteFunc(all, func(st Standing) bool { return st.Board.dropped() }), err
 }
 
 // standings includes the entries of dropped boards.
-func (s *Store) standings(ctx context.Context, entrant do.ID) ([]Standing, error) {
-	rows, err := s.find(ctx, s.Entry, entryEntrant, idValue(entrant))
+func (s *Store) standings(ctx context.Context, entrants []do.ID) (all []Standing, _ error) {
+	var boards []*Board
+	byID := map[do.ID]*Board{}
+	err := s.scan(ctx, s.Entry, entryEntrant, entrants, func(row *wire.DBObject) {
+		e := readEntry(row)
+		if byID[e.board] == nil {
+			byID[e.board] = &Board{Name: droppedName(e.board), id: e.board}
+			boards = append(boards, byID[e.board])
+		}
+		all = append(all, Standing{byID[e.board], e})
+	})
 	if err != nil {
 		return nil, err
 	}
 
-	all := make([]Standing, len(rows))
-	err = s.each(ctx, len(rows), func(ctx context.Context, i int) error {
-		e := readEntry(&rows[i])
-		all[i] = Standing{&Board{Name: droppedName(e.board)}, e}
-
-		row, err := s.get(ctx, e.board)
+	err = s.each(ctx, len(boards), func(ctx context.Context, i int) error {
+		row, err := s.get(ctx, boards[i].id)
 		if row != nil {
-			all[i].Board = readBoard(row)
+			*boards[i] = *readBoard(row)
 		}
 		return err
 	})
@@ -68,7 +66,7 @@ func (s *Store) standings(ctx context.Context, entrant do.ID) ([]Standing, error
 		return nil, err
 	}
 
-	slices.SortFunc(all, func(a, b Standing) int { return strings.Compare(a.Board.Name, b.Board.Name) })
+	slices.SortStableFunc(all, func(a, b Standing) int { return strings.Compare(a.Board.Name, b.Board.Name) })
 	return all, nil
 }
 
@@ -78,67 +76,65 @@ func (s *Store) Rank(ctx context.Context, st *Standing) (err error) {
 	return err
 }
 
-// Waiting returns the names of the boards on which an entrant has changes that are not applied yet.
-func (s *Store) Waiting(ctx context.Context, entrant do.ID) ([]string, error) {
-	rows, err := s.find(ctx, s.Change, changeEntrant, idValue(entrant))
+// Waiting returns the names of the boards on which some entrants have changes that are not applied yet.
+func (s *Store) Waiting(ctx context.Context, entrants ...do.ID) ([]string, error) {
 	names := map[string]bool{}
-	for i := range rows {
-		names[BoardOfChange(rows[i].Fields)] = true
-	}
+	err := s.scan(ctx, s.Change, changeEntrant, entrants, func(row *wire.DBObject) {
+		names[BoardOfChange(row.Fields)] = true
+	})
 	return slices.Sorted(maps.Keys(names)), err
 }
 
-// SettleFor applies the waiting changes of an entrant, on all boards.
-func (s *Store) SettleFor(ctx context.Context, entrant do.ID) error {
-	names, err := s.Waiting(ctx, entrant)
+// SettleFor has the waiting changes of some entrants applied, on all boards.
+func (s *Store) SettleFor(ctx context.Context, entrants ...do.ID) error {
+	names, err := s.Waiting(ctx, entrants...)
 	if err != nil {
 		return err
 	}
-	return s.settleAll(ctx, names)
-}
 
-func (s *Store) settleAll(ctx context.Context, names []string) error {
 	return s.each(ctx, len(names), func(ctx context.Context, i int) error {
 		_, err := s.Settle(ctx, names[i])
 		return err
 	})
 }
 
-// RemoveFrom removes an entrant from some boards, and waits until that is applied. It queues like any other change, or
-// many removals would keep undoing the work of the boards' keepers.
-func (s *Store) RemoveFrom(ctx context.Context, entrant do.ID, names []string) error {
-	for some := range slices.Chunk(names, MaxPage) {
+// RemoveAll removes some entries, and waits until that is applied. The removals queue like any other changes, or many
+// of them would keep undoing the work of the boards' keepers.
+func (s *Store) RemoveAll(ctx context.Context, standings []Standing) error {
+	var entrants []do.ID
+	for some := range slices.Chunk(standings, MaxPage) {
 		rows := make([]wire.DBWrite, len(some))
-		for i, name := range some {
-			c := Change{Board: name, Action: Remove, Entrant: entrant, Made: s.Now().UnixNano()}
+		for i, st := range some {
+			c := Change{Board: st.Board.Name, Action: Remove, Entrant: st.Entrant, Made: s.Now().UnixNano()}
 			rows[i] = creation(s.Change, s.newID(1), c.fields())
+			entrants = append(entrants, st.Entrant)
 		}
 		if err := s.commit(ctx, rows); err != nil {
 			return err
 		}
 	}
-	return s.settleAll(ctx, names)
+	return s.SettleFor(ctx, entrants...)
 }
 
-// Erase removes all rows of an entrant, also from boards that are dropped and not swept yet.
-func (s *Store) Erase(ctx context.Context, entrant do.ID) error {
-	if err := s.SettleFor(ctx, entrant); err != nil {
+// Erase removes all rows of some entrants, also from boards that are dropped and not swept yet.
+func (s *Store) Erase(ctx context.Context, entrants ...do.ID) error {
+	if err := s.SettleFor(ctx, entrants...); err != nil {
 		return err
 	}
-	all, err := s.standings(ctx, entrant)
+	all, err := s.standings(ctx, entrants)
 	if err != nil {
 		return err
 	}
 
-	var names []string
+	var listed []Standing
 	for _, st := range all {
 		if !st.Board.dropped() {
-			names = append(names, st.Board.Name)
+			listed = append(listed, st)
 		} else if err := s.commit(ctx, []wire.DBWrite{removal(s.Entry, st.id)}); err != nil && !isRace(err) {
 			return err
 		}
 	}
-	return s.RemoveFrom(ctx, entrant, names)
+	return s.RemoveAll(ctx, listed)
 }
 
 // A match may end after one of its players was deleted. A tombstone keeps that score off the boards. It only counts
@@ -150,19 +146,23 @@ const (
 
 func tombstoneKey(made time.Time) string { return tombstonePrefix + hexOf(uint64(made.UnixNano())) }
 
-// Bury writes or renews the tombstone of an entrant whose row is about to be deleted. Erase has to follow the deletion.
-func (s *Store) Bury(ctx context.Context, entrant do.ID) error {
-	old, err := s.entry(ctx, do.ID{}, entrant)
-	if err != nil {
-		return err
-	}
+// Bury writes or renews the tombstones of entrants whose rows are about to be deleted. Erase has to follow the
+// deletion.
+func (s *Store) Bury(ctx context.Context, entrants ...do.ID) error {
+	tombstone := Entry{Reached: s.Now(), key: tombstoneKey(s.Now())}
+	rows := make([]wire.DBWrite, len(entrants))
+	for i, entrant := range entrants {
+		old, err := s.entry(ctx, do.ID{}, entrant)
+		if err != nil {
+			return err
+		}
 
-	e := Entry{Reached: s.Now(), key: tombstoneKey(s.Now())}
-	write := creation(s.Entry, entryID(do.ID{}, entrant), e.fields())
-	if old != nil {
-		write.Kind, write.Row = wire.DBWriteSet, old.version
+		rows[i] = creation(s.Entry, entryID(do.ID{}, entrant), tombstone.fields())
+		if old != nil {
+			rows[i].Kind, rows[i].Row = wire.DBWriteSet, old.version
+		}
 	}
-	return s.commit(ctx, []wire.DBWrite{write})
+	return s.commit(ctx, rows)
 }
 
 // isDeleted reports whether an entrant has a tombstone, and no row.

@@ -3,6 +3,7 @@ package scores
 import (
 	"context"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 
@@ -21,11 +22,38 @@ type Page struct {
 }
 
 func newPage(b *Board, entries []Entry) Page {
-	page := Page{Entries: entries, Total: b.counts.total()}
+	page := Page{Entries: entries, Total: b.Total()}
 	if len(entries) > 0 {
 		page.Total = max(page.Total, entries[len(entries)-1].Rank)
 	}
 	return page
+}
+
+// listPage is how many boards List reads at once. Their rows can be large.
+const listPage = 50
+
+// List iterates over the boards whose names follow a text. An error ends it.
+func (s *Store) List(ctx context.Context, after string) iter.Seq2[*Board, error] {
+	return func(yield func(*Board, error) bool) {
+		for from := max(justAfter(after), " "); ; { // the names of dropped boards come before a space
+			rows, err := s.first(ctx, keyRange{s.Board, from, afterAllNames()}, listPage)
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+
+			for i := range rows {
+				b := readBoard(&rows[i])
+				from = justAfter(b.Name)
+				if !yield(b, nil) {
+					return
+				}
+			}
+			if len(rows) < listPage {
+				return
+			}
+		}
+	}
 }
 
 // CheckCursor returns an error unless a text is empty, or has the form of Page.Next.
@@ -38,7 +66,7 @@ func CheckCursor(after string) error {
 
 // Top returns the n best entries after a checked cursor. n is 1 to MaxPage.
 func (s *Store) Top(ctx context.Context, b *Board, after string, n int) (Page, error) {
-	if b.id.IsZero() {
+	if !b.Exists() {
 		return Page{}, nil
 	}
 
@@ -141,7 +169,7 @@ func (s *Store) Among(ctx context.Context, b *Board, entrants []do.ID) (Page, er
 
 // ranked returns an entrant's entry with its rank, or nil.
 func (s *Store) ranked(ctx context.Context, b *Board, entrant do.ID) (*Entry, error) {
-	if b.id.IsZero() {
+	if !b.Exists() {
 		return nil, nil
 	}
 

@@ -3,6 +3,7 @@ package scores
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -106,6 +107,12 @@ func ClassesIn(s *do.Schema) (c Classes, ok bool) {
 	c = Classes{s.Class("RankedBoard"), s.Class("RankedEntry"), s.Class(ChangeClass)}
 	return c, has(c.Board, boardKeptUntil, "KeptUntil") && has(c.Entry, entryReached, "Reached") &&
 		has(c.Change, changeMade, "Made")
+}
+
+// IsClass reports whether a class of a schema is one of the three.
+func IsClass(s *do.Schema, class *do.Class) bool {
+	c, ok := ClassesIn(s)
+	return ok && slices.Contains([]string{c.Board.Name(), c.Entry.Name(), c.Change.Name()}, class.Name())
 }
 
 func has(c *do.Class, n fields.Number, name string) bool {
@@ -231,7 +238,7 @@ func readEntry(o *wire.DBObject) Entry {
 	}
 }
 
-// Board is the row of a board at one moment. One without an id has no row, and so no entries.
+// Board is the row of a board at one moment. It need not exist.
 type Board struct {
 	Name   string
 	Order  Order
@@ -244,6 +251,12 @@ type Board struct {
 	keeper    uint64
 	keptUntil int64
 }
+
+// Exists reports whether the board has a row.
+func (b *Board) Exists() bool { return !b.id.IsZero() }
+
+// Total returns the number of entries.
+func (b *Board) Total() int { return b.counts.total() }
 
 func (b *Board) dropped() bool { return strings.HasPrefix(b.Name, droppedPrefix) }
 

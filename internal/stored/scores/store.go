@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
+	"unicode"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
@@ -19,7 +21,7 @@ type Store struct {
 	Ask func(ctx context.Context, to do.Channel, build func(context uint32) wire.Body) (wire.Body, error)
 	// Each calls task for 0 to n-1, several at a time, and returns the first error. nil: one after the other.
 	Each func(ctx context.Context, n int, task func(ctx context.Context, i int) error) error
-	// Sleep waits. Only the methods that remove an entrant's scores call it.
+	// Sleep waits. Only Settle and its callers need it.
 	Sleep  func(ctx context.Context, d time.Duration) error
 	Now    func() time.Time
 	Random func() uint64
@@ -67,28 +69,14 @@ func (s *Store) get(ctx context.Context, id do.ID) (*wire.DBObject, error) {
 	return o, err
 }
 
-// find returns all rows of a class that have a value in an indexed field.
-func (s *Store) find(ctx context.Context, c *do.Class, f fields.Number, value []byte) (all []wire.DBObject, _ error) {
-	for after := (do.ID{}); ; after = all[len(all)-1].DO {
-		found, err := query[*wire.DBFound](ctx, s, func(n uint32) wire.Body {
-			return &wire.DBFind{Context: n, Class: c.Number(), Field: f, Value: value, After: after, Limit: MaxPage}
-		})
-		if err != nil {
-			return nil, err
-		}
-
-		all = append(all, found.Objects...)
-		if len(found.Objects) < MaxPage {
-			return all, nil
-		}
-	}
-}
-
 // keyRange is the rows of a class whose first field is from one text up to, and without, another.
 type keyRange struct {
 	class    *do.Class
 	from, to string
 }
+
+// afterAllNames sorts after the name of every board, and after the key of every change.
+func afterAllNames() string { return strings.Repeat(string(unicode.MaxRune), MaxBoardName) }
 
 // justAfter returns the start of a range that follows a key directly. Stored texts have no NUL.
 func justAfter(key string) string { return key + "\x01" }
@@ -142,14 +130,16 @@ func (s *Store) changes(board string) keyRange {
 
 // board reads the row of a board, which need not exist.
 func (s *Store) board(ctx context.Context, name string) (*Board, error) {
-	rows, err := s.find(ctx, s.Board, boardName, text(name))
+	found, err := query[*wire.DBFound](ctx, s, func(c uint32) wire.Body {
+		return &wire.DBFind{Context: c, Class: s.Board.Number(), Field: boardName, Value: text(name), Limit: 1}
+	})
 	switch {
 	case err != nil:
 		return nil, err
-	case len(rows) == 0:
+	case len(found.Objects) == 0:
 		return &Board{Name: name, counts: counts{{}}}, nil
 	}
-	return readBoard(&rows[0]), nil
+	return readBoard(&found.Objects[0]), nil
 }
 
 // entry reads an entrant's row on a board. It returns nil if there is none.

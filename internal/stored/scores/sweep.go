@@ -2,9 +2,7 @@ package scores
 
 import (
 	"context"
-	"strings"
 	"time"
-	"unicode"
 
 	"github.com/otpd/otpd/wire"
 )
@@ -12,9 +10,8 @@ import (
 // Neglected returns the names of the boards with a change that has waited for some time, as after a crash of its
 // process. It asks once for each board that has any change.
 func (s *Store) Neglected(ctx context.Context, age time.Duration) (names []string, _ error) {
-	afterAllNames := strings.Repeat(string(unicode.MaxRune), MaxBoardName)
 	for from := ""; ; {
-		rows, err := s.first(ctx, keyRange{s.Change, from, afterAllNames}, 1)
+		rows, err := s.first(ctx, keyRange{s.Change, from, afterAllNames()}, 1)
 		if err != nil || len(rows) == 0 {
 			return names, err
 		}

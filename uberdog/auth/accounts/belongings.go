@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/operator/belongings"
@@ -85,7 +86,8 @@ func (u *AuthUD) world(ctx context.Context) *belongings.World {
 	ask := func(to do.Channel, build func(uint32) wire.Body) (wire.Body, error) {
 		return u.repo.Request(ctx, to, build)
 	}
-	return &belongings.World{Schema: u.repo.Schema(), Ask: ask}
+	sleep := func(d time.Duration) error { return u.sleep(ctx, d) }
+	return &belongings.World{Schema: u.repo.Schema(), Ask: ask, Now: u.now, Sleep: sleep}
 }
 
 // property is what belongs to an account.

@@ -34,13 +34,19 @@ func (u *AuthUD) deleteAccount(ctx context.Context, a *account) error {
 			return err
 		}
 	}
+	if err := u.world(ctx).RefuseLateScores(a.id, known.Rows); err != nil {
+		return err
+	}
 	if err := u.deleteBelongings(ctx, a); err != nil {
 		return err
 	}
 	if err := u.eraseSanctions(ctx, a); err != nil {
 		return err
 	}
-	return u.repo.DeleteDisk(ctx, a.id)
+	if err := u.repo.DeleteDisk(ctx, a.id); err != nil {
+		return err
+	}
+	return u.world(ctx).EraseScores(a.id, nil) // those that have come while it still had its row
 }
 
 // newestBelongings also finds the rows that were not written yet. recent is false for a daemon of an earlier release.
@@ -80,6 +86,9 @@ func (u *AuthUD) deleteBelongings(ctx context.Context, a *account) error {
 		}
 
 		if err := removeMessages(w, a.id, traced, owned.Set); err != nil {
+			return err
+		}
+		if err := w.EraseScores(a.id, slices.Concat(traced, owned.Rows)); err != nil {
 			return err
 		}
 		traced = owned.Rows
