@@ -18,19 +18,19 @@ import (
 func Subject() admin.Subject {
 	return admin.Subject{Title: "Leaderboards", Routes: []admin.Route{
 		{
-			Method: "GET", Path: "/boards", Role: api.RoleViewer, Handle: listBoards,
+			Method: "GET", Path: "/boards", Role: api.RoleViewer, Handle: withBoards(listBoards),
 			Summary: "A page of the leaderboards, with their sizes.",
 		},
 		{
-			Method: "GET", Path: "/boards/top", Role: api.RoleViewer, Handle: showTop,
+			Method: "GET", Path: "/boards/top", Role: api.RoleViewer, Handle: withBoards(showTop),
 			Summary: "A page of a leaderboard, best first.",
 		},
 		{
-			Method: "GET", Path: "/scores/{player}", Role: api.RoleModerator, Handle: showScores,
+			Method: "GET", Path: "/scores/{player}", Role: api.RoleModerator, Handle: withBoards(showScores),
 			Summary: "A player's scores and ranks on all leaderboards.",
 		},
 		{
-			Method: "DELETE", Path: "/scores/{player}", Role: api.RoleModerator, Handle: removeScores,
+			Method: "DELETE", Path: "/scores/{player}", Role: api.RoleModerator, Handle: withBoards(removeScores),
 			Summary: "Take a player off one leaderboard, or off all.",
 		},
 	}}
@@ -39,33 +39,30 @@ func Subject() admin.Subject {
 // usualPage is the size of a page without a limit.
 const usualPage = 100
 
-// worldOf returns the world of a game that has leaderboards.
-func worldOf(r *admin.Request) (*belongings.World, error) {
-	w, err := r.World()
-	if err == nil && w.Boards() == nil {
-		return nil, admin.Errorf(http.StatusNotImplemented, "this game has no leaderboards: see boards.Register")
+// withBoards gives a handler the world. A game without leaderboards gets the empty answer instead.
+func withBoards[A any](handle func(*admin.Request, *belongings.World) (A, error)) func(*admin.Request) (any, error) {
+	return func(r *admin.Request) (any, error) {
+		w, err := r.World()
+		if err != nil || w.Boards() == nil {
+			return new(A), err
+		}
+		return handle(r, w)
 	}
-	return w, err
 }
 
-func listBoards(r *admin.Request) (any, error) {
+func listBoards(r *admin.Request, w *belongings.World) (page api.Boards, _ error) {
 	limit, err := r.Int("limit", usualPage, 1, api.MaxScores)
 	if err != nil {
-		return nil, err
+		return page, err
 	}
 	after := r.Param("after")
 	if after != "" && scores.CheckName(after) != nil {
-		return nil, admin.Errorf(http.StatusBadRequest, "after: %.60q is not the name of a board", after)
-	}
-	w, err := worldOf(r)
-	if err != nil {
-		return nil, err
+		return page, admin.Errorf(http.StatusBadRequest, "after: %.60q is not the name of a board", after)
 	}
 
-	var page api.Boards
 	for b, err := range w.Boards().List(r.Context(), after) {
 		if err != nil {
-			return nil, err
+			return page, err
 		}
 		if len(page.Boards) == limit {
 			page.Next = page.Boards[limit-1].Name
@@ -76,27 +73,23 @@ func listBoards(r *admin.Request) (any, error) {
 	return page, nil
 }
 
-func showTop(r *admin.Request) (any, error) {
+func showTop(r *admin.Request, w *belongings.World) (page api.Scores, _ error) {
 	name, after := r.Param("board"), r.Param("after")
 	if err := errors.Join(scores.CheckName(name), scores.CheckCursor(after)); err != nil {
-		return nil, admin.Errorf(http.StatusBadRequest, "%v", err)
+		return page, admin.Errorf(http.StatusBadRequest, "%v", err)
 	}
 	limit, err := r.Int("limit", usualPage, 1, api.MaxScores)
 	if err != nil {
-		return nil, err
-	}
-	w, err := worldOf(r)
-	if err != nil {
-		return nil, err
+		return page, err
 	}
 
 	b, err := existing(r, w, name)
 	if err != nil {
-		return nil, err
+		return page, err
 	}
 	top, err := w.Boards().Top(r.Context(), b, after, limit)
 
-	page := api.Scores{Next: top.Next}
+	page.Next = top.Next
 	for i := range top.Entries {
 		page.Scores = append(page.Scores, belongings.ShowScore(name, &top.Entries[i]))
 	}
@@ -121,11 +114,7 @@ type selection struct {
 	shown     api.Scores
 }
 
-func selectScores(r *admin.Request) (*selection, error) {
-	w, err := worldOf(r)
-	if err != nil {
-		return nil, err
-	}
+func selectScores(r *admin.Request, w *belongings.World) (*selection, error) {
 	player, err := r.OnePlayer(r.Param("player"))
 	if err != nil {
 		return nil, err
@@ -165,10 +154,10 @@ func (s *selection) show(ctx context.Context) error {
 	return nil
 }
 
-func showScores(r *admin.Request) (any, error) {
-	s, err := selectScores(r)
+func showScores(r *admin.Request, w *belongings.World) (api.Scores, error) {
+	s, err := selectScores(r, w)
 	if err != nil {
-		return nil, err
+		return api.Scores{}, err
 	}
 	return s.shown, nil
 }
@@ -181,10 +170,10 @@ type loggedScore struct {
 	Tiebreak int64  `json:"tiebreak"`
 }
 
-func removeScores(r *admin.Request) (any, error) {
-	s, err := selectScores(r)
+func removeScores(r *admin.Request, w *belongings.World) (api.Scores, error) {
+	s, err := selectScores(r, w)
 	if err != nil {
-		return nil, err
+		return api.Scores{}, err
 	}
 
 	var old []loggedScore
