@@ -31,6 +31,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository/scorekeeper"
 	"github.com/otpd/otpd/internal/stored/scores"
 )
 
@@ -110,13 +111,15 @@ func (b Board) change(verb string, c scores.Change) error {
 	if err := scores.CheckName(b.name); err != nil {
 		return b.wrap(verb, err)
 	}
-	if err := b.r.Scores().Stamp(&c); err != nil {
+	if err := keeperOf(b.r).Stamp(&c); err != nil {
 		return b.wrap(verb, err)
 	}
 
 	_, err := ai.Insert(b.r, c.Row())
 	return b.wrap(verb, err)
 }
+
+func keeperOf(r *ai.Repository) *scorekeeper.Keeper { return r.ScoreKeeper().(*scorekeeper.Keeper) }
 
 func invalid(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrInvalid, fmt.Sprintf(format, args...))

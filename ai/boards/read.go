@@ -89,7 +89,7 @@ func (b Board) read(
 	}
 
 	var found scores.Page
-	keeper := b.r.Scores()
+	keeper := keeperOf(b.r)
 	err := keeper.Read(ctx, func(s *scores.Store) error {
 		board, err := keeper.Board(ctx, b.name, maxAge)
 		if err == nil {
@@ -117,7 +117,7 @@ func Of(ctx context.Context, r *ai.Repository, id do.ID) (names []string, _ erro
 		return nil, nil
 	}
 
-	keeper := r.Scores()
+	keeper := keeperOf(r)
 	err := keeper.Read(ctx, func(s *scores.Store) error {
 		waiting, err := s.Waiting(ctx, id)
 		for i := 0; err == nil && i < len(waiting); i++ {

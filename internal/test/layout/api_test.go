@@ -92,8 +92,8 @@ func TestEachFunctionOfAIIsInAGuideOrDeprecated(t *testing.T) {
 // A game can neither look up nor name a type of an internal package. Give the type a public name.
 func TestSignaturesForGamesHaveNoInternalTypes(t *testing.T) {
 	for _, dir := range []string{
-		"ai", "ai/jobs", "ai/groups", "client", "do", "link", "migrate", "otpdtest", "otpdtest/chaos", "server",
-		"tracing", "uberdog",
+		"ai", "ai/boards", "ai/jobs", "ai/groups", "ai/matchmaking", "client", "do", "link", "migrate", "otpdtest",
+		"otpdtest/chaos", "server", "tracing", "uberdog",
 	} {
 		imports := readTypes(t, filepath.Join(root(t), dir)).imports
 		for _, f := range exportedFuncs(t, dir) {

@@ -49,7 +49,7 @@ clientagent/...     : internal/messagedirector internal/link internal/rules/... 
 database/...        : internal/messagedirector internal/stored/... internal/rules/... internal/sys/... wire do fields # the same
 ai                  : internal/repository/... internal/web/... internal/messagedirector internal/stored/... internal/sys/... wire do fields # joins the cluster's bus; no server role
 ai/jobs             : ai internal/repository/... internal/sys/... wire do fields # durable jobs; the repository says what a run has done
-ai/boards           : ai internal/stored/scores do      # leaderboards; operators share the code of their rows
+ai/boards           : ai internal/repository/scorekeeper internal/stored/scores do # leaderboards; operators share the code of their rows
 ai/groups           : ai do                             # groups of accounts, as a game could have written them
 tracing             : ai internal/repository internal/rules/... wire do # OpenTelemetry, for otpd and the games that import it
 client              : internal/repository/... internal/link internal/sys/... wire do fields # a game client carries no bus and no server
