@@ -230,8 +230,7 @@ func (t *postgresTx) load(ctx context.Context, table string, columns []string, n
 }
 
 func (t sqliteTx) stream(ctx context.Context, text string, each func(sqlRow) error) error {
-	rows, err := t.QueryContext(ctx, text)
-	return eachSQLiteRow(rows, err, each)
+	return t.eachRow(ctx, statement{sql: text}, each)
 }
 
 func (t sqliteTx) load(ctx context.Context, table string, columns []string, next func() ([]any, error)) error {

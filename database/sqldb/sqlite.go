@@ -1,6 +1,7 @@
 package sqldb
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -288,7 +289,33 @@ func (s *sqliteEngine) emptyJournal() {
 type sqliteTx struct{ *sqliteConn }
 
 func (t sqliteTx) query(ctx context.Context, s statement) ([]sqlRow, error) {
-	return readSQLiteRows(t.QueryContext(ctx, s.sql, s.args...))
+	var all []sqlRow
+	err := t.eachRow(ctx, s, func(row sqlRow) error {
+		all = append(all, row)
+		return nil
+	})
+	return all, err
+}
+
+// eachRow runs a query, and calls each for its rows until that returns an error or ctx ends.
+func (t sqliteTx) eachRow(ctx context.Context, s statement, each func(sqlRow) error) error {
+	if err := ctx.Err(); err != nil {
+		return sqliteError(err)
+	}
+
+	driverCtx := ctx
+	if t.handle != 0 {
+		stop := t.interruptWhenDone(ctx)
+		defer stop()
+		driverCtx = context.WithoutCancel(ctx) // or it would start two goroutines for each query
+	}
+
+	rows, err := t.QueryContext(driverCtx, s.sql, s.args...)
+	err = eachSQLiteRow(rows, err, each)
+	if lite, ok := errors.AsType[*sqlite.Error](err); ok && lite.Code() == sqlite3.SQLITE_INTERRUPT {
+		return sqliteError(cmp.Or[error](ctx.Err(), lite))
+	}
+	return err
 }
 
 func (t sqliteTx) exec(ctx context.Context, text string) error {
@@ -327,15 +354,6 @@ func (s *sqliteEngine) read(ctx context.Context, f func(tx transaction) error) e
 		}
 		return f(tx)
 	})
-}
-
-// readSQLiteRows reads all rows, or returns the error of the query.
-func readSQLiteRows(rows *sql.Rows, err error) (out []sqlRow, _ error) {
-	err = eachSQLiteRow(rows, err, func(row sqlRow) error {
-		out = append(out, row)
-		return nil
-	})
-	return out, err
 }
 
 // eachSQLiteRow calls each for every row, or returns the error of the query.

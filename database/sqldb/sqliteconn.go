@@ -15,6 +15,7 @@ const maxPrepared = 512
 // transaction at a time owns it. The zero value is not connected.
 type sqliteConn struct {
 	conn     *sql.Conn
+	handle   uintptr // see handleOf
 	prepared map[string]*sql.Stmt
 }
 
@@ -30,6 +31,7 @@ func (c *sqliteConn) dial(ctx context.Context, db *sql.DB) error {
 	}
 
 	c.conn = conn
+	c.handle = handleOf(conn)
 	c.prepared = make(map[string]*sql.Stmt)
 	return nil
 }

@@ -87,6 +87,7 @@ github.com/nats-io        : messagedirector internal/messagedirector internal/da
 github.com/quic-go        : internal/rig/leanlink internal/link/... clientagent/... client/... internal/daemon/... cmd/... internal/test/sim/... # the client link only
 github.com/jackc/pgx      : database/... internal/rig/testpg internal/daemon/... cmd/...                       # SQL stays behind database.Backend
 modernc.org/sqlite        : database/... internal/daemon/... cmd/...                                       # SQL stays behind database.Backend
+modernc.org/libc          : database/sqldb                                                                 # only to call what the driver does not offer
 github.com/alecthomas/kong : server internal/operate/... internal/daemon/... cmd/...                              # flags are the command's
 go.opentelemetry.io       : tracing                                                                        # with gRPC and protobuf: nobody else links them
 github.com/coreos/go-oidc : uberdog/auth/oidc # only games with OpenID Connect link it
