@@ -199,10 +199,33 @@ func (c *column) filled() bool {
 // lacks reports whether a row has no value in a column. The order makes PostgreSQL use the index even if its statistics are from the
 // time when most rows had none.
 func (t *table) lacks(ctx context.Context, tx transaction, col *column) (bool, error) {
-	rows, err := tx.query(ctx, statement{
-		sql: fmt.Sprintf("SELECT 1 FROM %[1]s WHERE %[2]s IS NULL AND %[3]s IS NULL ORDER BY %[2]s LIMIT 1", t.name, col.equal, col.name),
-	})
+	rows, err := tx.query(ctx, statement{sql: t.firstLacking(col)})
 	return len(rows) > 0, err
+}
+
+func (t *table) firstLacking(col *column) string {
+	return fmt.Sprintf("SELECT 1 FROM %[1]s WHERE %[2]s IS NULL AND %[3]s IS NULL ORDER BY %[2]s LIMIT 1",
+		t.name, col.equal, col.name)
+}
+
+// lacking returns those of some columns in which a row has no value. It takes one exchange.
+func (t *table) lacking(ctx context.Context, tx transaction, d dialect, cols []*column) (found []*column, _ error) {
+	probes := make([]string, len(cols))
+	for i, col := range cols {
+		probes[i] = "(" + t.firstLacking(col) + ")"
+	}
+
+	rows, err := askAmid(ctx, tx, d.followingIndexes(statement{sql: "SELECT " + strings.Join(probes, ", ")}))
+	if err != nil {
+		return nil, err
+	}
+
+	for i, v := range rows[0] {
+		if v != nil {
+			found = append(found, cols[i])
+		}
+	}
+	return found, nil
 }
 
 // search compiles a find, list, select, count or rank.
@@ -217,13 +240,9 @@ func (j *job) search(d dialect, t *table) error {
 	plain := *j
 	j.statements, j.finish = nil, nil
 	j.script = func(ctx context.Context, tx transaction) error {
-		var lacking []*column
-		for _, col := range doubtful {
-			if lacks, err := t.lacks(ctx, tx, col); err != nil {
-				return err
-			} else if lacks {
-				lacking = append(lacking, col)
-			}
+		lacking, err := t.lacking(ctx, tx, d, doubtful)
+		if err != nil {
+			return err
 		}
 		if len(lacking) == 0 {
 			return plain.runOnce(ctx, tx)
@@ -266,8 +285,8 @@ func (t *table) implying(op *database.Op) (cols []*column) {
 	return cols
 }
 
-// withImplied returns a view of the table that has the implied values of some columns in place of NULL, and no indexes. Its name is a
-// subquery, with args as the first parameters.
+// withImplied returns a view of the table that has the implied values of some columns in place of NULL, and no
+// indexes over these. Its name is a subquery, with args as the first parameters.
 func (t *table) withImplied(d dialect, cols []*column) (view *table, args []any, err error) {
 	view = &table{class: t.class, columns: slices.Clone(t.columns), byNum: map[fields.Number]*column{}}
 	b := builder{d: d}
@@ -290,6 +309,20 @@ func (t *table) withImplied(d dialect, cols []*column) (view *table, args []any,
 		col.name, col.key = fmt.Sprint("otpd_implied", i), fmt.Sprint("otpd_implied_key", i)
 		col.equal = col.key
 	}
+
+	for _, ix := range t.indexes {
+		if slices.Contains(cols, ix.column) || slices.Contains(cols, ix.second) || t.hasSpellings(ix) {
+			continue
+		}
+
+		ix.name = "" // a subquery cannot be told which index to use
+		ix.column = view.byNum[ix.column.field.Number]
+		if ix.second != nil {
+			ix.second = view.byNum[ix.second.field.Number]
+		}
+		view.indexes = append(view.indexes, ix)
+	}
+
 	view.name = fmt.Sprintf("(SELECT *%s FROM %s) AS otpd_rows", &list, t.name)
 	return view, b.args, nil
 }

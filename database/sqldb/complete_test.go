@@ -38,20 +38,6 @@ func toDo(t *testing.T, b *Backend, s *do.Schema) string {
 	return strings.Join(plan.Additive, "\n")
 }
 
-// readsOf runs a query, and returns how much its statements read.
-func readsOf(t *testing.T, address string, b *Backend, s *do.Schema, op database.Op) (r database.Result, n int) {
-	t.Helper()
-	var queries []statement
-	engine := b.engine
-	b.engine = watched{engine, &queries}
-	r = done(t, b, s, op)[0]
-	b.engine = engine
-	for _, q := range queries {
-		n += reads(t, address, q)
-	}
-	return r, n
-}
-
 const largeTable = smallTable + 500
 
 func TestOldRowsOfALargeTableAreFilledLater(t *testing.T) {
@@ -75,7 +61,7 @@ func TestOldRowsOfALargeTableAreFilledLater(t *testing.T) {
 		require.NoError(t, b.Complete(t.Context()))
 		require.Empty(t, toDo(t, b, s))
 		require.EqualValues(t, largeTable, done(t, b, s, rank)[0].Count)
-		r, n := readsOf(t, address, b, s, best)
+		r, n := readsOf(t, b, s, best)
 		require.Len(t, r.Rows, 10)
 		require.Less(t, n, 150)
 
@@ -104,7 +90,9 @@ DROP INDEX CONCURRENTLY IF EXISTS "otpd_index_Hero_Guild"`, toDo(t, b, s))
 	check := func() (most int) {
 		for _, f := range hero.Fields() {
 			where := []database.Condition{{Field: f.Number, Is: wire.Prefix, Value: fields.AppendString(nil, "an10")}}
-			r, n := readsOf(t, address, b, s, database.Op{Kind: database.OpSelect, Class: hero, Limit: 2, Where: where, Order: &database.Order{Field: f.Number}})
+			order := &database.Order{Field: f.Number}
+			op := database.Op{Kind: database.OpSelect, Class: hero, Limit: 2, Where: where, Order: order}
+			r, n := readsOf(t, b, s, op)
 			require.Equal(t, []do.ID{heroID(10001), heroID(10003)}, []do.ID{r.Rows[0].ID, r.Rows[1].ID})
 			most = max(most, n)
 		}

@@ -16,6 +16,8 @@ import (
 
 // dialect is how the two databases differ in the text of statements and the form of parameters.
 type dialect interface {
+	steering
+
 	// placeholder returns the n-th parameter, from 1.
 	placeholder(n int) string
 	// shapeColumn sets decl, read, write and json.

@@ -36,8 +36,8 @@ var numbers = map[string]struct{ lo, hi, steps float64 }{
 	"float32 as int16/4": {-8192, 8191, 4}, "float64 as int32/100": {-2e7, 2e7, 4}, "float64 as uint8/10": {0, 25.5, 2},
 }
 
-// The values: float64, string, span, []any, map[string]any, and for a struct map[int]any.
-type span int
+// The values: float64, string, stretch, []any, map[string]any, and for a struct map[int]any.
+type stretch int
 
 func (f *form) String() string {
 	limit := ""
@@ -99,7 +99,7 @@ func (f *form) text(value any) (text string, complete bool) {
 	case float64:
 		n, isNumber := numbers[f.kind]
 		return strconv.FormatFloat(v, 'f', -1, 64), isNumber && v >= n.lo && v <= n.hi && (f.limit == 0 || v <= float64(f.limit)) && math.Mod(v*n.steps, 1) == 0
-	case span:
+	case stretch:
 		return fmt.Sprint(int(v), "ns"), f.kind == "duration"
 	case string:
 		return strconv.Quote(v), f.kind == "string" && (f.limit == 0 || len(v) <= f.limit)
@@ -146,7 +146,7 @@ func (f *form) zero() any {
 	case "string":
 		return ""
 	case "duration":
-		return span(0)
+		return stretch(0)
 	case "list", "array":
 		return []any{}
 	case "map":
@@ -196,7 +196,7 @@ func (a *author) value(f *form) any {
 	case "string":
 		return []string{"x", "';", "\"\\", "é", "\x1b[2J", "a long text"}[a.n(6-f.limit*2/3)]
 	case "duration":
-		return span(1 + a.n(500))
+		return stretch(1 + a.n(500))
 	case "list", "array":
 		list := make([]any, f.limit)
 		if f.kind == "list" {

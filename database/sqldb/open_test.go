@@ -22,7 +22,7 @@ import (
 )
 
 // raw runs SQL beside the backend, as a person would.
-func raw(t *testing.T, address string, statements ...string) {
+func raw(t testing.TB, address string, statements ...string) {
 	t.Helper()
 	if path, ok := strings.CutPrefix(address, "sqlite:"); ok {
 		db, err := sql.Open("sqlite", sqliteDSN(path, ""))

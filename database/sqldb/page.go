@@ -10,51 +10,73 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// pageQuery writes the statement for one page of a find or list. Rows with equal values are in ascending order of their ids, in
-// both directions, unless the select is backward.
-type pageQuery struct {
-	builder
-	list      string // the select list
-	table     string
-	condition string // of a find or select; empty for a list
-	limit     int
-	way
+// sortKey is one part of an order.
+type sortKey struct {
+	*column
+	desc bool
 }
 
-// way has the words of a statement that a backward select exchanges. The comments in this file describe a forward one.
-type way struct{ gt, lt, up, down string }
-
-func wayOf(op *database.Op) way {
-	if op.Backward {
-		return way{gt: "<", lt: ">", up: " DESC"}
+// sortKeys returns the keys of a query's order. The last one is the id: rows with equal values are in ascending order
+// of their ids, in both directions, unless the query is a backward select.
+func (t *table) sortKeys(order *database.Order, backward bool) (keys []sortKey, err error) {
+	for o := order; o != nil && len(keys) < 2; o = o.Then {
+		col, err := t.indexed(o.Field)
+		if err != nil {
+			return nil, err
+		}
+		keys = append(keys, sortKey{col, o.Desc != backward})
 	}
-	return way{gt: ">", lt: "<", down: " DESC"}
+	return append(keys, sortKey{idColumn, backward}), nil
 }
 
-// page lists rows, with an optional condition. args are the parameters of the condition.
-func (j *job) page(d dialect, t *table, condition string, cols []*column, args ...any) error {
-	limit := limitOf(j.op)
-	query := func() *pageQuery {
-		return &pageQuery{builder: builder{d: d, args: slices.Clone(args)}, list: selectList(cols), table: t.name, condition: condition, limit: limit, way: wayOf(j.op)}
+// after returns the comparison of the values that come after another one.
+func (k sortKey) after() wire.Comparison {
+	if k.desc {
+		return wire.Less
 	}
-	q := query()
-	if err := q.write(t, j.op); err != nil {
+	return wire.Greater
+}
+
+// pager reads one page of a find, list or select.
+type pager struct {
+	planner
+	columns []*column // that are wanted
+}
+
+// page compiles a find, list or select.
+func (j *job) page(p planner, f filter) error {
+	keys, err := p.t.sortKeys(j.op.Order, j.op.Backward)
+	if err != nil {
 		return err
 	}
-	finish := func(answers [][]sqlRow) error { return j.found(answers[0], cols) }
-	if !q.sortsAllMatches() || j.op.Order == nil {
-		j.statements, j.finish = []statement{q.statement()}, finish
-		return nil
+	for _, k := range keys {
+		f = f.including(k.column)
 	}
+
+	parts, err := partsAfter(p.d, j.op, f, keys)
+	if err != nil {
+		return err
+	}
+
+	pg, limit := pager{p, p.t.wanted(j.op)}, limitOf(j.op)
+	if len(parts) == 1 {
+		if s, ok := pg.atOnce(parts[0], keys, limit); ok { // it can share an exchange with other jobs
+			j.statements = p.d.followingIndexes(s)
+			j.finish = func(answers [][]sqlRow) error { return j.found(answers[len(answers)/2], pg.columns) }
+			return nil
+		}
+	}
+
 	j.script = func(ctx context.Context, tx transaction) error {
-		rows, err := pageFromTheTop(ctx, tx, t, j.op, query)
-		if err == nil && rows == nil {
-			rows, err = tx.query(ctx, q.statement())
+		var page []sqlRow
+		for i := 0; i < len(parts) && len(page) < limit; i++ {
+			rows, err := pg.first(ctx, tx, parts[i], keys, limit-len(page))
+			if err != nil {
+				return err
+			}
+			page = append(page, rows...)
 		}
-		if err != nil {
-			return err
-		}
-		return finish([][]sqlRow{rows})
+		return j.found(page, pg.columns)
 	}
 	return nil
 }
@@ -79,303 +101,249 @@ func (j *job) found(page []sqlRow, cols []*column) error {
 	return nil
 }
 
-// sortsAllMatches reports whether the database reads and sorts all rows that meet the condition, in either direction. SQLite does:
-// unlike PostgreSQL it has no statistics that tell it when the index of the order is the shorter way.
-func (q *pageQuery) sortsAllMatches() bool {
-	_, sqlite := q.d.(sqliteDialect)
-	return sqlite && q.condition != ""
-}
+// partsAfter returns the filters for the rows that follow the previous page, in their order.
+func partsAfter(d dialect, op *database.Op, f filter, keys []sortKey) ([]filter, error) {
+	isFirstPage := op.After.IsZero()
+	if op.Order != nil {
+		isFirstPage = op.Order.Value == nil
+	}
+	if isFirstPage {
+		return f.beyond(nil, nil), nil
+	}
 
-// pageFromTheTop looks for a page of an ordered find among the first rows of the order, which is cheap if many rows match. It
-// widens the search as long as that reads far fewer rows than match. It returns nil if it has not found a full page by then.
-func pageFromTheTop(ctx context.Context, tx transaction, t *table, op *database.Op, query func() *pageQuery) ([]sqlRow, error) {
-	const growth = 4
-	for window := growth * query().limit; ; window *= growth {
-		q := query()
-		q.text("SELECT 1 FROM %s WHERE %s LIMIT 1 OFFSET %d", q.table, q.condition, growth*window)
-		if many, err := tx.query(ctx, q.statement()); err != nil || len(many) == 0 {
-			return nil, err
-		}
-		q = query()
-		limit := q.limit
-		q.list += fmt.Sprintf(", %s AS otpd_value, %s AS otpd_match", t.byNum[op.Order.Field].key, q.condition)
-		q.condition, q.limit = "", window
-		q.text("SELECT * FROM (")
-		if err := q.write(t, op); err != nil {
-			return nil, err
-		}
-		direction := q.up
-		if op.Order.Desc {
-			direction = q.down
-		}
-		q.text(") WHERE otpd_match ORDER BY otpd_value%s, otpd_id%s LIMIT %d", direction, q.up, limit)
-		if rows, err := tx.query(ctx, q.statement()); err != nil || len(rows) == limit {
-			return rows, err
-		}
-	}
-}
-
-// write chooses the form of the statement that reads the fewest rows.
-func (q *pageQuery) write(t *table, op *database.Op) error {
-	o := op.Order
-	if o == nil {
-		beyond := q.gt
-		if op.After.IsZero() { // all ids are greater
-			beyond = ">"
-		}
-		q.text("%s", q.rows("otpd_id "+beyond+" "+q.param(q.d.id(op.After)), "otpd_id"+q.up))
-		return nil
-	}
-	col, err := t.indexed(o.Field)
-	if err != nil {
-		return err
-	}
-	var value, id string // of the last row of the previous page; empty for the first page
-	if o.Value != nil {
-		if value, err = q.sought(col, o.Value); err != nil {
-			return err
-		}
-		id = q.param(q.d.id(op.After))
-	}
-	switch {
-	case !o.Desc:
-		q.ascending(col.key, value, id)
-	case t.unique(col), q.sortsAllMatches():
-		q.descending(col.key, value, id)
-	default:
-		q.descendingAmongEquals(col.key, value, id)
-	}
-	return nil
-}
-
-// unique reports whether no two rows may have the same value.
-func (t *table) unique(col *column) bool {
-	return slices.ContainsFunc(t.indexes, func(ix index) bool { return ix.column == col && ix.unique })
-}
-
-// rows returns a select of at most one page.
-func (q *pageQuery) rows(where, order string) string {
-	if q.condition != "" {
-		where += " AND " + q.condition
-	}
-	return fmt.Sprintf("SELECT %s FROM %s WHERE %s ORDER BY %s LIMIT %d", q.list, q.table, where, order, q.limit)
-}
-
-// ascending follows the index (field, otpd_id). The comparison of both columns lets a page begin in the middle of equal values.
-func (q *pageQuery) ascending(field, value, id string) {
-	where := field + " IS NOT NULL"
-	if value != "" {
-		where = fmt.Sprintf("(%s, otpd_id) %s (%s, %s)", field, q.gt, value, id)
-	}
-	q.text("%s", q.rows(where, field+q.up+", otpd_id"+q.up))
-}
-
-// descending leaves it to the database to sort equal values by id, for which it reads all of them.
-func (q *pageQuery) descending(field, value, id string) {
-	where := field + " IS NOT NULL"
-	if value != "" {
-		where = fmt.Sprintf("%[1]s %[4]s= %[2]s AND (%[1]s %[4]s %[2]s OR otpd_id %[5]s %[3]s)", field, value, id, q.lt, q.gt)
-	}
-	q.text("%s", q.rows(where, field+q.down+", otpd_id"+q.up))
-}
-
-// descendingAmongEquals reads at most three pages of the index (field, otpd_id), however many values are equal. Descending
-// values with ascending ids are not the order of that index in either direction, and a second index would slow down every write.
-//
-//  1. Reading backwards finds the values of the page. It has all rows of these, except those of the lowest: the edge.
-//  2. Reading forwards from the edge finds its first rows.
-//  3. Reading forwards from the end of the previous page finds the remaining rows with that value.
-//
-// Steps 2 and 3 avoid "field = value": for that, PostgreSQL may walk the primary key.
-func (q *pageQuery) descendingAmongEquals(field, value, id string) {
-	q.list += ", " + field + " AS otpd_key"
-	below := field + " IS NOT NULL"
-	if value != "" {
-		below = field + " " + q.lt + " " + value
-	}
-	edge := "(SELECT otpd_key FROM otpd_top ORDER BY otpd_key" + q.up + " LIMIT 1)"
-	forwards, backwards := field+q.up+", otpd_id"+q.up, field+q.down+", otpd_id"+q.down
-	q.text("WITH otpd_top AS MATERIALIZED (%s) SELECT * FROM otpd_top WHERE otpd_key %s %s", q.rows(below, backwards), q.gt, edge)
-	q.text(" UNION ALL SELECT * FROM (%s) AS otpd_edge WHERE otpd_key = %s", q.rows(field+" "+q.gt+"= "+edge+" AND "+below, forwards), edge)
-	if value != "" {
-		rest := fmt.Sprintf("(%[1]s, otpd_id) %[4]s (%[2]s, %[3]s) AND %[1]s %[5]s= %[2]s", field, value, id, q.gt, q.lt)
-		q.text(" UNION ALL SELECT * FROM (%s) AS otpd_rest", q.rows(rest, forwards))
-	}
-	q.text(" ORDER BY otpd_key%s, otpd_id%s LIMIT %d", q.down, q.up, q.limit)
-}
-
-// sortKey is one part of an order.
-type sortKey struct {
-	*column
-	desc bool
-	last []byte // of the previous page
-}
-
-// sortKeys returns the fields of an order.
-func (t *table) sortKeys(o *database.Order) (keys []sortKey, err error) {
-	for ; o != nil && len(keys) < 2; o = o.Then {
-		col, err := t.indexed(o.Field)
+	var last []bound
+	for o := op.Order; len(last) < len(keys)-1; o = o.Then {
+		value, err := keys[len(last)].boundAt(d, o.Value)
 		if err != nil {
 			return nil, err
 		}
-		keys = append(keys, sortKey{col, o.Desc, o.Value})
+		last = append(last, value)
 	}
-	return keys, nil
+	return f.beyond(keys, append(last, bound{param: d.id(op.After)})), nil
 }
 
-// paired reports whether there is an index over two columns.
-func (t *table) paired(first, second *column) bool {
-	return slices.ContainsFunc(t.indexes, func(ix index) bool { return ix.column == first && ix.second == second })
+// beyond splits the rows that come after some values of the keys: first those that differ only in the last key, and
+// last those that differ in the first. Each part is one range of an index, which a condition with OR would not be.
+// Without keys, there is one part with all rows. Empty parts are left out.
+func (f filter) beyond(keys []sortKey, values []bound) (parts []filter) {
+	if len(keys) == 0 {
+		parts = []filter{f}
+	}
+	for i, k := range keys {
+		parts = slices.Insert(parts, 0, f.and(k.column, k.after(), values[i]))
+		f = f.and(k.column, wire.Equal, values[i])
+	}
+	return slices.DeleteFunc(parts, func(part filter) bool { return part.empty })
 }
 
-// walk reads a page in the order of three keys: two fields and the id. Each has its own direction, but an index can only be read with
-// all of them in the same one. So the index finds the values of the first key that the page has. It finds all rows of each, which the database
-// then sorts, except for the last value: the edge. The rows of the edge are found in the same way by the next key.
-//
-// With an index over both fields that takes at most six statements, each of which reads at most one page, however many values are equal.
-type walk struct {
-	d         dialect
-	t         *table
-	keys      [3]sortKey
-	paired    bool
-	condition string
-	args      []any // of the table and the condition
-	pinned    []any // the value of the first key, if a condition has only one
-	after     []any // the values of the other keys where the previous page has ended
+// unpinned returns the keys in which the rows of a filter can differ.
+func unpinned(f filter, keys []sortKey) []sortKey {
+	return slices.DeleteFunc(slices.Clone(keys), func(k sortKey) bool { return f.pins(k.column) })
 }
 
-// newWalk returns the walk for an order by two fields, or by the second field of an index whose first one has to be equal to a value. It
-// returns nil for other orders. b has the parameters of t.
-func newWalk(b *builder, t *table, op *database.Op, where []database.Condition) (*walk, error) {
-	keys, err := t.sortKeys(op.Order)
+// walks returns the best of those routes that are in the order of the first key.
+func walks(routes []route, keys []sortKey) []route {
+	var ordered []route
+	for _, r := range routes {
+		switch {
+		case r.single() || r.has(keys):
+			ordered = slices.Insert(ordered, 0, r)
+		case r.leadsBy(keys[0].column):
+			ordered = append(ordered, r)
+		}
+	}
+	return unbeaten(ordered)
+}
+
+// atOnce returns the statement for the first n rows of a filter, if one range has just these rows, and in order.
+func (p pager) atOnce(f filter, keys []sortKey, n int) (statement, bool) {
+	keys = unpinned(f, keys)
+	for _, r := range walks(p.t.routes(f), keys) {
+		if r.yields(keys) && len(r.rest) == 0 {
+			return p.walk(r, keys, n, n), true
+		}
+	}
+	return statement{}, false
+}
+
+// first returns the first n rows of a filter. It either walks a range that is in the right order until it has enough
+// rows, or sorts all rows of the shortest range, whichever reads fewer.
+func (p pager) first(ctx context.Context, tx transaction, f filter, keys []sortKey, n int) ([]sqlRow, error) {
+	keys = unpinned(f, keys)
+	routes := p.t.routes(f)
+
+	if ordered := walks(routes, keys); len(ordered) == 1 && (len(ordered[0].rest) == 0 || ordered[0].single()) {
+		top, err := p.ask(ctx, tx, p.walk(ordered[0], keys, n, n))
+		if err != nil || len(top) < n || ordered[0].yields(keys) {
+			return top, err
+		}
+		return p.replaceEdge(ctx, tx, f, keys, top)
+	}
+
+	var page []sqlRow
+	shortest, err := p.race(ctx, tx, walkedLast(unbeaten(routes), keys), n, func(budget int) (_ bool, err error) {
+		page, err = p.tryWalks(ctx, tx, f, keys, n, budget)
+		return page != nil, err
+	})
+
+	switch {
+	case err != nil || page != nil:
+		return page, err
+	case shortest != nil:
+		return p.ask(ctx, tx, p.sort(*shortest, keys, n))
+	}
+	return askAmid(ctx, tx, p.d.scanning(p.scan(f, keys, n)))
+}
+
+// tryWalks returns the first n rows of a filter if a walk finds that many within a budget, and otherwise nil.
+func (p pager) tryWalks(
+	ctx context.Context, tx transaction, f filter, keys []sortKey, n, budget int,
+) ([]sqlRow, error) {
+	keys = unpinned(f, keys)
+	for _, r := range walks(p.t.routes(f), keys) {
+		top, err := p.ask(ctx, tx, p.walk(r, keys, n, budget))
+		switch {
+		case err != nil:
+			return nil, err
+		case len(top) == n && r.yields(keys):
+			return top, nil
+		case len(top) == n:
+			return p.replaceEdge(ctx, tx, f, keys, top)
+		case !r.yields(keys):
+			page, err := p.tryTies(ctx, tx, f, r, keys, n, budget)
+			if err != nil || page != nil {
+				return page, err
+			}
+		}
+	}
+	return nil, nil
+}
+
+// tryTies is tryWalks for the rows with that value of the first key at which a walk has spent its budget. There may be
+// many of them, and the walk has not read them in their order: it may have begun at the end where none passes.
+func (p pager) tryTies(
+	ctx context.Context, tx transaction, f filter, r route, keys []sortKey, n, budget int,
+) ([]sqlRow, error) {
+	b, by := p.builder(), keys[0]
+	b.text("SELECT %s %s LIMIT 1 OFFSET %s", by.key, b.along(p.t, r, by.desc), b.limit(budget))
+	end, err := p.ask(ctx, tx, b.statement())
+	if err != nil || len(end) == 0 {
+		return nil, err
+	}
+
+	value := bound{param: end[0][0]}
+	ties, err := p.tryWalks(ctx, tx, f.and(by.column, wire.Equal, value), keys, n, budget)
+	if err != nil || ties == nil {
+		return nil, err
+	}
+
+	before, err := p.first(ctx, tx, f.and(by.column, sortKey{desc: !by.desc}.after(), value), keys, n)
 	if err != nil {
 		return nil, err
 	}
-	w := &walk{d: b.d, t: t}
-	for i := 0; op.Order.Value != nil && i < len(keys); i++ {
-		last, err := keys[i].keyOf(b.d, keys[i].last)
-		if err != nil {
-			return nil, err
-		}
-		w.after = append(w.after, last)
-	}
-	if w.after != nil {
-		w.after = append(w.after, b.d.id(op.After))
-	}
-	if len(keys) == 1 {
-		i := slices.IndexFunc(where, func(c database.Condition) bool {
-			return c.Is == wire.Equal && t.paired(t.byNum[c.Field], keys[0].column)
-		})
-		if i < 0 {
-			return nil, nil
-		}
-		first := t.byNum[where[i].Field]
-		value, err := first.keyOf(b.d, where[i].Value)
-		if err != nil {
-			return nil, err
-		}
-		w.pinned, keys = []any{value}, []sortKey{{column: first}, keys[0]}
-		where = slices.Delete(slices.Clone(where), i, i+1)
-	}
-	w.keys = [...]sortKey{keys[0], keys[1], {column: &column{key: "otpd_id", write: "%s"}}}
-	for i := range w.keys {
-		w.keys[i].desc = w.keys[i].desc != op.Backward
-	}
-	w.paired = t.paired(keys[0].column, keys[1].column)
-	w.condition, err = b.conditions(t, where)
-	w.args = b.args
-	return w, err
+	return append(before, ties...)[:n], nil
 }
 
-// page makes the page the result of a job.
-func (w *walk) page(ctx context.Context, tx transaction, j *job) error {
-	cols := w.t.wanted(j.op)
-	rows, err := w.rows(ctx, tx, selectList(cols), w.pinned, w.after, limitOf(j.op))
-	if err != nil {
-		return err
-	}
-	return j.found(rows, cols)
-}
-
-// rows returns the first n of the rows whose first keys have the pinned values. after has a value for each other key, or is empty.
-func (w *walk) rows(ctx context.Context, tx transaction, list string, pinned, after []any, n int) (rows []sqlRow, err error) {
-	if len(after) > 1 { // the previous page may have ended among equal values
-		if rows, err = w.rows(ctx, tx, list, append(slices.Clone(pinned), after[0]), after[1:], n); err != nil || len(rows) == n {
-			return rows, err
+// walkedLast returns the routes with those at the end that are in the order of the first key. These tend to be the
+// long ones, and a probe reads little of those that come after a short one.
+func walkedLast(routes []route, keys []sortKey) []route {
+	var walked, others []route
+	for _, r := range routes {
+		if r.leadsBy(keys[0].column) {
+			walked = append(walked, r)
+		} else {
+			others = append(others, r)
 		}
 	}
-	top, err := tx.query(ctx, w.statement(list, pinned, after, n-len(rows)))
-	if err != nil || len(rows)+len(top) < n || w.straight(len(pinned)) {
-		return append(rows, top...), err
-	}
-	last := top[len(top)-1]
-	edge := last[len(last)-3+len(pinned)]
-	rows = append(rows, slices.DeleteFunc(top, func(r sqlRow) bool { return r[len(r)-1] != nil })...)
-	rest, err := w.rows(ctx, tx, list, append(slices.Clone(pinned), edge), nil, n-len(rows))
-	return append(rows, rest...), err
+	return append(others, walked...)
 }
 
-// straight reports whether the keys from one on have the same direction.
-func (w *walk) straight(from int) bool {
-	return !slices.ContainsFunc(w.keys[from:], func(k sortKey) bool { return k.desc != w.keys[from].desc })
+// replaceEdge corrects a full page from a walk that was in the order of only the first key. Such a walk has found all
+// rows with each value of that key, except for the last value: the edge. The first rows with that one are a query of
+// their own, in the order of the other keys. So a page is cheap in any directions, however many values are equal.
+func (p pager) replaceEdge(
+	ctx context.Context, tx transaction, f filter, keys []sortKey, top []sqlRow,
+) ([]sqlRow, error) {
+	n, last := len(top), top[len(top)-1]
+	edge := bound{param: last[len(last)-1]}
+	before := slices.DeleteFunc(top, func(r sqlRow) bool { return r[len(r)-1] != nil })
+
+	rest, err := p.first(ctx, tx, f.and(keys[0].column, wire.Equal, edge), keys, n-len(before))
+	return append(before, rest...), err
 }
 
-// statement reads n rows with the pinned values, in the direction of the first key that is not pinned, and beyond after[0] if there is one. It
-// returns them in the order of the walk. Unless that is straight, each row ends with the keys of both fields, and with a value that is NULL
-// unless the row belongs to the edge.
-func (w *walk) statement(list string, pinned, after []any, n int) statement {
-	b := builder{d: w.d, args: slices.Clone(w.args)}
-	at := len(pinned)
-	way, back := direction(w.keys[at].desc), direction(!w.keys[at].desc)
-	where := w.where(&b, pinned, after)
-	first, second := w.keys[0], w.keys[1]
-	from := fmt.Sprintf("FROM %s WHERE %s%s ORDER BY %s%s, %s%[5]s, otpd_id%[5]s LIMIT %[7]d", w.t.name, where, w.condition, first.key, way, second.key, n)
-	if w.straight(at) {
-		b.text("SELECT %s %s", list, from)
+// walk returns the statement for the first n rows that pass the filter, among a budget of rows at the beginning of a
+// route. Unless the route yields the order, each row ends with the first key if it is of the edge, and else with NULL.
+func (p pager) walk(r route, keys []sortKey, n, budget int) statement {
+	b, desc := p.builder(), keys[0].desc
+	if r.yields(keys) && len(r.rest) == 0 {
+		b.text("SELECT %s %s LIMIT %s", selectList(p.columns), b.along(p.t, r, desc), b.limit(n))
 		return b.statement()
 	}
-	b.text("WITH otpd_top AS MATERIALIZED (SELECT %s, %s AS otpd_key0, %s AS otpd_key1 %s)", list, first.key, second.key, from)
-	b.text(" SELECT *, CASE WHEN otpd_key%[1]d = (SELECT otpd_key%[1]d FROM otpd_top ORDER BY 1%[2]s LIMIT 1) THEN 1 END FROM otpd_top", at, back)
-	b.text(" ORDER BY otpd_key0%s, otpd_key1%s, otpd_id%s", direction(first.desc), direction(second.desc), direction(w.keys[2].desc))
+
+	var indexed []sortKey
+	for _, s := range r.spans {
+		indexed = append(indexed, sortKey{s.column, desc})
+	}
+	window := p.window(b, r, desc, budget, p.inner(indexed, keys)...)
+	top := fmt.Sprintf("%s ORDER BY %s LIMIT %s", window, orderBy(indexed, alias), b.limit(n))
+	if r.yields(keys) {
+		b.text("SELECT %s %s", selectList(p.columns), top)
+		return b.statement()
+	}
+
+	key := alias(keys[0].column)
+	edge := fmt.Sprintf("(SELECT %s FROM otpd_top ORDER BY 1%s LIMIT 1)", key, direction(!desc))
+	b.text("WITH otpd_top AS MATERIALIZED (SELECT * %s)", top)
+	b.text(" SELECT %s, CASE WHEN %s = %s THEN %[2]s END FROM otpd_top", selectList(p.columns), key, edge)
+	b.text(" ORDER BY %s", orderBy(keys, alias))
 	return b.statement()
 }
 
-// where returns the range of the index that a statement reads. It avoids "key = value" on PostgreSQL, which would then drop that key from the
-// order, and might walk another index through all rows with other values.
-func (w *walk) where(b *builder, pinned, after []any) string {
-	first, second := w.keys[0], w.keys[1]
-	beyond, within := ">", "<="
-	if w.keys[len(pinned)].desc {
-		beyond, within = "<", ">="
-	}
-	var parts []string
-	add := func(format string, a ...any) { parts = append(parts, fmt.Sprintf(format, a...)) }
-	switch _, postgres := w.d.(postgresDialect); {
-	case len(pinned) > 0 && postgres && w.paired:
-		add("%s = ANY (ARRAY[%s])", first.key, b.typed(first.column, pinned[0]))
-	case len(pinned) > 0:
-		add("%s = %s", first.key, b.typed(first.column, pinned[0]))
-	case len(after) > 0:
-		add("%s %s %s", first.key, beyond, b.typed(first.column, after[0]))
-	default:
-		add("%s IS NOT NULL", first.key)
-	}
-	switch {
-	case len(pinned) == 2 && len(after) > 0:
-		add("(%[1]s, otpd_id) %[2]s (%[3]s, %[4]s) AND %[1]s %[5]s %[3]s", second.key, beyond, b.typed(second.column, pinned[1]), b.param(after[0]), within)
-	case len(pinned) == 2:
-		add("%[1]s >= %[2]s AND %[1]s <= %[2]s", second.key, b.typed(second.column, pinned[1]))
-	case len(pinned) == 1 && len(after) > 0:
-		add("%s %s %s", second.key, beyond, b.typed(second.column, after[0]))
-	default:
-		add("%s IS NOT NULL", second.key)
-	}
-	return strings.Join(parts, " AND ")
+// sort returns the statement for the first n of all rows of a route that pass the filter.
+func (p pager) sort(r route, keys []sortKey, n int) statement {
+	b := p.builder()
+	window := p.window(b, r, false, noBudget, p.inner(keys)...)
+	b.text("SELECT %s %s ORDER BY %s LIMIT %s", selectList(p.columns), window, orderBy(keys, alias), b.limit(n))
+	return b.statement()
 }
 
-func direction(desc bool) string {
-	if desc {
-		return " DESC"
+// scan returns the statement for the first n of all rows of the table that pass a filter.
+func (p pager) scan(f filter, keys []sortKey, n int) statement {
+	b := p.builder()
+	order := orderBy(keys, func(col *column) string { return unindexed(col.key) })
+	b.text("SELECT %s FROM %s", selectList(p.columns), p.t.name)
+	b.text(" WHERE %s ORDER BY %s LIMIT %s", p.d.scanCondition(b.within(f.spans...)), order, b.limit(n))
+	return b.statement()
+}
+
+// inner returns the columns of a window: what the select list is made from, and the keys of some orders.
+func (p pager) inner(orders ...[]sortKey) []string {
+	list := []string{"otpd_id", "otpd_version"}
+	for _, col := range p.columns {
+		list = append(list, col.name)
 	}
-	return ""
+
+	for _, k := range slices.Concat(orders...) {
+		if key := k.key + " AS " + alias(k.column); !slices.Contains(list, key) {
+			list = append(list, key)
+		}
+	}
+	return list
+}
+
+// alias returns the name that the key of a column has in a window.
+func alias(col *column) string {
+	if col == idColumn {
+		return "otpd_key"
+	}
+	return fmt.Sprintf("otpd_key%d", col.field.Number)
+}
+
+func orderBy(keys []sortKey, name func(*column) string) string {
+	var terms []string
+	for _, k := range keys {
+		terms = append(terms, name(k.column)+direction(k.desc))
+	}
+	return strings.Join(terms, ", ")
 }

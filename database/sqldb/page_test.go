@@ -2,73 +2,16 @@ package sqldb
 
 import (
 	"context"
-	"database/sql"
-	"encoding/json"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	"modernc.org/sqlite"
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/rig/tier"
 )
-
-// planNode is a node of PostgreSQL's EXPLAIN (ANALYZE, FORMAT JSON).
-type planNode struct {
-	Relation string     `json:"Relation Name"`
-	Rows     float64    `json:"Actual Rows"`
-	Loops    float64    `json:"Actual Loops"`
-	Removed  float64    `json:"Rows Removed by Filter"`
-	Plans    []planNode `json:"Plans"`
-}
-
-func (n planNode) rowsRead() (sum int) {
-	if n.Relation != "" {
-		sum = int((n.Rows + n.Removed) * n.Loops)
-	}
-	for _, child := range n.Plans {
-		sum += child.rowsRead()
-	}
-	return sum
-}
-
-// reads returns how much a statement reads: rows in PostgreSQL, pages in SQLite.
-func reads(t *testing.T, address string, s statement) (n int) {
-	t.Helper()
-	path, isSQLite := strings.CutPrefix(address, "sqlite:")
-	if !isSQLite {
-		tx, conn := begin(t, address)
-		defer conn.Close(t.Context())
-		var text []byte
-		require.NoError(t, tx.QueryRow(t.Context(), "EXPLAIN (ANALYZE, FORMAT JSON) "+s.sql, s.args...).Scan(&text))
-		var plans []struct{ Plan planNode }
-		require.NoError(t, json.Unmarshal(text, &plans))
-		return plans[0].Plan.rowsRead()
-	}
-	db, err := sql.Open("sqlite", sqliteDSN(path, ""))
-	require.NoError(t, err)
-	defer db.Close()
-	conn, err := db.Conn(t.Context())
-	require.NoError(t, err)
-	defer conn.Close()
-	_, err = readSQLiteRows(conn.QueryContext(t.Context(), s.sql, s.args...))
-	require.NoError(t, err)
-	require.NoError(t, conn.Raw(func(c any) error {
-		for _, op := range []sqlite.DBStatusOp{sqlite.DBStatusCacheHit, sqlite.DBStatusCacheMiss} {
-			pages, _, err := c.(sqlite.DBStatus).Status(op, false)
-			if err != nil {
-				return err
-			}
-			n += pages
-		}
-		return nil
-	}))
-	return n
-}
 
 // watched is an engine that keeps the queries of its transactions.
 type watched struct {
@@ -98,8 +41,6 @@ func TestPageAmongEqualsReadsFewRows(t *testing.T) {
 		_, err := b.SetSchema(t.Context(), 0, s)
 		require.NoError(t, err)
 		insertHeroes(t, address, 25000, `"Level", "Guild", "Gold"`, "CASE WHEN i > 12500 THEN 60 ELSE 1 END, CASE WHEN i % 2 = 0 THEN 0 ELSE i % 1000 END, i")
-		var queries []statement
-		b.engine = watched{b.engine, &queries}
 		class := s.Class("Hero")
 		level, guild := class.FieldByName("Level").Number, class.FieldByName("Guild").Number
 		hero := func(i int) do.ID { return do.ID{14: byte(i >> 8), 15: byte(i)} }
@@ -128,15 +69,11 @@ func TestPageAmongEqualsReadsFewRows(t *testing.T) {
 			if c.after > 0 {
 				op.Order.Value, op.After = fields.AppendInt(nil, int64(c.level)), hero(c.after)
 			}
-			queries = nil
-			page := done(t, b, s, op)[0].Rows
+			result, n := readsOf(t, b, s, op)
+			page := result.Rows
 			require.Len(t, page, 10, c.name)
 			require.Equal(t, []do.ID{hero(c.first), hero(c.last)}, []do.ID{page[0].ID, page[9].ID}, c.name)
 
-			n := 0
-			for _, q := range queries {
-				n += reads(t, address, q)
-			}
 			t.Log(c.name, "reads", n)
 			require.Positive(t, n)
 			assert.Less(t, n, 150, c.name)

@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
@@ -49,114 +47,21 @@ func (j *job) query(d dialect, t *table, args ...any) error {
 			return err
 		}
 	}
-	b, where := builder{d: d, args: args}, conditionsOf(j.op)
-	pages := j.op.Kind != database.OpCount && j.op.Kind != database.OpRank
-	if pages && j.op.Order != nil {
-		if w, err := newWalk(&b, t, j.op, where); w != nil || err != nil {
-			j.script = func(ctx context.Context, tx transaction) error { return w.page(ctx, tx, j) }
-			return err
-		}
-	}
-	condition, err := b.conditions(t, where)
-	switch {
-	case err != nil:
-		return err
-	case pages:
-		return j.page(d, t, strings.TrimPrefix(condition, " AND "), t.wanted(j.op), b.args...)
-	case j.op.Kind == database.OpCount:
-		b.text("SELECT count(*) FROM %s%s", t.name, strings.Replace(condition, " AND ", " WHERE ", 1))
-	default:
-		if err := b.rank(t, j.op, condition); err != nil {
-			return err
-		}
-	}
-	j.statements = []statement{b.statement()}
-	j.finish = func(answers [][]sqlRow) error {
-		if len(answers[0]) == 0 {
-			return database.ErrNotFound
-		}
-		n, ok := asInt(answers[0][0][0])
-		if !ok {
-			return fmt.Errorf("%w: a %T as a count", database.ErrValue, answers[0][0][0])
-		}
-		j.result.Count = uint64(n)
-		return nil
-	}
-	return nil
-}
 
-// conditions adds the values of conditions as parameters, and returns their text, each after " AND ".
-func (b *builder) conditions(t *table, where []database.Condition) (string, error) {
-	var text strings.Builder
-	for _, c := range where {
-		col, err := t.indexed(c.Field)
-		if err != nil {
-			return "", err
-		}
-		if c.Is.String() == "" || c.Is == wire.Prefix && col.field.Type.Kind() != fields.KindString {
-			return "", fmt.Errorf("%w: %s: comparison %d", database.ErrValue, col.field, c.Is)
-		}
-		key, err := col.keyOf(b.d, c.Value)
-		if err != nil {
-			return "", err
-		}
-		switch c.Is {
-		case wire.Equal:
-			fmt.Fprintf(&text, " AND %s = %s", col.equal, b.typed(col, key))
-		case wire.Prefix: // a range, because LIKE has wildcards, and uses an index only under some settings
-			fmt.Fprintf(&text, " AND %s >= %s", col.key, b.typed(col, key))
-			if end := prefixEnd(key.(string)); end != "" {
-				fmt.Fprintf(&text, " AND %s < %s", col.key, b.typed(col, end))
-			}
-		default:
-			fmt.Fprintf(&text, " AND %s %s %s", col.key, c.Is, b.typed(col, key))
-		}
-	}
-	return text.String(), nil
-}
-
-// prefixEnd returns the first text after all those with a prefix, or "" if there is none. It counts in characters, since PostgreSQL takes only
-// valid UTF-8, whose bytes have the same order.
-func prefixEnd(prefix string) string {
-	prefix = strings.TrimRight(prefix, string(unicode.MaxRune))
-	last, size := utf8.DecodeLastRuneInString(prefix)
-	if size == 0 {
-		return ""
-	}
-	for last++; !utf8.ValidRune(last); { // surrogates
-		last++
-	}
-	return prefix[:len(prefix)-size] + string(last)
-}
-
-// rank counts the rows with a better value of the first field, then those with the same one and a better second, and then those with the
-// same values up to the row itself. Each is one range of an index, which a condition with OR would not be. The statement has no row if the
-// ranked one is not in the order.
-func (b *builder) rank(t *table, op *database.Op, condition string) error {
-	if op.Order == nil {
-		return fmt.Errorf("%w: a rank needs an order", database.ErrField)
-	}
-	order, err := t.sortKeys(op.Order)
+	f, err := newFilter(d, t, conditionsOf(j.op))
 	if err != nil {
 		return err
 	}
-	for _, by := range order {
-		condition += " AND " + by.key + " IS NOT NULL"
+
+	p := planner{d: d, t: t, args: args}
+	switch j.op.Kind {
+	case database.OpCount:
+		j.count(p, f)
+		return nil
+	case database.OpRank:
+		return j.rank(p, f)
 	}
-	var counts, own, same string
-	for i, by := range order {
-		key, better := by.key, "<"
-		if by.desc {
-			better = ">"
-		}
-		counts += fmt.Sprintf("(SELECT count(*) FROM %s WHERE %s%s %s otpd_own%d%s) + ", t.name, same, key, better, i, condition)
-		same += fmt.Sprintf("%s = otpd_own%d AND ", key, i)
-		own += fmt.Sprintf(", %s AS otpd_own%d", key, i)
-	}
-	b.text("SELECT %[1]s(SELECT count(*) FROM %[2]s WHERE %[3]sotpd_id <= otpd_own_id%[4]s)"+
-		" FROM (SELECT otpd_id AS otpd_own_id%[5]s FROM %[2]s WHERE otpd_id = %[6]s%[4]s) AS otpd_own",
-		counts, t.name, same, condition, own, b.param(b.d.id(op.ID)))
-	return nil
+	return j.page(p, f)
 }
 
 // indexed returns the index or unique field with the number.

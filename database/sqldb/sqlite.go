@@ -311,6 +311,10 @@ func (t sqliteTx) eachRow(ctx context.Context, s statement, each func(sqlRow) er
 	}
 
 	rows, err := t.QueryContext(driverCtx, s.sql, s.args...)
+	if loose, ok := withoutMissingIndex(s, err); ok {
+		rows, err = t.QueryContext(driverCtx, loose.sql, loose.args...)
+	}
+
 	err = eachSQLiteRow(rows, err, each)
 	if lite, ok := errors.AsType[*sqlite.Error](err); ok && lite.Code() == sqlite3.SQLITE_INTERRUPT {
 		return sqliteError(cmp.Or[error](ctx.Err(), lite))

@@ -53,7 +53,7 @@ func pagesByTwoFields(t *testing.T, address string, rows int) {
 			op.Order.Value, _ = row.Get(level.Number)
 			second.Value, _ = row.Get(xp.Number)
 		}
-		r, read := readsOf(t, address, b, s, op)
+		r, read := readsOf(t, b, s, op)
 		require.Len(t, r.Rows, 10, n)
 		t.Log(n, "reads", read)
 		assert.Less(t, read, 150, n)
