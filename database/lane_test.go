@@ -21,6 +21,7 @@ import (
 type large struct {
 	*Memory
 	rank     time.Duration
+	endless  do.ID        // the rank of this object never ends
 	batches  atomic.Int32 // with a rank
 	overtake atomic.Bool  // the next numbered rank finds that a writer was quicker
 	silent   atomic.Bool  // the schema record cannot be read
@@ -38,8 +39,13 @@ func (b *large) Do(ctx context.Context, s *do.Schema, ops []Op) ([]Result, error
 	}
 	results, err := b.Memory.Do(ctx, s, ops) // a rank reads a snapshot from its start
 	for i := 0; err == nil && i < len(ops) && ops[i].Kind == OpRank; i++ {
+		takes := b.rank
+		if ops[i].ID == b.endless {
+			takes = time.Hour
+		}
+
 		select {
-		case <-time.After(b.rank):
+		case <-time.After(takes):
 		case <-ctx.Done():
 			return nil, fmt.Errorf("%w: %w", ErrUnavailable, ctx.Err())
 		}
@@ -129,6 +135,24 @@ func TestSlowQueryFailsAlone(t *testing.T) {
 		require.Equal(t, []string{`Failed DBSelect DBError text="a query about Avatar took more than 4s" context=9`}, c.heard())
 		require.Zero(t, c.server.Counters().Failures)
 		c.servesAtOnce()
+	})
+}
+
+func TestSlowQueryFailsWithoutThoseThatShareItsTransaction(t *testing.T) {
+	withRanks(t, Config{}, time.Millisecond, func(t *testing.T, c *cluster, b *large) {
+		b.endless = do.NewID(1, 1, 99)
+		c.askRanks(50)
+		c.ask(&wire.DBSelect{
+			Context: 8, Class: c.schema.Class("Avatar").Number(), Rank: b.endless,
+			Order: []wire.DBOrder{{Field: c.team()}},
+		})
+		c.askRanks(50)
+
+		later(queryWait)
+		heard := strings.Join(c.heard(), "\n")
+		require.Equal(t, 100, strings.Count(heard, "DBCounted"), heard)
+		require.Contains(t, heard, `DBError text="a query about Avatar took more than 4s" context=8`)
+		require.Zero(t, c.server.Counters().Failures)
 	})
 }
 

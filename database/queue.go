@@ -272,7 +272,7 @@ func (s *State) runQueries(out *wire.Outbox) {
 }
 
 // queries runs a batch of the lane in half of the time that ctx has. If that is not enough, the other half is for finding out whether
-// the queries are slow or the database is away.
+// the queries are slow or the database is away, and for answering those that only shared the batch with a slow one.
 func (w *Work) queries(ctx context.Context, b Backend) *wire.DBWorked {
 	deadline, ok := ctx.Deadline()
 	if !ok {
@@ -290,8 +290,27 @@ func (w *Work) queries(ctx context.Context, b Backend) *wire.DBWorked {
 	}
 	worked = &wire.DBWorked{Work: w.Number}
 	for i := range w.Ops {
+		if result, ok := w.quickly(ctx, b, i, limit/(2*mostQueries)); ok {
+			worked.Results = append(worked.Results, result)
+			continue
+		}
+
 		text := fmt.Sprintf("a query about %s took more than %v", w.Ops[i].Class.Name(), limit.Round(100*time.Millisecond))
 		worked.Results = append(worked.Results, wire.DBResult{Class: wire.AnyClass, Code: wire.CodeDBError, Text: text})
 	}
 	return worked
+}
+
+// quickly runs one query of a batch that has run out of time again, alone and within a short limit. It reports whether
+// the database has answered.
+func (w *Work) quickly(ctx context.Context, b Backend, i int, limit time.Duration) (wire.DBResult, bool) {
+	if len(w.Ops) == 1 {
+		return wire.DBResult{}, false
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+
+	result := w.alone(ctx, b, i)
+	return result, result.Code != wire.CodeAway
 }
