@@ -118,6 +118,10 @@ func askRows[T any](ctx context.Context, r *Repository, ask func(context uint32)
 	if err != nil {
 		return nil, fmt.Errorf("ai: query: %w", err)
 	}
+	if r.dev {
+		r.core.AdviseOfQuery(class, ask(0))
+	}
+
 	in, _ := do.Bind(new(T)) // classOf has done the same
 	classes := storedClasses(class, r.Schema())
 	switch {
