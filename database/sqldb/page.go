@@ -209,7 +209,7 @@ func (p pager) tryWalks(
 			return top, nil
 		case len(top) == n:
 			return p.replaceEdge(ctx, tx, f, keys, top)
-		case !r.yields(keys):
+		case !r.yields(keys) && budget > growth*n: // after the first walk, another probe is the better bet
 			page, err := p.tryTies(ctx, tx, f, r, keys, n, budget)
 			if err != nil || page != nil {
 				return page, err
@@ -219,13 +219,18 @@ func (p pager) tryWalks(
 	return nil, nil
 }
 
-// tryTies is tryWalks for the rows with that value of the first key at which a walk has spent its budget. There may be
-// many of them, and the walk has not read them in their order: it may have begun at the end where none passes.
+// tryTies is tryWalks for the rows with one value of the first key, if a walk has spent the second half of its budget
+// on them. It has not read them in their order, and may have begun at the end where none passes the filter.
 func (p pager) tryTies(
 	ctx context.Context, tx transaction, f filter, r route, keys []sortKey, n, budget int,
 ) ([]sqlRow, error) {
 	b, by := p.builder(), keys[0]
-	b.text("SELECT %s %s LIMIT 1 OFFSET %s", by.key, b.along(p.t, r, by.desc), b.limit(budget))
+	valueAt := func(row int) string {
+		return fmt.Sprintf("(SELECT %s %s LIMIT 1 OFFSET %s)", by.key, b.along(p.t, r, by.desc), b.limit(row))
+	}
+	b.text("SELECT otpd_end FROM (SELECT %s AS otpd_end LIMIT 1) AS otpd_walk", valueAt(budget))
+	b.text(" WHERE otpd_end = %s", valueAt(budget/2))
+
 	end, err := p.ask(ctx, tx, b.statement())
 	if err != nil || len(end) == 0 {
 		return nil, err

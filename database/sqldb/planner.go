@@ -23,7 +23,7 @@ const (
 //
 // The databases cannot be left to choose. SQLite has no statistics, and PostgreSQL's lag behind: they know nothing of a
 // season that began a minute ago. Averages would also misjudge a table with one huge season and one tiny one. So the
-// planner looks into the indexes: see race. Its statements then leave the database no choice: see along and steering.
+// planner looks into the indexes: see race. Its statements then leave the database no choice: see along, and steering.
 type planner struct {
 	d    dialect
 	t    *table
@@ -62,12 +62,12 @@ func (p planner) race(
 		if err != nil || found.shortest != nil {
 			return found.shortest, err
 		}
-
-		last := found.rows < look
-		if last {
-			budget = found.rows
+		if found.rows < look { // the probe has stopped short of its budget
+			return nil, nil
 		}
-		if done, err := walk(budget); err != nil || done || last {
+
+		done, err := walk(budget)
+		if err != nil || done {
 			return nil, err
 		}
 
