@@ -191,7 +191,7 @@ func (j *job) onTables() []*job {
 		return j.parts
 	case j.several != nil:
 		return j.several.parts
-	case j.script != nil || j.result.Class == nil:
+	case j.result.Class == nil, j.script != nil && !isSearch(j.op):
 		return nil
 	}
 	return []*job{j}

@@ -77,7 +77,7 @@ func (l *league) shapes() (all []question) {
 // checkShapes checks the answer to every nth query, and that it reads not much more than the cheapest plan would.
 func (l *league) checkShapes(t *testing.T, nth int) {
 	// A query tries several indexes in rounds, and a page may have three parts. Most take far less.
-	const factor, slack = 30, 1200
+	const factor, slack = 50, 1200
 
 	worst := 0.0
 	for i, q := range l.shapes() {

@@ -44,5 +44,9 @@
 // leads), otpd_shard (owners and standbys), otpd_saved (shards that nobody could take), otpd_cluster (number of shards, last failover) and
 // otpd_authority (certificates).
 //
+// Queries do not depend on statistics. Their conditions become a filter (filter.go), each index that fits it is a route
+// (route.go), and a planner finds the cheapest route by reading a little of each (planner.go). It knows only the
+// indexes of the schema.
+//
 // A schema is applied by adding tables, columns and indexes. The column of a removed field stays.
 package sqldb

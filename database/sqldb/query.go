@@ -22,6 +22,15 @@ func (*Backend) CanQuery() bool { return true }
 // CanQueryExtended implements database.ExtendedQuerier.
 func (*Backend) CanQueryExtended() bool { return true }
 
+// isSearch reports whether an operation is a find, list, select, count or rank.
+func isSearch(op *database.Op) bool {
+	switch op.Kind {
+	case database.OpFind, database.OpList, database.OpSelect, database.OpCount, database.OpRank:
+		return true
+	}
+	return false
+}
+
 // conditionsOf returns the conditions of a find, list, select, count or rank.
 func conditionsOf(op *database.Op) []database.Condition {
 	switch op.Kind {
