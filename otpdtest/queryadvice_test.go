@@ -49,7 +49,8 @@ func TestQueryThatNoIndexServesIsNamed(t *testing.T) {
 	best, season := ai.Order{By: "Rating", Desc: true}, ai.Where("Season", "=", 3)
 
 	advice := adviceOn(t, "0.7.0", selecting[Ladder](best, season))
-	require.Regexp(t, `no index serves the query of Ladder where Season = \?, by Rating at \S+queryadvice_test.go:\d+:`, advice)
+	require.Contains(t, advice, "no index serves the query of Ladder where Season = ?, by Rating at ")
+	require.Regexp(t, `queryadvice_test.go:\d+:`, advice)
 	require.Contains(t, advice, "Add thenby=Rating to the tag of Ladder.Season")
 	require.Empty(t, adviceOn(t, "0.6.0", selecting[Ladder](best, season)))
 

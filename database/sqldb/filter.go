@@ -155,10 +155,6 @@ func (f filter) with(s span) filter {
 func (f filter) and(col *column, is wire.Comparison, value bound) filter {
 	s, _ := f.span(col)
 	value.strict = is == wire.Less || is == wire.Greater
-	if s.pinned() && value.encoded == nil { // it is the same value
-		f.empty = f.empty || value.strict
-		return f
-	}
 
 	if is != wire.Less && is != wire.LessOrEqual {
 		s.low = s.tighter(s.low, &value, +1)

@@ -24,9 +24,11 @@ func TestQueryLeavesTheSettingsOfPostgresAsTheyWere(t *testing.T) {
 		before, err := tx.query(t.Context(), statement{sql: settings})
 		require.NoError(t, err)
 
-		during, err := planner{d: b.d}.ask(t.Context(), tx, statement{sql: "SELECT current_setting('jit')"})
+		during, err := planner{d: b.d}.ask(t.Context(), tx, statement{sql: settings})
 		require.NoError(t, err)
-		require.Equal(t, "off", during[0][0], "or each sort would be compiled")
+		for _, name := range []string{"enable_seqscan", "enable_bitmapscan", "enable_sort", "jit"} {
+			require.Contains(t, during, sqlRow{name, "off"})
+		}
 
 		after, err := tx.query(t.Context(), statement{sql: settings})
 		require.Equal(t, before, after)
@@ -59,6 +61,25 @@ func TestIndexesServeBesideANocaseFieldAndOldRows(t *testing.T) {
 			require.Equal(t, heroID(77), r.Rows[0].ID, i)
 			require.Less(t, took.rows, 50, i)
 		}
+	})
+}
+
+// Three heroes lead. All others have one level, and a walk down the index begins with those of the other guild.
+func TestPageAmongEqualsBeginsAtTheirRightEnd(t *testing.T) {
+	both(t, func(t *testing.T, address string) {
+		b, s := opened(t, address), declared(t, "Hero", "Level db,index int32", "Guild db,index int32")
+		_, err := b.SetSchema(t.Context(), 0, s)
+		require.NoError(t, err)
+		insertHeroes(t, address, 6000, `"Level", "Guild"`, "CASE WHEN i <= 3 THEN 9 ELSE 5 END, i / 3000")
+
+		hero := s.Class("Hero")
+		r, took := effortOf(t, b, s, database.Op{
+			Kind: database.OpFind, Class: hero, Field: hero.FieldByName("Guild").Number, Value: []byte{0}, Limit: 5,
+			Order: &database.Order{Field: hero.FieldByName("Level").Number, Desc: true},
+		})
+		require.NoError(t, r.Err)
+		require.Equal(t, []int{1, 2, 3, 4, 5}, numbersOf(question{kind: database.OpFind}, r))
+		require.Less(t, took.rows, 1500)
 	})
 }
 

@@ -68,7 +68,7 @@ func (postgresDialect) followingIndexes(s statement) []statement {
 // Until the table is vacuumed, each entry of a range costs a visit to a page of the table.
 func (postgresDialect) belowScan(t *table, rows string) string {
 	pages := fmt.Sprintf("pg_relation_size('%s') / 8192", quote(t.class.Name()))
-	return fmt.Sprintf("least(%s, greatest(%d, 2 * %s))", rows, shortRange, pages)
+	return fmt.Sprintf("least(%s, greatest(%d, %s))", rows, shortRange, pages)
 }
 
 // PostgreSQL may choose here: it has good ways to read long ranges, and none is much worse than a scan.

@@ -45,7 +45,7 @@ func TestTimeLimitHoldsUntilTheLastRow(t *testing.T) {
 
 // The context of each first statement ends at about the same time as the statement.
 func TestInterruptSparesTheNextStatement(t *testing.T) {
-	const counting = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 300) SELECT max(i) FROM n"
+	const count = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 300) SELECT max(i) FROM n"
 
 	b := opened(t, newSQLite(t))
 	require.NoError(t, b.engine.transact(t.Context(), reading, func(tx transaction) error {
@@ -57,7 +57,7 @@ func TestInterruptSparesTheNextStatement(t *testing.T) {
 			})
 			cancel()
 
-			if _, err := tx.query(t.Context(), statement{sql: counting}); err != nil {
+			if _, err := tx.query(t.Context(), statement{sql: count}); err != nil {
 				return err
 			}
 		}
