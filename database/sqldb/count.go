@@ -117,9 +117,8 @@ func (p planner) count(ctx context.Context, tx transaction, f filter) (int, erro
 
 // countRange counts the rows of a filter that are exactly the range of a route.
 func (p planner) countRange(ctx context.Context, tx transaction, f filter, r route) (int, error) {
-	narrowed := len(slices.DeleteFunc(slices.Clone(f.spans), func(s span) bool { return !s.narrows() }))
 	b := p.builder()
-	if narrowed == 0 {
+	if !slices.ContainsFunc(f.spans, span.narrows) {
 		b.text("SELECT count(*) FROM %s", p.t.name)
 		return countIn(askAmid(ctx, tx, p.d.scanning(b.statement())))
 	}
@@ -130,13 +129,8 @@ func (p planner) countRange(ctx context.Context, tx transaction, f filter, r rou
 		return countIn(p.ask(ctx, tx, b.statement()))
 	}
 
-	// PostgreSQL has better ways to count a long range. With only one column, it cannot take the wrong index for that.
-	budget := noBudget
-	if narrowed == 1 {
-		budget = shortRange
-	}
-
-	found, err := p.probe(ctx, tx, []route{r}, budget)
+	// Left to itself, PostgreSQL may scan the table for a range of a few thousand rows.
+	found, err := p.probe(ctx, tx, []route{r}, noBudget)
 	if err != nil || found.shortest != nil {
 		return found.rows, err
 	}
