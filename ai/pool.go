@@ -7,7 +7,8 @@ import "context"
 // these two take another process if that one knows too little of the instance's class.
 //
 // pool is the Role of processes with Config.Pool. The caller need not be one of them. PlaceIn waits for one round trip,
-// so it is a save point. The error is [CodeNoAI] if no process of the pool is running. See
+// so it is a save point. As after a query, the handler can still run again: a Place that it does not use reserves
+// nothing. The error is [CodeNoAI] if no process of the pool is running. See
 // https://github.com/otpd/otpd/blob/main/docs/games/instances.md.
 func (r *Repository) PlaceIn(ctx context.Context, pool string) (Place, error) {
 	least, err := r.core.LeastLoaded(ctx, pool)

@@ -24,7 +24,7 @@ type run struct {
 	builtOn []*Object     // objects whose unanswered writes it relies on, although it cannot change them
 	copies  []handlerCopy // the rows that it has loaded or inserted, at most maxCopies
 	listed  bool          // it has asked for a list of objects, and so may rely on having seen all
-	queried bool          // it has read the database
+	queried bool          // it has read the database, or asked another process
 	looks   int           // how often its events have looked at an object: see maxLooks
 
 	// Its present transaction.

@@ -212,7 +212,8 @@ func (d *scheduler) dropCancel(w *Waiter) {
 }
 
 // SendRequest sends a request by ask, and waits for the answer. What the handler did before is applied first, and so is
-// what it has built on. ask reports whether the request was a query of the database: after any other, the handler cannot run again.
+// what it has built on. ask reports whether the request was a query, which changes nothing: after any other, the
+// handler cannot run again.
 func (s *State) SendRequest(ctx context.Context, what string, to do.Channel, deadline int64, ask func(context uint32) (query bool, err error)) (any, error) {
 	return s.send(ctx, request{what: what, to: to, deadline: deadline, ask: ask})
 }
@@ -257,8 +258,8 @@ func (s *State) send(ctx context.Context, r request) (any, error) {
 	return answer, err
 }
 
-// SendRequests is SendRequest for several sessions or processes, which are asked at once. It returns the error of each request.
-func (s *State) SendRequests(ctx context.Context, what string, to []do.Channel, ask func(to do.Channel, context uint32)) ([]error, error) {
+// SendQueries is SendRequest for queries to several sessions, which are asked at once. It returns the error of each.
+func (s *State) SendQueries(ctx context.Context, what string, to []do.Channel, ask func(to do.Channel, context uint32)) ([]error, error) {
 	a, err := s.Scheduler.Handler()
 	if err != nil {
 		return nil, fmt.Errorf("repository: %s: %w", what, err)
@@ -266,8 +267,7 @@ func (s *State) SendRequests(ctx context.Context, what string, to []do.Channel, 
 	if err := a.savePoint(true, do.Channel{}); err != nil {
 		return nil, err
 	}
-	a.sent = true
-	a.job.setActed(true)
+	a.queried = true
 	waiters, contexts := make([]Waiter, len(to)), make([]uint32, len(to))
 	for i, c := range to {
 		waiters[i] = Waiter{what: what, To: c, ctx: ctx, delivery: s.port.Delivery(c)}

@@ -53,18 +53,28 @@ func (a *AI) requestOnce(ctx context.Context, what string, to do.Channel, body f
 			h.Credit(b)
 		}
 
-		switch b.(type) {
-		case *wire.DBGet, *wire.DBFind, *wire.DBList, *wire.DBSelect:
-			query = true
-		}
 		a.send(to, b)
-		return query, nil
+		return isQuery(b), nil
 	})
 	if err != nil {
 		return nil, fmt.Errorf("repository: %s: %w", what, err)
 	}
 	b, _ := x.(wire.Body)
 	return b, nil
+}
+
+// isQuery reports whether a request only asks, so that its handler may still run again.
+func isQuery(request wire.Body) bool {
+	switch request.(type) {
+	case *wire.DBGet, *wire.DBFind, *wire.DBList, *wire.DBSelect:
+	case *wire.GetAll, *wire.GetActivated, *wire.GetClass, *wire.GetLocation, *wire.GetOwner, *wire.GetAI:
+	case *wire.GetChildren, *wire.GetChildCount, *wire.GetZonesCount, *wire.GetActiveZones:
+	case *wire.GetNetworkAddress, *wire.GetSessionData:
+	case *wire.PickAI, *wire.PickSeats: // a pick reserves nothing, and counts only until the seat next reports its load
+	default:
+		return false
+	}
+	return true
 }
 
 // Offline returns the accounts that have no session. All are asked at once.
@@ -76,7 +86,7 @@ func (a *AI) Offline(ctx context.Context, accounts []do.ID) (offline []do.ID, er
 	for i, id := range accounts {
 		to[i] = do.Account(id)
 	}
-	errs, err := a.SendRequests(ctx, "who is offline", to, func(to do.Channel, c uint32) {
+	errs, err := a.SendQueries(ctx, "who is offline", to, func(to do.Channel, c uint32) {
 		a.send(to, &wire.GetNetworkAddress{Context: c})
 	})
 	for i, refused := range errs {
