@@ -88,6 +88,21 @@ return await bought`, &got)
 	require.Equal(t, "No answer came, so the outcome is unknown (code 18).", got)
 }
 
+func TestRefusalNamesItsCode(t *testing.T) {
+	for want, reply := range map[string]*wire.ClientReply{
+		"The server refused the request with code 35 (DBError).": {Call: 1, Code: wire.CodeDBError},
+		"The server refused the request with code 99.":           {Call: 1, Code: 99},
+		"too poor": {Call: 1, Code: wire.CodeHandler, Text: "too poor"},
+	} {
+		var got string
+		scripted(t, map[string]wire.Frame{"reply": reply}, `const bought = me.Buy(1).catch(e => e.message)
+await turn()
+await say('reply')
+return await bought`, &got)
+		require.Equal(t, want, got)
+	}
+}
+
 func TestInterestOfTheLoginWaitsForItsParent(t *testing.T) {
 	root, reopening := do.WellKnown(2), uint32(wire.ContextReopening)
 	closed := func(handle uint16) wire.Frame {

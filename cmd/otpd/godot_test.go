@@ -142,6 +142,9 @@ https://two.test/play is wss://two.test/play/
 two.test:7198 is wss://two.test:7198/game/
 dials the heir: true
 asks for the cluster at [0, 10, 30, 70, 370]
+The server refused the request with code 35 (DBError).
+The server refused the request with code 99.
+The server refused the request with code -1.
 `)
 }
 

@@ -28,7 +28,7 @@ namespace Otpd.Tests
                 LongFrameDoesNotFailConnect, UnknownOutcomeIsNoRefusal, SlowAddressIsNotGivenUp, LoginTests.WithoutItsContextItIsAsQuick,
                 LoginTests.WithItsContextNothingOvertakesIt, HandshakeIsChecked, SearchTests.FormerHeirIsDialed, SearchTests.ClusterIsAskedForUntilItIsKnown,
                 SmallTests.DifferencesAllocateNothing, SmallTests.StaleValueIsStillABase, SmallTests.MalformedRecordsEndTheSession,
-                SmallTests.ProbeIsAnsweredAtOnce,
+                SmallTests.ProbeIsAnsweredAtOnce, RefusalNamesItsCode,
                 TimelineTests.FramesAllocateNothing, TimelineTests.PackedFloatsAreNotRounded,
                 TimelineTests.ActionsSurroundTheFrames, TimelineTests.PollAdvancesForAGameThatDoesNot,
                 TimelineTests.OwnWriteIsDrawnAtOnce, TimelineTests.OnlyAMissingSeenIsFilledIn,
@@ -326,6 +326,21 @@ namespace Otpd.Tests
             var bought = s.Enter<Avatar>(1, owned: true).Buy.Call(1);
             s.Say(Frame.Reply, 1, Code.Unknown, "", null);
             Equal("No answer came, so the outcome is unknown (code 18).", bought.Exception!.InnerException!.Message);
+        }
+
+        private static void RefusalNamesItsCode()
+        {
+            static string Refused(int code, string text)
+            {
+                using var s = new Script().Connect();
+                var bought = s.Enter<Avatar>(1, owned: true).Buy.Call(1);
+                s.Say(Frame.Reply, 1, code, text, null);
+                return bought.Exception!.InnerException!.Message;
+            }
+
+            Equal("The server refused the request with code 35 (DBError).", Refused(35, ""));
+            Equal("The server refused the request with code 99.", Refused(99, ""));
+            Equal("too poor", Refused(22, "too poor"));
         }
 
         private static void FullServerIsAskedAgain()

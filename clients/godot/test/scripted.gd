@@ -28,6 +28,8 @@ func _initialize() -> void:
 	_resolve()
 	await _remember_heirs()
 	await _ask_again()
+	for code: int in [35, 99, -1]:
+		print(OtpdError.new("", code))
 	quit()
 
 

@@ -2,6 +2,15 @@
 const uncertain = [17, 18, 24]
 /** The reason Maintenance. */
 const maintenance = 156
+/** The name of each code, by its number. A newer server may have more. */
+const codeNames = [
+  'OK', 'NoObject', 'Exists', 'NoClass', 'NoField', 'Value', 'Constraint', 'Unset', 'Required', 'Cycle',
+  'OtherPartition', 'Denied', 'Unique', 'Conflict', 'Epoch', 'Away', 'Timeout', 'Gone', 'Unknown', 'NotReady',
+  'Schema', 'Overload', 'Handler', 'NoAI', 'LinkLost', 'Malformed', 'Active', 'NotDB', 'NoParent', 'Rate', 'Closed',
+  'NoOwner', 'Place', 'ReadOnly', 'DiskFull', 'DBError', 'Full', 'Asleep',
+]
+
+const named = (code: number) => (codeNames[code] ? `${code} (${codeNames[code]})` : code)
 
 /** The server's refusal of a request, or the reason why a session ended. */
 export class ServerError extends Error {
@@ -14,7 +23,7 @@ export class ServerError extends Error {
    */
   constructor(text: string, readonly code: number, readonly reason = 0) {
     super(text || (uncertain.includes(code) ? `No answer came, so the outcome is unknown (code ${code}).`
-      : code ? `The server refused the request with code ${code}.`
+      : code ? `The server refused the request with code ${named(code)}.`
       : reason ? `The server ended the session with reason ${reason}.` : 'The connection to the server is lost.'))
   }
 

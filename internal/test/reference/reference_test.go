@@ -113,6 +113,27 @@ func TestCodes(t *testing.T) {
 	b.has(rows)
 }
 
+// Each client that is not written in Go has the names of the codes, in their order.
+func TestClientsNameAllCodes(t *testing.T) {
+	var want []string
+	for _, c := range wire.Codes() {
+		want = append(want, c.Name())
+	}
+
+	for file, list := range map[string]string{
+		"typescript/src/errors.ts":           `(?s)const codeNames = \[(.*?)\]`,
+		"csharp/package/Runtime/Protocol.cs": `(?s)string\[\] Names =\s*\{(.*?)\}`,
+		"godot/addons/otpd/error.gd":         `(?s)const _CODE_NAMES: Array\[String\] = \[(.*?)\]`,
+	} {
+		text, err := os.ReadFile("../../../clients/" + file)
+		require.NoError(t, err)
+
+		found := regexp.MustCompile(list).FindSubmatch(text)
+		require.NotNil(t, found, "%s has no list of codes", file)
+		require.Equal(t, want, regexp.MustCompile(`\w+`).FindAllString(string(found[1]), -1), file)
+	}
+}
+
 func TestReasons(t *testing.T) {
 	b := open(t, "games/errors.md", "reasons")
 	rows := [][]string{{"reason", "name", "text", "reconnect?", "cause, and what to do"}}

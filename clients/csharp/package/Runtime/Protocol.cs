@@ -28,6 +28,18 @@ namespace Otpd
     {
         public const int NoObject = 1, NoField = 4, Denied = 11, Away = 15, Timeout = 16, Gone = 17, Unknown = 18, NotReady = 19, Overload = 21,
             Handler = 22, NoAI = 23, LinkLost = 24, NoParent = 28, Rate = 29, Closed = 30, ReadOnly = 33, DiskFull = 34, DBError = 35;
+
+        /// <summary>The name of each code, by its number. A newer server may have more.</summary>
+        private static readonly string[] Names =
+        {
+            "OK", "NoObject", "Exists", "NoClass", "NoField", "Value", "Constraint", "Unset", "Required", "Cycle",
+            "OtherPartition", "Denied", "Unique", "Conflict", "Epoch", "Away", "Timeout", "Gone", "Unknown",
+            "NotReady", "Schema", "Overload", "Handler", "NoAI", "LinkLost", "Malformed", "Active", "NotDB",
+            "NoParent", "Rate", "Closed", "NoOwner", "Place", "ReadOnly", "DiskFull", "DBError", "Full", "Asleep",
+        };
+
+        /// <summary>Returns the number of a code, followed by its name if that is known.</summary>
+        public static string Named(int code) => (uint)code < Names.Length ? $"{code} ({Names[code]})" : $"{code}";
     }
 
     /// <summary>The reasons that the library acts on.</summary>

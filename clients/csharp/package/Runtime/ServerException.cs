@@ -10,7 +10,7 @@ namespace Otpd
         internal ServerException(string text, int code, int reason = 0, Exception? cause = null)
             : base(text != "" ? text
                 : IsUnknown(code) ? $"No answer came, so the outcome is unknown (code {code})."
-                : code != 0 ? $"The server refused the request with code {code}."
+                : code != 0 ? $"The server refused the request with code {Codes.Named(code)}."
                 : reason != 0 ? $"The server ended the session with reason {reason}." : "The connection to the server is lost.", cause)
         {
             (Code, Reason) = (code, reason);

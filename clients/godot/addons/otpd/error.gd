@@ -16,6 +16,14 @@ const HANDLER = 22
 const CLOSED = 30
 const PLACE = 32
 
+## The name of each code, by its number. A newer server may have more.
+const _CODE_NAMES: Array[String] = [
+	"OK", "NoObject", "Exists", "NoClass", "NoField", "Value", "Constraint", "Unset", "Required", "Cycle",
+	"OtherPartition", "Denied", "Unique", "Conflict", "Epoch", "Away", "Timeout", "Gone", "Unknown", "NotReady",
+	"Schema", "Overload", "Handler", "NoAI", "LinkLost", "Malformed", "Active", "NotDB", "NoParent", "Rate", "Closed",
+	"NoOwner", "Place", "ReadOnly", "DiskFull", "DBError", "Full", "Asleep",
+]
+
 ## A sentence for people. If the game's server has refused a call, it is the text of its error.
 var message: String
 ## Why a request failed. 0: the session has ended.
@@ -34,6 +42,8 @@ func _init(p_message: String, p_code := 0, p_reason := 0) -> void:
 		return
 	if is_unknown():
 		message = "No answer came, so the outcome is unknown (code %d)." % code
+	elif code > 0 and code < _CODE_NAMES.size():
+		message = "The server refused the request with code %d (%s)." % [code, _CODE_NAMES[code]]
 	elif code:
 		message = "The server refused the request with code %d." % code
 	elif reason:

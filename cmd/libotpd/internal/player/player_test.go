@@ -266,3 +266,9 @@ func TestCloseEndsADial(t *testing.T) {
 	h.Close()
 	require.Contains(t, h.Wait().Error, "canceled")
 }
+
+func TestRefusalNamesItsCode(t *testing.T) {
+	w := newWorld(t)
+	g := w.enter(&w.hero.Object)
+	g.fails(`"do":"open","parent":"#99","zones":[1]`, wire.CodeNoParent, "no such parent (NoParent)")
+}
