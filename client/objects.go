@@ -142,7 +142,7 @@ var ErrOwnerView = repository.ErrOwnerView
 // FindOwner returns the owner view of an object: a second Go object, of a behaviour that is registered for do.SideOwner (its
 // name ends in OV), which exists as long as the ownership. It gets ownrecv fields and events, and calls from AIs, which it
 // answers before the other Go object if both could. It can send and call, but not set fields: a handler that does fails with
-// ErrOwnerView.
+// ErrOwnerView. Its broadcast values follow what others set, but only the other Go object has handlers for them.
 func FindOwner[T any](r *Repository, id do.ID) *T {
 	t, _ := do.As[T](r.core.FindOwner(id))
 	return t

@@ -155,8 +155,9 @@ func (x *explanation) seen(k *knownObject) {
 	case k.watched:
 		x.because(CauseWatched, "%s names it, so it is in view wherever it is.", x.watchField(o.id, 0))
 	case k.owned:
-		x.because(CauseOwned, "The session owns it. It is not in view, so the client hears only of changes to ownrecv fields.")
-		x.fix("To get its broadcast fields and its surroundings as well, follow it.")
+		x.because(CauseOwned, "The session owns it. It is not in view, so the client gets the changes of its values, "+
+			"but no event without ownrecv.")
+		x.fix("To get its broadcast events and its surroundings as well, follow it.")
 	default:
 		x.because(CauseInterest, "The client had it in view before its session moved to this agent, which is still loading that view.")
 	}

@@ -404,8 +404,9 @@ type fanout struct {
 	repeats  []repeat // ascending by time
 }
 
-// update sends a set to its audiences. Viewers get broadcast fields, and the owner gets ownrecv fields as well. Each
-// audience has its own encoding (rules 54, 63). The writer does not get its own values (rule 93).
+// update sends a set to its audiences. Viewers get broadcast fields. The owner gets ownrecv fields as well, and
+// broadcast values even if it is no viewer (rule 53). Each audience has its own encoding (rules 54, 63). The writer
+// does not get its own values (rule 93).
 func (fo *fanout) update(m *wire.Message, u *wire.Update) {
 	if len(fo.zones.byParent) > 0 && slices.ContainsFunc(m.To, func(c do.Channel) bool { return c.Kind == do.KindChildren }) {
 		fo.zones.update(u)

@@ -116,8 +116,8 @@ func (vs *views) present(k *knownObject, e *wire.Entry, loaded bool) {
 	k.sendHeldEvents(e.Version)
 }
 
-// sendValues sends the values of an entry to the owner of a session object. The owner did not get what was set while it
-// did not watch the object's location.
+// sendValues sends the values of an entry to the owner of a session object. The owner has not heard of changes to
+// clrecv fields, and may only now get watched ones.
 func (k *knownObject) sendValues(e *wire.Entry) {
 	first, rest := fitting(k.shown(e))
 	k.t.conn.sendWith(&wire.ClientValues{Alias: k.o.alias, Serial: e.Serial, Fields: first}, k.o.alias, rest)

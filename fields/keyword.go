@@ -25,6 +25,7 @@ const (
 	DB
 
 	// Broadcast: everybody who sees the object hears of it. They also get the value when the object enters their view.
+	// The object's owner gets the value and its changes even without seeing the object, unless the field is watched.
 	Broadcast
 
 	// ClSend: any client that knows the object may set or send it.
@@ -214,17 +215,15 @@ func (r Relation) Any(o Relation) bool { return r&o != 0 }
 
 // Audience returns the relations that are told when a field with these keywords is set. An AI is told of all that is
 // kept in memory, airecv or not: it sets those fields, too, and must know what there is. The exception is a latest
-// field that is neither db nor predicted.
+// field that is neither db nor predicted. An owner is told of the broadcast and party values that its entry has, even
+// if it does not see the object. The exception there is a watched field.
 func (k Keyword) Audience() Relation {
 	r := k.Handlers()
+	if k.Any(Broadcast|Party) && k.Any(Required|RAM) && !k.Has(Watched) {
+		r |= Owns // its agent needs those of partyid and hidden fields, too
+	}
 	if (k.Any(Required|RAM) && k&(Latest|DB) != Latest) || k.Has(Predicted) {
 		r |= Runs
-	}
-	if k.Has(PartyID) {
-		r |= Owns // who owns the object is in its party, even without seeing it
-	}
-	if k.Has(Hidden) {
-		r |= Owns
 	}
 	return r
 }

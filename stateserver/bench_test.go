@@ -106,6 +106,23 @@ func BenchmarkSetField(b *testing.B) {
 	}
 }
 
+// BenchmarkSetOwnedField is BenchmarkSetField for an object with an owner, who is a second recipient.
+func BenchmarkSetOwnedField(b *testing.B) {
+	w := newBench(b, 1000)
+	give := &wire.SetOwner{DO: w.ids[500], Owner: do.Session(do.WellKnown(8))}
+	require.NoError(b, w.state.Step(wire.Message{Body: give}, &w.out))
+
+	set := &wire.SetFields{Context: 1, DO: w.ids[500], Fields: three(2)}
+	m := wire.Message{From: do.AI(do.WellKnown(9)), Body: set}
+	b.ReportAllocs()
+	for b.Loop() {
+		w.out.Reset()
+		if err := w.state.Step(m, &w.out); err != nil {
+			b.Fatal(err)
+		}
+	}
+}
+
 // BenchmarkCreate deletes what it made from time to time, so that it does not measure what new memory costs, which is
 // very different from machine to machine.
 func BenchmarkCreate(b *testing.B) {

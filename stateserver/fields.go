@@ -270,12 +270,17 @@ func (fs *fieldSets) recipients(o *object, to fields.Relation, knows do.Channel)
 	}
 	ai := to.Any(fields.Runs) && o.ai != knows && !o.ai.IsZero()
 	owner := to.Any(fields.Owns) && o.owner() != knows && !o.owner().IsZero()
-	if !ai && !owner && !to.Any(fields.Enters) {
-		if to.Any(fields.Views) && o.place != nil {
+	if !ai && !to.Any(fields.Enters) {
+		switch viewed := to.Any(fields.Views) && o.place != nil; {
+		case viewed && owner:
+			return o.placeAndOwner()
+		case viewed:
 			return o.place.to
+		case !owner:
+			return nil
 		}
-		return nil
 	}
+
 	var list [4]do.Channel
 	if to.Any(fields.Views) {
 		list[0] = do.At(o.location())

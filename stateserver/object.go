@@ -37,6 +37,8 @@ type extra struct {
 	writes serials.List // the newest serials of the writer of its latest fields
 	by     do.Channel   // that writer
 	loan   *loan        // nil: its AI has borrowed no field
+
+	to *[2]do.Channel // the last result of placeAndOwner; shared by messages, so never changed
 }
 
 // more returns extra, and creates it if necessary.
@@ -76,6 +78,15 @@ func (o *object) location() do.Location {
 		return do.Location{}
 	}
 	return o.place.loc
+}
+
+// placeAndOwner returns the recipients of most updates of an object that has both.
+func (o *object) placeAndOwner() []do.Channel {
+	e, at := o.extra, o.place.to[0]
+	if e.to == nil || e.to[0] != at || e.to[1] != e.owner {
+		e.to = &[2]do.Channel{at, e.owner}
+	}
+	return e.to[:]
 }
 
 // hasWatchers reports whether clients may see the object without an interest in its location, because a field with the keyword watch

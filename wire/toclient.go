@@ -34,7 +34,8 @@ func (m *ClientEnter) code(c *coder) {
 }
 
 // ClientEnterOwner gives an object to the client as its owner, whether it is in view or not. No ClientEnter need
-// come for it. A client keeps an object as long as it sees it, owns it, or has it declared.
+// come for it. A client keeps an object as long as it sees it, owns it, or has it declared. Even out of view, the owner
+// gets the changes of the values in this frame, except for those that it only has by clrecv or as watched ones.
 type ClientEnterOwner struct {
 	Alias    uint32
 	DO       do.ID
@@ -142,8 +143,8 @@ func (m *ClientUpdates) code(c *coder) {
 }
 
 // ClientValues tells the owner of a session object, who has it without seeing it, the present values when its location comes into
-// view, because the client missed earlier sets. Nothing was set just now. A broadcast field that is not in Fields has
-// no value.
+// view, because the client may have missed earlier sets. Nothing was set just now. A broadcast field that is not in
+// Fields has no value.
 type ClientValues struct {
 	Alias  uint32
 	Serial uint16 // the object's counter of latest values, as in ClientEnter

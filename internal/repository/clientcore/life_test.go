@@ -164,7 +164,7 @@ func TestRule159CacheKeepsTheNewest(t *testing.T) {
 	require.Same(t, pets[2], x.enterPet(3, "Name", "Rex"))
 }
 
-// rule 158: the owner view is a second object. It has the values of the owner's entry and hears ownrecv updates alone.
+// rule 158: the owner view is a second object. It has the owner's values, and handlers for ownrecv fields alone.
 func TestRule158OwnerView(t *testing.T) {
 	x := newPetTest(t, nil)
 	p := x.enterPet(1, "Name", "Rex")
@@ -187,7 +187,7 @@ func TestRule158OwnerView(t *testing.T) {
 	x.feed(&wire.ClientUpdate{Alias: 1, Field: x.number("Bark"), Value: coretest.Encode(t, "wuff")})
 	require.Equal(t, []string{"own food 3 -> 9", "Max barks wuff", "own bark wuff"}, x.Heard())
 	require.EqualValues(t, 9, p.Food)
-	require.Equal(t, "Rex", v.Name, "a broadcast field is none of the owner view's")
+	require.Equal(t, "Max", v.Name, "a broadcast value stays current")
 
 	require.NoError(t, v.Bark.Send("sit"))
 	require.IsType(t, &wire.ClientSet{}, x.sent()[0])

@@ -448,8 +448,9 @@ func valuesIn(object any) func(fields.Number) ([]byte, bool) {
 // hears reports whether a view of an object gets changes of a field. It deliberately does not use package fields like the roles
 // do. It states the meaning of the keywords a second time, so that an error there is found.
 func hears(f *do.Field, v *repository.ObjectView) bool {
+	plain := f.Keywords.Any(fields.Broadcast|fields.Party) && !f.Keywords.Has(fields.Watched)
 	return v.Visible && f.Keywords.Has(fields.Broadcast) ||
-		v.Owned && f.Keywords.Has(fields.OwnRecv) ||
+		v.Owned && (plain || f.Keywords.Has(fields.OwnRecv)) ||
 		v.AI && f.Keywords.Has(fields.AIRecv)
 }
 
