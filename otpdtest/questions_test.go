@@ -70,12 +70,17 @@ func (w *tourney) enter(wait func(ctx context.Context) error) (runs int, err err
 		if runs > 1 {
 			return nil
 		}
-		return w.pool.Do(func(context.Context) error {
-			return w.pool.Send(do.ObjectChannel(w.goes), &wire.DeleteRAM{DO: w.goes})
-		})
+		return w.deleteOne()
 	})
 	w.Advance(time.Second)
 	return runs, err
+}
+
+// deleteOne has the pool delete an entrant. That overtakes whatever the lobby sends now.
+func (w *tourney) deleteOne() error {
+	return w.pool.Do(func(context.Context) error {
+		return w.pool.Send(do.ObjectChannel(w.goes), &wire.DeleteRAM{DO: w.goes})
+	})
 }
 
 func (w *tourney) matches() (n int32) {
@@ -127,6 +132,31 @@ func TestHandlerRunsAgainAfterAQuestion(t *testing.T) {
 			require.EqualValues(t, 100, w.matches())
 		})
 	}
+}
+
+// As after a query, a handler is only repeated if it would fail otherwise.
+func TestHandlerThatOnlyAsksAndReadsRunsOnce(t *testing.T) {
+	w := newTourney(t)
+	require.NoError(t, w.lobby.Do(func(ctx context.Context) error {
+		if err := w.lobby.Sleep(ctx, 15*time.Millisecond); err != nil {
+			return err
+		}
+		for _, entrant := range ai.FindAll[Entrant](w.lobby) {
+			entrant.Matches++
+		}
+		return w.deleteOne()
+	}))
+	w.Expect("deleted or unloaded")
+
+	runs := 0
+	w.Do(w.lobby, func(ctx context.Context) error {
+		runs++
+		_, err := w.lobby.Offline(ctx, w.stays)
+		require.EqualValues(t, 1, ai.Find[Entrant](w.lobby, w.stays).Matches, "that change will be refused")
+		return err
+	})
+	w.Advance(time.Second)
+	require.Equal(t, 1, runs)
 }
 
 func TestHandlerDoesNotRunAgainAfterAnOrder(t *testing.T) {

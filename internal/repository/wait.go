@@ -259,7 +259,9 @@ func (s *State) send(ctx context.Context, r request) (any, error) {
 }
 
 // SendQueries is SendRequest for queries to several sessions, which are asked at once. It returns the error of each.
-func (s *State) SendQueries(ctx context.Context, what string, to []do.Channel, ask func(to do.Channel, context uint32)) ([]error, error) {
+func (s *State) SendQueries(
+	ctx context.Context, what string, to []do.Channel, ask func(to do.Channel, context uint32),
+) ([]error, error) {
 	a, err := s.Scheduler.Handler()
 	if err != nil {
 		return nil, fmt.Errorf("repository: %s: %w", what, err)

@@ -177,7 +177,7 @@ func TestRequestsToSeveralChannelsLeaveAtOnceAndShareADeadline(t *testing.T) {
 	var contexts []uint32
 	var errs []error
 	ask := func(ctx context.Context) (err error) {
-		errs, err = x.a.SendQueries(ctx, "ask", to, func(_ do.Channel, context uint32) { contexts = append(contexts, context) })
+		errs, err = x.a.SendQueries(ctx, "ask", to, func(_ do.Channel, c uint32) { contexts = append(contexts, c) })
 		return err
 	}
 	require.ErrorIs(t, ask(t.Context()), repository.ErrNoHandler)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
@@ -134,4 +135,9 @@ func TestRefusedWritesAndInterestsNameTheirCode(t *testing.T) {
 	open := b.sent()[0].(*wire.ClientAddInterest)
 	b.feed(&wire.ClientInterestDone{Context: open.Context, Handle: open.Handle, Code: wire.CodeNoParent})
 	require.ErrorContains(t, *opened, "(NoParent)")
+
+	b.feed(&wire.ClientInterestOpened{Handle: serverHandle, Parent: coretest.Street, Zones: []do.Zone{5}})
+	b.feed(&wire.ClientInterestDone{Handle: serverHandle, Code: wire.CodeTimeout})
+	_, err = b.c.interests[serverHandle].Done()
+	require.ErrorContains(t, err, "(Timeout)")
 }
