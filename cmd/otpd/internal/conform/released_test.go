@@ -29,10 +29,24 @@ func TestReleasedClients(t *testing.T) {
 	}
 }
 
+// expectOwnersValuesAtOnce corrects one expectation of a released scenario. Earlier daemons told an owner of a changed
+// broadcast value only when the object came back into view. The client must now report the same change before that.
+func expectOwnersValuesAtOnce(t *testing.T, scenario string) {
+	const (
+		late   = "expect chest Notes[iron]:2>3\nclient open square world/1\nexpect chest Items[apple]:3>4\n"
+		atOnce = "expect chest Items[apple]:3>4 Notes[iron]:2>3\nclient open square world/1\n"
+	)
+
+	text, err := os.ReadFile(scenario)
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(scenario, []byte(strings.Replace(string(text), late, atOnce, 1)), 0o600))
+}
+
 func releasedClients(t *testing.T, commit string) {
 	tree := t.TempDir() + "/"
 	output(t, "git", "-C", checkout, "archive", "--output", tree+"tree.tar", commit)
 	output(t, "tar", "-C", tree, "-xf", tree+"tree.tar")
+	expectOwnersValuesAtOnce(t, tree+"cmd/otpd/internal/conform/testdata/entries_return.txt")
 	pattern := "^(schema|view|write|entries)_"
 	if tier.All() {
 		pattern = ""
