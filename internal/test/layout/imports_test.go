@@ -51,6 +51,7 @@ ai                  : internal/repository/... internal/web/... internal/messaged
 ai/jobs             : ai internal/repository/... internal/sys/... wire do fields # durable jobs; the repository says what a run has done
 ai/boards           : ai internal/repository/scorekeeper internal/stored/scores do # leaderboards; operators share the code of their rows
 ai/groups           : ai do                             # groups of accounts, as a game could have written them
+ai/matchmaking      :                                   # one pure function
 tracing             : ai internal/repository internal/rules/... wire do # OpenTelemetry, for otpd and the games that import it
 client              : internal/repository/... internal/link internal/sys/... wire do fields # a game client carries no bus and no server
 uberdog/...         : ai internal/operator/... internal/repository internal/stored/... internal/sys/... wire do fields # global objects, served by an AI process
@@ -66,7 +67,7 @@ clients/...         :                                   # carry files
 
 # The programs.
 examples/...        : link server do migrate tiles/... ai ai/boards ai/jobs ai/groups client clients/typescript uberdog/...  # a game needs only what games import
-cmd/otpd/internal/scaffold/templates/... : do ai server tiles/... uberdog/... # a game needs only what games import
+cmd/otpd/internal/scaffold/templates/... : do ai ai/boards ai/matchmaking server tiles/... uberdog/... # a game needs only what games import
 cmd/...             : *                                 # the commands
 bench/...           : *                                 # the comparison with Colyseus
 `
