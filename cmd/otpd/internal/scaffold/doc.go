@@ -12,5 +12,5 @@
 //	borrow:                    # optional: add some files and folders of a third template,
 //	  from: phaser
 //	  files: [game.go, web/public]
-//	  replace: {web/public: godot}  # with these changes to their paths and to their Go source
+//	  replace: {web/public: godot}  # with these changes to their paths and to their Go and JavaScript
 package scaffold

@@ -12,7 +12,7 @@ import (
 )
 
 func TestTemplatesAreComplete(t *testing.T) {
-	require.Subset(t, Names(), []string{"world", "turns", "vite"})
+	require.Subset(t, Names(), []string{"world", "turns", "vite", "matches"})
 	for _, name := range Names() {
 		files, err := templateFiles(name)
 		require.NoError(t, err)
@@ -36,6 +36,12 @@ func TestBorrowedSourceNamesItsNewNeighbors(t *testing.T) {
 			require.True(t, files[named] != nil || named == "godot/game.gd", "%s names %s", name, named)
 		}
 	}
+}
+
+func TestBorrowedScriptNamesItsNewClass(t *testing.T) {
+	files, err := templateFiles("matches")
+	require.NoError(t, err)
+	require.Contains(t, string(files["page/account.js"]), "world.own('Player')")
 }
 
 func TestGamesNeedTheGoOfOtpd(t *testing.T) {
@@ -106,7 +112,7 @@ func TestRefusalsLeaveNothingBehind(t *testing.T) {
 	} {
 		refuses(t.Context(), Config{Name: name, Template: "world", Checkout: from.dir}, why)
 	}
-	refuses(t.Context(), Config{Name: "fun", Template: "chess"}, "turns  chess for two players")
+	refuses(t.Context(), Config{Name: "fun", Template: "chess"}, "turns   chess for two players")
 	refuses(t.Context(), Config{Name: "fun", Template: "world", Checkout: "full"}, "not a checkout")
 	refuses(t.Context(), Config{Name: "a/b/fun", Template: "world", Checkout: "hollow"}, "nothing was created")
 	t.Setenv("PATH", "")

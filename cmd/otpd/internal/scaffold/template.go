@@ -73,7 +73,7 @@ func (l loan) addTo(files map[string][]byte) error {
 		if !isAmong(file, l.Files) {
 			continue
 		}
-		if path.Ext(file) == ".go" {
+		if ext := path.Ext(file); ext == ".go" || ext == ".js" {
 			text = []byte(replacer.Replace(string(text)))
 		}
 		files[replacer.Replace(file)] = text
@@ -111,7 +111,7 @@ func List() string {
 	var lines []string
 	for _, name := range Names() {
 		m, _ := readManifest(name) // a test reads them all
-		lines = append(lines, fmt.Sprintf("  %-6s %s", name, m.About))
+		lines = append(lines, fmt.Sprintf("  %-7s %s", name, m.About))
 	}
 	return strings.Join(lines, "\n")
 }
