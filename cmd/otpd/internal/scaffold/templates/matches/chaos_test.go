@@ -24,6 +24,7 @@ func TestChaos(t *testing.T) {
 	chaos.Run(t, chaos.Test[Player]{
 		Game:     program,
 		Options:  []otpdtest.Option{otpdtest.FailOnAdviceOf("0.7.0")},
+		Seeds:    4, // OTPDTEST_SEEDS=1-100 tries more
 		Players:  5,
 		Downtime: 10 * time.Minute,
 		Login:    chaos.Guest[Player],
@@ -108,14 +109,16 @@ func checkTrophies(t testing.TB, s *chaos.Snapshot) {
 	}
 	var won, paid []award
 
-	seasons := chaos.All[Season](s)
-	for _, season := range seasons {
+	for _, season := range chaos.All[Season](s) {
 		require.LessOrEqual(t, len(season.Winners), podium, "a season was paid twice")
 		for i, winner := range season.Winners {
 			won = append(won, award{winner, season.Start.Unix(), int32(i + 1)})
 		}
 	}
-	require.Len(t, chaos.Waiting[none](s, "Season.Close"), 1, "one season is open")
+
+	open := chaos.Waiting[none](s, "Season.Close")
+	require.Len(t, open, 1, "one season is open")
+	require.WithinDuration(t, s.Now(), open[0].Due, seasonLength+closingDelay, "it is the present one")
 
 	for _, p := range chaos.All[Player](s) {
 		for _, trophy := range p.Trophies {

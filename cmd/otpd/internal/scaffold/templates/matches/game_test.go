@@ -206,6 +206,19 @@ func TestMatchSurvivesCrashesOfBothRoles(t *testing.T) {
 	require.Nil(t, ann.match())
 }
 
+func TestQueueWaitsForThePool(t *testing.T) {
+	w := newWorld(t)
+	w.Expect("matches")
+	w.Kill("pool")
+	ann := w.login("")
+	call(w, ann, &ann.Queue, true)
+	w.Advance(time.Minute)
+
+	w.run("next pool", new(game).pool())
+	w.Advance(2 * time.Second)
+	require.NotNil(t, ann.match())
+}
+
 func TestLostMatchIsNotRatedAndFreesItsPlayers(t *testing.T) {
 	w := newWorld(t)
 	token := w.play()[0].token
@@ -259,6 +272,14 @@ func TestSeasonRewardsItsPodium(t *testing.T) {
 		}
 	}
 	require.ElementsMatch(t, []int32{1, 2, 3}, ranks)
+}
+
+func TestUnlikelyWinIsWorthMore(t *testing.T) {
+	m := &Match{Seats: []Seat{{Rating: 1000}, {Rating: 1000}, {Team: 1, Rating: 1300}, {Team: 1, Rating: 1500}}}
+	for floor, gain := range map[string]int32{"\x01": 29, "\x01\x02": 13, "\x02": -3} {
+		m.Floor = []byte(floor)
+		require.Equal(t, [2]int32{gain, -gain}, m.elo())
+	}
 }
 
 func TestClosedLoopIsFilled(t *testing.T) {

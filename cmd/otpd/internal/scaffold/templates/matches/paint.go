@@ -62,7 +62,7 @@ func (m *Match) roll(now time.Time) {
 
 	for _, i := range dice.Perm(len(m.Rollers)) {
 		roller, color := &m.Rollers[i], colorOf(m.Seats[i].Team)
-		if m.Seats[i].isBot() {
+		if m.Seats[i].isBot() && dice.IntN(3) == 0 { // a bot is slow to react, so that people can win
 			roller.Heading = m.botHeading(*roller, color, dice)
 		}
 

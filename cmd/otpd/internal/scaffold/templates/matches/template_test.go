@@ -1,12 +1,15 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/otpdtest"
 )
 
 // This file is not part of a new game.
@@ -16,4 +19,39 @@ func TestDeployedSchemaIsTheTemplates(t *testing.T) {
 	text, err := os.ReadFile("deployed.dc")
 	require.NoError(t, err)
 	require.Equal(t, string(classes.Schema().Text()), string(text), "run: go run . --print-schema > deployed.dc")
+}
+
+// One of four players backs out at each moment of the start of their match.
+func TestBackingOutAtTheStart(t *testing.T) {
+	set(t, &playTime, 5*time.Second)
+
+	for how, backOut := range map[string]func(w *world, u *user){
+		"second device": func(w *world, u *user) { w.login(u.token) },
+		"cancel": func(w *world, u *user) {
+			call(w, u, &u.Queue, false)
+			seated := !u.Match.IsZero()
+			w.Advance(time.Second)
+			require.Equal(w.t, seated, !u.Match.IsZero(), "a match has begun after the player has cancelled")
+		},
+	} {
+		for delay := 800 * time.Millisecond; delay < 1100*time.Millisecond; delay += 20 * time.Millisecond {
+			t.Run(fmt.Sprint(how, " after ", delay), func(t *testing.T) {
+				w := newWorld(t)
+				users := []*user{w.login(""), w.login(""), w.login(""), w.login("")}
+				for _, u := range users {
+					call(w, u, &u.Queue, true)
+				}
+
+				w.SetLink("lobby", otpdtest.Link{RoundTrip: 40 * time.Millisecond})
+				w.Advance(delay)
+				backOut(w, users[3])
+				w.Advance(time.Second)
+
+				for _, u := range users[:3] {
+					require.Equal(t, users[0].Match, u.Match)
+					require.NotEqual(t, u.Ready, u.match() != nil, "a player is in the queue or in the match")
+				}
+			})
+		}
+	}
 }

@@ -41,7 +41,7 @@ export function backdrop() {
   pen.scale(unit, unit)
   for (let i = 0; i < 14; i++) {
     const x = (((i * 0.618 + 0.05) % 1) * width) / unit, y = (((i + 0.5) / 14) * height) / unit
-    splash(['#7a4244', '#1f626f', '#372c68'][i % 3], x, y, 0.45 + noise(i) * 0.6, i)
+    splash(['#e8772f', '#1fa3a3', '#3d3178'][i % 3], x, y, 0.45 + noise(i) * 0.6, i)
   }
 }
 
@@ -73,7 +73,7 @@ export function floor(match, colors) {
   const room = Math.min(innerWidth, innerHeight > 480 ? innerHeight - 116 : innerHeight)
   const scale = (room / (side + 1.2)) * density
   pen.resetTransform()
-  box('#171230b0', 0, 0, canvas.width, canvas.height)
+  box('#171230d0', 0, 0, canvas.width, canvas.height)
   pen.setTransform(scale, 0, 0, scale, (canvas.width - side * scale) / 2, (canvas.height - side * scale) / 2)
 
   box('#2c2358', -0.4, -0.2, side + 0.8, side + 0.8, 0.7)

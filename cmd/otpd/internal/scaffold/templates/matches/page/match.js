@@ -71,7 +71,10 @@ export function showMatch(world, me, match) {
   if (match.Over) showResult(scores, seat)
 }
 
-/** @param {number[]} scores @param {{ Team: number, Rating: number, Gain: number }} [seat] is missing for a spectator. */
+/**
+ * @param {number[]} scores
+ * @param {{ Team: number, Rating: number, Gain: number }} [seat] is missing for a spectator.
+ */
 function showResult(scores, seat) {
   const winner = scores[0] > scores[1] ? 0 : 1
 
