@@ -77,6 +77,12 @@ func TestEmptySeatsComeAfterTheWait(t *testing.T) {
 		ticket("a", 1, 1000, 10), ticket("strong", 1, 1050, 0), ticket("weak", 1, 900, 0)), "a bot is average")
 }
 
+func TestPairChangesPlacesWithTwoLonePlayers(t *testing.T) {
+	require.Equal(t, []string{"pair+x+x v pair+x+x"}, fill(t, Rules{Teams: 2, Size: 4, Window: anySkill},
+		ticket("pair", 2, 10, 1), ticket("pair", 2, 10, 1),
+		ticket("x", 1, 0, 0), ticket("x", 1, 0, 0), ticket("x", 1, 0, 0), ticket("x", 1, 0, 0)))
+}
+
 func TestLargeTeamsAreBalanced(t *testing.T) {
 	for _, c := range []struct{ teams, size, players int }{{2, 50, 100}, {2, 50, 40}, {25, 4, 100}, {3, 10, 30}} {
 		var tickets []Ticket[string]
@@ -121,7 +127,8 @@ func TestNobodyStarvesInABusyQueue(t *testing.T) {
 func TestInvalidTicketsHoldUpNobody(t *testing.T) {
 	tickets := []Ticket[string]{
 		ticket("nobody", 0, 0, 9), ticket("negative", -1, 0, 9), ticket("crowd", 3, 0, 9),
-		ticket("NaN", 1, math.NaN(), 9), ticket("infinite", 1, math.Inf(-1), 9), {Party: "no time", Size: 1},
+		ticket("NaN", 1, math.NaN(), 9), ticket("infinite", 1, math.Inf(-1), 9),
+		{Party: "no time", Size: 1},
 		ticket("a", 2, math.MaxFloat64, 0), ticket("b", 2, -math.MaxFloat64, 0),
 	}
 	rules := Rules{Teams: 2, Size: 2, Window: anySkill, FillAfter: time.Second}
