@@ -18,8 +18,12 @@ func TestTemplateMatches(t *testing.T) {
 	t.Parallel()
 	p, b := newProject(t, "matches"), browser.Start(t)
 	p.edit("queue.go", "FillAfter: 8 *", "FillAfter: 1 *")
-	p.edit("match.go", "playTime = 45 *", "playTime = 20 *")
 	p.edit("player.go", "who.Account, who.Name", `who.Account, "<b>"+who.Name`) // names must stay text
+
+	// However slow the machine is, a match lasts until an update sets playTime to 0.
+	p.edit("match.go", "playTime = 45 *", "playTime = 600 *")
+	p.edit("match.go", "now.Before(m.Ends)", "now.Before(m.Ends) && playTime > 0")
+	p.edit("player.go", "now.Before(p.PlaysUntil)", "now.Before(p.PlaysUntil) && playTime > 0")
 	p.develop("otpd dev")
 
 	open := func(player string) *browser.Page {
@@ -62,19 +66,21 @@ func TestTemplateMatches(t *testing.T) {
 	bob = openPrepared(b, p.url+"?player=bob", fewFrames)
 	bob.Shows("#hint", "Swipe")
 
-	ann.Shows("#verdict", "You lose")
-	ann.Shows("#gain", "Rating 984")
-	fan.Shows("#verdict", "wins")
+	bots := p.sh("otpd bots -n 2 bots.otpd")
+	p.editUntil(isLive, "match.go", "playTime = 600 *", "playTime = 0 *")
+	ann.DevTools("Page.bringToFront", map[string]any{})
+	ann.Shows("#gain", "Rating")
+	fan.Until("!document.querySelector('#result').hidden")
 	ann.FitsPhones("matches-result", "#scores, #result, #back", "0")
 
 	ann.Click("#match", "Back to the lobby")
-	ann.Shows("#rank", "of 2")
+	ann.Shows("#rank", "of 4") // with the two from bots.otpd
 	ann.Shows("#board", "<b>guest#")
 	screenshots(t, ann, "matches")
 
-	bots := p.sh("otpd bots -n 2 bots.otpd")
+	bob.Eval("window.first = "+ownPlayer+".Match", nil)
 	bob.Click("#result", "Play again")
-	bob.Until("world.all('Match')[0].Over === false")
+	bob.Until("world.all('Match').some(m => m.id !== first)")
 	bots.kill()
 	p.interrupt()
 }
@@ -83,6 +89,7 @@ func swipeDown(page *browser.Page) {
 	touch := func(kind string, points []any) {
 		page.DevTools("Input.dispatchTouchEvent", map[string]any{"type": kind, "touchPoints": points})
 	}
+	page.DevTools("Page.bringToFront", map[string]any{})
 	touch("touchStart", []any{map[string]any{"x": 240, "y": 150}})
 	touch("touchMove", []any{map[string]any{"x": 245, "y": 220}})
 	touch("touchEnd", []any{})

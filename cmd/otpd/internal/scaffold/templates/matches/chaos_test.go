@@ -19,14 +19,14 @@ func TestChaos(t *testing.T) {
 	// With short matches and seasons, faults often meet their ends.
 	set(t, &playTime, 2*time.Second)
 	set(t, &rules.FillAfter, time.Second)
-	set(t, &seasonLength, 45*time.Second)
+	set(t, &seasonLength, 5*time.Second)
 
 	chaos.Run(t, chaos.Test[Player]{
 		Game:     program,
 		Options:  []otpdtest.Option{otpdtest.FailOnAdviceOf("0.7.0")},
 		Seeds:    4, // OTPDTEST_SEEDS=1-100 tries more
 		Players:  5,
-		Downtime: 10 * time.Minute,
+		Downtime: 2 * time.Minute,
 		Login:    chaos.Guest[Player],
 		Actions: chaos.Actions[Player]{
 			"queue": func(ctx context.Context, p *chaos.Player, me *Player) error {

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/ai/boards"
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/otpdtest"
@@ -126,6 +127,7 @@ func TestPartyPlaysTogetherAgainstBots(t *testing.T) {
 	call(w, bob, &bob.Queue, true)
 	w.Advance(rules.FillAfter - time.Second)
 	require.Nil(t, ann.match(), "other players may still come")
+	call(w, bob, &bob.Queue, true) // keeps his place
 	w.Advance(2 * time.Second)
 	require.Equal(t, ann.Match, bob.Match)
 	require.Equal(t, ann.seat().Team, bob.seat().Team)
@@ -182,14 +184,21 @@ func TestLoggingOutAvoidsNoDefeat(t *testing.T) {
 	require.ElementsMatch(t, []int32{1016, 1016, 984, 984}, ratings)
 }
 
-func TestLostConnectionLeavesTheQueue(t *testing.T) {
+func TestAbsentPlayersLeaveTheQueue(t *testing.T) {
 	w := newWorld(t)
-	ann := w.login("")
+	ann, bob := w.login(""), w.login("")
 	call(w, ann, &ann.Queue, true)
-	w.Kill(ann.device)
+	call(w, bob, &bob.Queue, true)
+
+	w.Disconnect(ann.device)
+	w.Do(w.lobby.repo, func(context.Context) error { // a real server waits a while for a lost connection
+		ai.Find[PlayerAI](w.lobby.repo, bob.ID()).OnOwnerAway()
+		return nil
+	})
 
 	w.Advance(2 * rules.FillAfter)
 	require.Zero(t, w.login(ann.token).Match)
+	require.Zero(t, bob.Match)
 }
 
 func TestMatchSurvivesCrashesOfBothRoles(t *testing.T) {
@@ -272,6 +281,14 @@ func TestSeasonRewardsItsPodium(t *testing.T) {
 		}
 	}
 	require.ElementsMatch(t, []int32{1, 2, 3}, ranks)
+
+	closed := w.lobby.board(standings.Ends.Add(-seasonLength))
+	w.Do(w.lobby.repo, func(context.Context) error { return closed.Set(late.ID(), boards.Score{Points: 2000}) })
+	w.Do(w.lobby.repo, func(ctx context.Context) error {
+		final, err := closed.Top(ctx, "", 5)
+		require.Equal(t, standings.Top, final.Entries, "a late score changes nothing")
+		return err
+	})
 }
 
 func TestUnlikelyWinIsWorthMore(t *testing.T) {

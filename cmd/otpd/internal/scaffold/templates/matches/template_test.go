@@ -55,3 +55,21 @@ func TestBackingOutAtTheStart(t *testing.T) {
 		}
 	}
 }
+
+func TestPoolCrashesAroundTheEnd(t *testing.T) {
+	set(t, &playTime, 2*time.Second)
+
+	for late := -stepTime; late < 2*stepTime; late += stepTime / 4 {
+		t.Run(late.String(), func(t *testing.T) {
+			w := newWorld(t)
+			ann := w.play()[0]
+			w.SetDatabaseLink(otpdtest.Link{RoundTrip: stepTime / 2})
+			w.Advance(ann.match().Ends.Sub(w.lobby.repo.Now()) + late)
+
+			w.Kill("pool")
+			w.run("next pool", new(game).pool())
+			w.Advance(10 * time.Second)
+			require.EqualValues(t, 1016, ann.Rating)
+		})
+	}
+}

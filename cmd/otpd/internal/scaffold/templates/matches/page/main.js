@@ -23,8 +23,10 @@ function ended(error) {
   if (isRefusal(error)) askToSignIn(error)
 }
 
-/** @type {import('./login.js').World} */
-const world = await connect(server, null, {
+// The server sends the schema. The type is for your editor.
+const schema = /** @type {import('./otpd.js').Schema<import('../gen/game').Game> | null} */ (null)
+
+const world = await connect(server, schema, {
   async login(world) {
     await logIn(world)
     await world.follow(await world.own('Player')) // shows the other members of the party
@@ -32,7 +34,8 @@ const world = await connect(server, null, {
   connected: yes => say(yes ? '' : 'Reconnecting…'),
 }).catch(error => {
   ended(error)
-  return new Promise(() => {}) // nothing below runs: the page reloads when the player has signed in
+  // Nothing below runs: the page reloads when the player has signed in.
+  return /** @type {Promise<never>} */ (new Promise(() => {}))
 })
 Object.assign(window, { world }) // for the browser's console
 world.closed.then(ended)
