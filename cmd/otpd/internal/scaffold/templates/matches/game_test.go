@@ -239,18 +239,24 @@ func TestLostMatchIsNotRatedAndFreesItsPlayers(t *testing.T) {
 	call(w, ann, &ann.Queue, true)
 }
 
-func TestDeletedAccountHoldsUpNobody(t *testing.T) {
+func TestDeletedAccountsHoldUpNobodyAndLeaveTheBoard(t *testing.T) {
 	w := newWorld(t)
 	users := w.play()
-	w.Do(w.lobby.repo, func(ctx context.Context) error {
-		door, err := ai.UberDOG[auth.Auth](w.lobby.repo, auth.ID())
-		require.NoError(t, err)
-		_, err = door.DeleteAccount.Call(ctx, users[3].seat().Account)
-		return err
-	})
+	deleteAccount := func(u *user) {
+		w.Do(w.lobby.repo, func(ctx context.Context) error {
+			door, err := ai.UberDOG[auth.Auth](w.lobby.repo, auth.ID())
+			require.NoError(t, err)
+			_, err = door.DeleteAccount.Call(ctx, u.seat().Account)
+			return err
+		})
+	}
 
+	deleteAccount(users[3])
 	w.finish()
 	require.EqualValues(t, 3, call(w, users[0], &users[0].Leaderboard, none{}).Total)
+
+	deleteAccount(users[2])
+	require.EqualValues(t, 2, call(w, users[0], &users[0].Leaderboard, none{}).Total)
 }
 
 func TestSeasonRewardsItsPodium(t *testing.T) {

@@ -63,7 +63,10 @@ func (g *game) matchmake(context.Context) error {
 	}
 
 	for _, found := range result.Matches {
-		g.repo.Do(func(ctx context.Context) error { return g.begin(ctx, found) })
+		// Each match begins in a handler of its own, so that a failure leaves the others alone.
+		if err := g.repo.Do(func(ctx context.Context) error { return g.begin(ctx, found) }); err != nil {
+			return err
+		}
 	}
 	return nil
 }
