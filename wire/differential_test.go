@@ -124,10 +124,16 @@ func emptyFrom(v reflect.Value, i int) bool {
 	return true
 }
 
+// optionalTogether is optional for members that are written all or not at all.
+var optionalTogether = map[string]int{"Passing": 2}
+
 func genericStruct(v reflect.Value) []any {
 	out := []any{}
 	for i := range v.NumField() {
 		if first := optional[v.Type().Name()]; first > 0 && i+1 >= first && emptyFrom(v, i) {
+			break
+		}
+		if i+1 == optionalTogether[v.Type().Name()] && emptyFrom(v, i) {
 			break
 		}
 		if b, ok := v.Field(i).Interface().([]byte); ok && rawMembers[v.Type().Field(i).Name] {

@@ -252,7 +252,7 @@ func (c *Client) receiveFrame(f wire.Frame) error {
 	case *wire.ClientRefused:
 		c.receiveRefused(f)
 	case *wire.ClientReply:
-		c.Answer(f.Call, bytes.Clone(f.Result), named(repository.CallError(f.Code, f.Text)))
+		c.Answer(f.Call, bytes.Clone(f.Result), repository.CallError(f.Code, f.Text))
 	case *wire.ClientCalled:
 		c.receiveCalled(f)
 	case *wire.ClientInterestDone:
@@ -293,15 +293,6 @@ func (c *Client) receiveDone(f *wire.ClientDone) {
 	c.Writes.Acknowledge(w, id, f.Version, f.Now, nil)
 }
 
-// named adds the name of its code to a refusal that has come without a text. err may be nil.
-func named(err error) error {
-	refusal, ok := errors.AsType[*wire.Error](err)
-	if !ok || refusal.Text != "" || !slices.Contains(wire.Codes(), refusal.Code) {
-		return err
-	}
-	return fmt.Errorf("%w (%s)", err, refusal.Code.Name())
-}
-
 func (c *Client) receiveRefused(f *wire.ClientRefused) {
 	if f.Context == 0 {
 		if o := c.latest.objectOfAlias(f.Alias); o != nil {
@@ -310,12 +301,10 @@ func (c *Client) receiveRefused(f *wire.ClientRefused) {
 				return
 			}
 		}
-		c.Report(fmt.Errorf("repository: set latest: %w", named(repository.RequestError(f.Code, f.Text))))
+		c.Report(fmt.Errorf("repository: set latest: %w", repository.RequestError(f.Code, f.Text)))
 		return
 	}
-	r := repository.Refusal{
-		Err: named(f.Code.Err(f.Text)), Fields: f.Fields, Now: f.Now, At: f.Location, Located: !f.Location.IsZero(),
-	}
+	r := repository.Refusal{Err: f.Code.Err(f.Text), Fields: f.Fields, Now: f.Now, At: f.Location, Located: !f.Location.IsZero()}
 	if r.Err == nil {
 		r.Err = errors.New("refused without a reason")
 	}

@@ -159,11 +159,11 @@ func (h *Handle) alive(verb string) error {
 func (hs *handles) done(f *wire.ClientInterestDone) {
 	if f.Context == 0 {
 		if h := hs.interests[f.Handle]; h != nil && h.server {
-			h.interest.Complete(named(f.Code.Err(f.Text)))
+			h.interest.Complete(f.Code.Err(f.Text))
 		}
 		return
 	}
-	hs.finishOp(f.Context, named(f.Code.Err(f.Text)))
+	hs.finishOp(f.Context, f.Code.Err(f.Text))
 }
 
 // finishOp completes an operation.

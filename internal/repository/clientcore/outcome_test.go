@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
@@ -102,42 +101,4 @@ func TestRequestWithoutAConnectionIsUnknownOnlyAfterAReturn(t *testing.T) {
 			require.Equal(t, returns, errors.Is(err, wire.CodeUnknown), "%v", err)
 		}
 	}
-}
-
-func TestRefusalWithoutATextNamesItsCode(t *testing.T) {
-	for want, refusal := range map[string]wire.Error{
-		"database failed to read or write the object (DBError)": {Code: wire.CodeDBError},
-		"refused by the game: too poor":                         {Code: wire.CodeHandler, Text: "too poor"},
-		"code 99":                                               {Code: 99},
-	} {
-		b := newBuyer(t)
-		b.buy()
-		b.reply(refusal.Code, refusal.Text)
-		require.EqualError(t, b.result, want)
-
-		found, _ := errors.AsType[*wire.Error](b.result)
-		require.Equal(t, &refusal, found)
-	}
-}
-
-func TestRefusedWritesAndInterestsNameTheirCode(t *testing.T) {
-	b := newBuyer(t)
-	b.do(func(context.Context) error { b.avatar.HP = 3; return nil })
-	b.feed(&wire.ClientRefused{Context: b.sent()[0].(*wire.ClientSet).Context, Alias: 1, Code: wire.CodeRate})
-	require.ErrorContains(t, b.Errs[0], "(Rate)")
-
-	b.feed(&wire.ClientRefused{Alias: 1, Serial: 1, Code: wire.CodePlace})
-	require.ErrorContains(t, b.Errs[1], "(Place)")
-
-	interest, err := b.c.AddInterest(coretest.Street, 1)
-	require.NoError(t, err)
-	opened := b.do(interest.Wait)
-	open := b.sent()[0].(*wire.ClientAddInterest)
-	b.feed(&wire.ClientInterestDone{Context: open.Context, Handle: open.Handle, Code: wire.CodeNoParent})
-	require.ErrorContains(t, *opened, "(NoParent)")
-
-	b.feed(&wire.ClientInterestOpened{Handle: serverHandle, Parent: coretest.Street, Zones: []do.Zone{5}})
-	b.feed(&wire.ClientInterestDone{Handle: serverHandle, Code: wire.CodeTimeout})
-	_, err = b.c.interests[serverHandle].Done()
-	require.ErrorContains(t, err, "(Timeout)")
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
@@ -91,6 +92,9 @@ func describe(err error) failure {
 		f.Code = int(refusal.Code)
 		if refusal.Code == wire.CodeHandler && refusal.Text != "" {
 			f.Text = refusal.Text // the game's own words, for its player
+		}
+		if refusal.Text == "" && slices.Contains(wire.Codes(), refusal.Code) {
+			f.Text += " (" + refusal.Code.Name() + ")"
 		}
 	}
 
