@@ -1,6 +1,7 @@
 package boards_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -21,6 +22,7 @@ import (
 
 var (
 	benchEntries  = flag.Int("entries", 20_000, "the size of the benchmarks' board")
+	benchData     = flag.String("data", "", "a directory in which the board stays for the next run")
 	benchPostgres = flag.Bool("postgres", false, "use PostgreSQL instead of SQLite")
 )
 
@@ -31,12 +33,16 @@ func BenchmarkBoard(b *testing.B) {
 	board, n := boards.Named(repo, season), *benchEntries
 	anybody := func() int { return rand.IntN(n) }
 	score := func(i int) error { return board.Set(scored(i, int64(rand.IntN(10)/9*rand.IntN(3000)), 0)) }
+	total := 0
 	top := func(ctx context.Context) error {
-		_, err := board.Top(ctx, "", 10)
+		page, err := board.Top(ctx, "", 10)
+		total = int(page.Total)
 		return err
 	}
 
-	for first := 0; first < n; first += 900 {
+	require.NoError(b, repo.DoWait(b.Context(), top))
+	for total < n {
+		first := total
 		require.NoError(b, repo.DoWait(b.Context(), func(ctx context.Context) (err error) {
 			for i := first; i < min(n, first+900) && err == nil; i++ {
 				err = score(i)
@@ -80,7 +86,7 @@ func BenchmarkBoard(b *testing.B) {
 }
 
 func startServer(b *testing.B) *ai.Repository {
-	data := b.TempDir()
+	data := cmp.Or(*benchData, b.TempDir())
 	flags := []string{
 		"--data=" + data, "--listen=127.0.0.1:0", "--bus=127.0.0.1:0", "--admin=127.0.0.1:0", "--dev",
 		"--log-level=error",

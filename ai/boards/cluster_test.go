@@ -263,3 +263,30 @@ func TestRangesStaySmallAmongEqualScores(t *testing.T) {
 	})
 	require.Less(t, counted, uint64(1024))
 }
+
+// Fifty players finish one match after the other, as fast as a distant database allows.
+func TestTheBoardKeepsUpWithManyWriters(t *testing.T) {
+	w := newWorld(t)
+	w.SetDatabaseLink(otpdtest.Link{RoundTrip: 100 * time.Millisecond})
+
+	sent, stop := 0, false
+	var play func(error)
+	play = func(err error) {
+		if !stop {
+			require.NoError(t, err)
+			sent++
+			id := player(sent)
+			enter := func(context.Context) error { return w.board.Set(id, boards.Score{}) }
+			require.NoError(t, w.game.DoThen(t.Context(), enter, play))
+		}
+	}
+	for range 50 {
+		play(nil)
+	}
+	w.Advance(15 * time.Second)
+
+	saved, began := sent-50, w.Now()
+	require.GreaterOrEqual(t, int(w.top(w.board, "", 1).Total), saved)
+	require.Less(t, w.Now().Sub(began), 5*time.Second)
+	stop = true
+}

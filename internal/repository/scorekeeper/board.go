@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/otpd/otpd/internal/repository"
@@ -26,7 +27,7 @@ type board struct {
 	served  attempt
 	view    *scores.Board // as of served; nil: no ticket is served yet
 
-	// open has the rounds that have not served their tickets, because another process applies the changes.
+	// open has the rounds whose tickets are not served, because another process applies the changes or many wait.
 	open []attempt
 
 	busy     bool // a round is running, or its timer is
@@ -37,11 +38,11 @@ type board struct {
 	warned   bool // of scores for another order
 }
 
-// attempt is a round, with the last ticket and the time at its start.
+// attempt is the start of a round.
 type attempt struct {
-	ticket uint64
+	ticket uint64 // the last one that was taken
 	began  int64
-	round  scores.Round
+	newest string // see scores.Round
 }
 
 func (k *Keeper) board(name string) *board {
@@ -87,6 +88,7 @@ func (b *board) startRound() {
 	b.busy = true
 
 	var a attempt
+	var round scores.Round
 	task := func(ctx context.Context) error {
 		s, err := b.k.store()
 		if err != nil {
@@ -94,37 +96,38 @@ func (b *board) startRound() {
 		}
 
 		a.ticket, a.began = b.asked, b.k.repo.Now()
-		a.round, err = s.Apply(ctx, b.name)
+		round, err = s.Apply(ctx, b.name)
+		a.newest = round.Newest
 		return err
 	}
 	b.k.repo.Spawn(&repository.Handler{What: what, Task: task, Durable: true, After: func(err error) {
 		if err != nil {
 			b.fail(err)
 		} else {
-			b.learn(a)
+			b.learn(a, round)
 		}
 		b.readers.Wake(b.k.repo)
 	}})
 }
 
 // learn serves tickets by a round, and decides on the next one.
-func (b *board) learn(a attempt) {
+func (b *board) learn(a attempt, round scores.Round) {
 	b.failures = 0
 	b.open = append(b.open, a)
-	for len(b.open) > 0 && a.round.Follows(b.open[0].round) {
-		b.served, b.view = b.open[0], a.round.Board
-		b.open = b.open[1:]
+	for i, earlier := range slices.Backward(b.open) {
+		if round.Has(earlier.newest) {
+			b.served, b.view = earlier, round.Board
+			b.open = b.open[i+1:]
+			break
+		}
 	}
-	if n := len(b.open); n > 1 && a.round.NoFurtherThan(b.open[n-2].round) {
-		b.open = append(b.open[:n-2], a) // the same round will serve both
-	}
-	b.note(a.round)
+	b.note(round)
 
 	unserved := b.served.ticket < b.asked
 	switch {
-	case a.round.Behind, a.round.Idle && unserved:
+	case round.Behind, unserved && round.Newest == "":
 		b.goOnAfter(0)
-	case unserved, a.round.Applied: // other processes leave their changes to this one for a while
+	case unserved, round.Applied: // other processes leave their changes to this one for a while
 		b.goOnAfter(scores.Pause)
 	default:
 		b.busy = false

@@ -44,8 +44,9 @@ func New(repo *repository.State, host Host) *Keeper {
 // what names the handlers and waits of this package.
 const what = "leaderboard"
 
-// lanes is how many rows are read at a time.
-const lanes = 16
+// lanes is how many rows are read at a time. These reads take turns with the game's writes, so with few lanes a busy
+// game would insert changes faster than they are applied.
+const lanes = 250
 
 // store returns the way to the cluster's boards.
 func (k *Keeper) store() (*scores.Store, error) {

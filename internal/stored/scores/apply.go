@@ -23,64 +23,70 @@ const (
 type Round struct {
 	// Board is the board after the round.
 	Board *Board
-	// Drained says that Board has all changes that were committed before the round began.
-	Drained bool
-	// Idle says that no change was waiting.
-	Idle bool
+	// Newest is the last key of the changes that were waiting when the round began. It is empty if there were none.
+	Newest string
 	// Applied says that the round has committed a transaction, and Behind that it has left changes for the next.
 	Applied, Behind bool
 
 	Dropped  bool // it has dropped the board
 	Reversed int  // scores that were made for another order than the board has
+
+	// Of the changes that were committed before the round began, Board has those with a key below this one.
+	reached string
 }
 
-// Follows reports whether a round has all changes that were committed before an earlier one began, whoever has applied
-// them. The next transaction after that one may have read its changes too early, but the second cannot.
-func (r Round) Follows(earlier Round) bool {
-	since := r.Board.drains
-	if r.Board.id == earlier.Board.id { // otherwise the row is new, and has counted from 0
-		since -= earlier.Board.drains
-	}
-	return r.Drained || since >= 2
-}
-
-// NoFurtherThan reports whether the same rounds follow this one and an earlier one.
-func (r Round) NoFurtherThan(earlier Round) bool {
-	return r.Board.id == earlier.Board.id && r.Board.drains == earlier.Board.drains
-}
+// Has reports whether the round's board has all changes that were committed before this round, or an earlier one,
+// began. newest is the Newest of that round. It does not matter who has applied them.
+func (r Round) Has(newest string) bool { return newest == "" || r.reached > newest }
 
 // Apply applies the oldest waiting changes of a board, unless another process is doing that.
 func (s *Store) Apply(ctx context.Context, name string) (Round, error) {
 	began := s.Now()
-	oldest, err := s.first(ctx, s.changes(name), 1)
-	if err != nil {
-		return Round{}, err
-	}
-	b, err := s.board(ctx, name)
-	if err != nil {
-		return Round{}, err
+	seen, err := s.look(ctx, name)
+	if err != nil || seen.Has(seen.Newest) || s.isKeptByAnother(seen.Board) {
+		return seen, err
 	}
 
-	if len(oldest) == 0 {
-		return Round{Board: b, Drained: true, Idle: true}, nil
-	}
-	if left := time.Duration(b.keptUntil - s.Now().UnixNano()); b.keeper != s.Keeper && left > 0 && left <= maxLease {
-		return Round{Board: b}, nil
-	}
-
-	t := newTransaction(s, b)
-	if err := t.prepare(ctx); err != nil {
-		return Round{}, err
-	}
-	if len(t.changes) == 0 { // another process has taken them
-		return Round{Board: b}, nil
+	t := newTransaction(s, seen)
+	if err := t.prepare(ctx); err != nil || len(t.changes) == 0 { // another process may have taken them
+		return seen, err
 	}
 
 	err = s.commit(ctx, t.writes(began))
 	if isRace(err) {
-		return Round{Board: b}, nil
+		return seen, nil
 	}
 	return t.round(), err
+}
+
+// look is a round that applies nothing. It reads the board last, so that this has each change which no longer waits.
+func (s *Store) look(ctx context.Context, name string) (r Round, err error) {
+	changes := s.changes(name)
+	r.reached = changes.to
+
+	newest, err := s.page(ctx, changes, 1, true)
+	if err != nil {
+		return r, err
+	}
+	if len(newest) > 0 {
+		r.Newest = keyOf(&newest[0])
+		oldest, err := s.first(ctx, changes, 1)
+		if err != nil {
+			return r, err
+		}
+		if len(oldest) > 0 {
+			r.reached = keyOf(&oldest[0])
+		}
+	}
+
+	r.Board, err = s.board(ctx, name)
+	return r, err
+}
+
+// isKeptByAnother ignores a lease that is too long to be true, as after the clock was set back.
+func (s *Store) isKeptByAnother(b *Board) bool {
+	left := time.Duration(b.keptUntil - s.Now().UnixNano())
+	return b.keeper != s.Keeper && left > 0 && left <= maxLease
 }
 
 // Settle returns a board once it has all changes that were committed before.
@@ -94,7 +100,7 @@ func (s *Store) Settle(ctx context.Context, name string) (*Board, error) {
 		if first.Board == nil {
 			first = round
 		}
-		if round.Follows(first) {
+		if round.Has(first.Newest) {
 			return round.Board, nil
 		}
 
@@ -124,9 +130,9 @@ type slot struct {
 	deleted   bool // the entrant is, with its account
 }
 
-func newTransaction(s *Store, b *Board) *transaction {
-	t := &transaction{Store: s, next: *b}
-	t.next.counts = slices.Clone(b.counts)
+func newTransaction(s *Store, seen Round) *transaction {
+	t := &transaction{Store: s, next: *seen.Board, result: Round{Newest: seen.Newest, Applied: true}}
+	t.next.counts = slices.Clone(t.next.counts)
 	return t
 }
 
@@ -139,7 +145,7 @@ func (t *transaction) prepare(ctx context.Context) error {
 	for i := range rows {
 		t.changes = append(t.changes, readChange(&rows[i]))
 	}
-	t.result.Drained = len(rows) < MaxPage
+	t.result.Behind = len(rows) == MaxPage
 
 	if t.next.id.IsZero() {
 		t.next.id = t.newID(rows[0].DO.Partition())
@@ -171,7 +177,7 @@ func (t *transaction) prepare(ctx context.Context) error {
 // drop ends the board with one of the changes. Those before it no longer matter, and those after it are for a new row.
 func (t *transaction) drop(at int) {
 	t.result.Dropped = true
-	t.result.Drained = t.result.Drained && at == len(t.changes)-1
+	t.result.Behind = t.result.Behind || at < len(t.changes)-1
 	t.changes = t.changes[:at+1]
 }
 
@@ -257,9 +263,6 @@ func (t *transaction) writes(began time.Time) []wire.DBWrite {
 
 	b := &t.next
 	b.counts = b.counts.merged()
-	if t.result.Drained {
-		b.drains++
-	}
 	b.keeper, b.keptUntil = t.Keeper, 0
 	if now := t.Now(); t.Keeper != 0 {
 		b.keptUntil = now.Add(min(minLease+3*now.Sub(began), maxLease)).UnixNano()
@@ -300,7 +303,10 @@ func (t *transaction) move(s *slot) (write wire.DBWrite, changed bool) {
 // round describes the committed transaction.
 func (t *transaction) round() Round {
 	r := t.result
-	r.Board, r.Applied, r.Behind = &t.next, true, !r.Drained
+	r.Board, r.reached = &t.next, t.Store.changes(t.next.Name).to
+	if r.Behind {
+		r.reached = changeKey(t.next.Name, t.changes[len(t.changes)-1].Made)
+	}
 	if r.Dropped {
 		r.Board = &Board{Name: t.next.Name, counts: counts{{}}}
 	}

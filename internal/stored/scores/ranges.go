@@ -61,7 +61,7 @@ func (t *transaction) split(ctx context.Context, i int) (counts, error) {
 		}
 
 		for j := range rows {
-			position := values(rows[j].Fields).text(entryKey)[len(keyPrefix(t.next.id)):]
+			position := keyOf(&rows[j])[len(keyPrefix(t.next.id)):]
 			if parts[len(parts)-1].count >= size {
 				parts = append(parts, span{start: separator(last, position)})
 			}

@@ -22,9 +22,6 @@ type RankedBoard struct {
 	Closed bool   `do:"required,db"`
 	Counts []byte `do:"required,db,maxlen=1000000"` // see counts.encode
 
-	// Drains counts the transactions that have applied all the changes that they could see.
-	Drains uint64 `do:"required,db"`
-
 	// Others leave the changes to Keeper until KeptUntil, in unix nanoseconds. That only saves them conflicts.
 	Keeper    uint64 `do:"required,db"`
 	KeptUntil int64  `do:"required,db"`
@@ -61,7 +58,6 @@ const (
 	boardOrder
 	boardClosed
 	boardCounts
-	boardDrains
 	boardKeeper
 	boardKeptUntil
 )
@@ -247,7 +243,6 @@ type Board struct {
 	id        do.ID
 	version   uint64 // 0: the row has yet to be created
 	counts    counts
-	drains    uint64
 	keeper    uint64
 	keptUntil int64
 }
@@ -262,7 +257,7 @@ func (b *Board) dropped() bool { return strings.HasPrefix(b.Name, droppedPrefix)
 
 func (b *Board) fields() fields.Map {
 	return rowOf(text(b.Name), unsigned(uint64(b.Order)), fields.AppendBool(nil, b.Closed),
-		fields.AppendBin(nil, b.counts.encode()), unsigned(b.drains), unsigned(b.keeper), signed(b.keptUntil))
+		fields.AppendBin(nil, b.counts.encode()), unsigned(b.keeper), signed(b.keptUntil))
 }
 
 func readBoard(o *wire.DBObject) *Board {
@@ -272,6 +267,6 @@ func readBoard(o *wire.DBObject) *Board {
 	return &Board{
 		Name: v.text(boardName), Order: Order(v.unsigned(boardOrder)), Closed: closed,
 		id: o.DO, version: o.Row, counts: decodeCounts(encoded),
-		drains: v.unsigned(boardDrains), keeper: v.unsigned(boardKeeper), keptUntil: v.signed(boardKeptUntil),
+		keeper: v.unsigned(boardKeeper), keptUntil: v.signed(boardKeptUntil),
 	}
 }

@@ -78,6 +78,9 @@ type keyRange struct {
 // afterAllNames sorts after the name of every board, and after the key of every change.
 func afterAllNames() string { return strings.Repeat(string(unicode.MaxRune), MaxBoardName) }
 
+// keyOf returns the first field of a row in a keyRange.
+func keyOf(row *wire.DBObject) string { return values(row.Fields).text(0) }
+
 // justAfter returns the start of a range that follows a key directly. Stored texts have no NUL.
 func justAfter(key string) string { return key + "\x01" }
 

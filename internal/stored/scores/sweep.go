@@ -20,7 +20,7 @@ func (s *Store) Neglected(ctx context.Context, age time.Duration) (names []strin
 		if s.Now().Sub(time.Unix(0, oldest.Made)).Abs() >= age {
 			names = append(names, oldest.Board)
 		}
-		from = max(s.changes(oldest.Board).to, justAfter(values(rows[0].Fields).text(changeKeyField)))
+		from = max(s.changes(oldest.Board).to, justAfter(keyOf(&rows[0])))
 	}
 }
 
