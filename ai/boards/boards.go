@@ -89,6 +89,11 @@ func (b Board) Best(id do.ID, s Score) error { return b.score("improve", scores.
 // Remove removes a score, if there is one. That also works on a closed board.
 func (b Board) Remove(id do.ID) error { return b.score("remove", scores.Remove, id, Score{}) }
 
+// Rename changes the Name of a score, if there is one. That also works on a closed board.
+func (b Board) Rename(id do.ID, name string) error {
+	return b.score("rename", scores.Rename, id, Score{Name: name})
+}
+
 // Close makes the board ignore all later scores, so that its pages stay as they are while you pay rewards.
 func (b Board) Close() error { return b.change("close", scores.Change{Action: scores.Close}) }
 

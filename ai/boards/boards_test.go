@@ -309,3 +309,14 @@ type RankedBoard struct {
 	do.Object
 	Name string `do:"required,db"`
 }
+
+func TestRenameChangesNothingElse(t *testing.T) {
+	w := newWorld(t)
+	b := w.board
+	w.fill(b, 2)
+	w.write(func() error { return errors.Join(b.Rename(player(1), "Ann"), b.Rename(player(3), "Nobody")) })
+	w.requireTop(b, "1. p2 2/0", "2. Ann 1/0")
+
+	w.write(func() error { return errors.Join(b.Close(), b.Rename(player(2), "")) })
+	w.requireTop(b, "1.  2/0", "2. Ann 1/0")
+}

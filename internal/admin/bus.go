@@ -302,6 +302,15 @@ func (r *Request) callee() (do.Channel, *do.Class, error) {
 	return do.ObjectChannel(id), o.Class, nil
 }
 
+// ForBelongings returns the request with enough time for a large account. It goes on if the operator hangs up.
+func (r *Request) ForBelongings() (*Request, context.CancelFunc) {
+	ctx, cancel := context.WithTimeout(r.Server.Lifetime(), api.BelongingsTime)
+	longer := *r
+	longer.Request = r.WithContext(ctx)
+	longer.CallTime = api.BelongingsTime
+	return &longer, cancel
+}
+
 // World returns the cluster as package belongings asks it, in the operator's name.
 func (r *Request) World() (*belongings.World, error) {
 	schema, err := r.Server.Schema(r.Context())

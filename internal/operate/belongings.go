@@ -103,6 +103,10 @@ func printDeletion(p *Printer, d api.AccountDeletion) {
 	for _, o := range d.Objects {
 		p.Linef("  %s", seenText(o))
 	}
+	if d.Scores > 0 {
+		p.Linef("it has %s on leaderboards, which a restore of the player does not bring back",
+			counted(d.Scores, "score"))
+	}
 	if ban := d.Account.Ban; ban != nil && ban.Reason != accountrow.BeingDeleted {
 		p.Linef("the account is banned, and its ban ends with it, except for the external logins that it has " +
 			"or had: see otpd account list --banned")

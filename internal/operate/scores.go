@@ -73,7 +73,7 @@ type ScoreChoice struct {
 }
 
 func (c *ScoreChoice) request(method string) request {
-	return request{method, Path("scores", c.Player) + query{"board": c.Board}.String(), nil}
+	return patient(request{method, Path("scores", c.Player) + query{"board": c.Board}.String(), nil})
 }
 
 type scoresShowCmd struct{ ScoreChoice }

@@ -1,7 +1,6 @@
 package accounts
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -14,15 +13,6 @@ import (
 	"github.com/otpd/otpd/internal/operator/belongings"
 	"github.com/otpd/otpd/wire"
 )
-
-// forBelongings returns the request with enough time for a large account. It goes on if the operator hangs up.
-func forBelongings(r *admin.Request) (*admin.Request, context.CancelFunc) {
-	ctx, cancel := context.WithTimeout(r.Server.Lifetime(), api.BelongingsTime)
-	longer := *r
-	longer.Request = r.WithContext(ctx)
-	longer.CallTime = api.BelongingsTime
-	return &longer, cancel
-}
 
 // flushRows waits until the database has all changes that the States have accepted, also those of fields with save=.
 func (s *Service) flushRows(w *belongings.World) error {
@@ -135,7 +125,7 @@ func (s *Service) accountObjects(r *admin.Request) (any, error) {
 
 // exportAccount changes nothing, but is logged because it hands out a player's data.
 func (s *Service) exportAccount(r *admin.Request) (any, error) {
-	r, cancel := forBelongings(r)
+	r, cancel := r.ForBelongings()
 	defer cancel()
 	a, w, err := accountAndWorld(r)
 	if err != nil {
@@ -182,7 +172,7 @@ func (s *Service) deleteAccount(r *admin.Request) (any, error) {
 		return s.followErasure(r)
 	}
 
-	r, cancel := forBelongings(r)
+	r, cancel := r.ForBelongings()
 	defer cancel()
 	a, w, err := accountAndWorld(r)
 	if err != nil {
@@ -204,6 +194,12 @@ func (s *Service) deleteAccount(r *admin.Request) (any, error) {
 		return nil, err
 	}
 	deletion.Messages = r.ShowMessages(w.Schema, messages)
+
+	standings, err := w.Standings(a.DoID, set.Rows)
+	if err != nil {
+		return nil, err
+	}
+	deletion.Scores = len(standings)
 
 	if dry == "true" {
 		search, err := findReferences(r, w, a, set.Rows, deletion.Messages)

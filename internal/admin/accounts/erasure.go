@@ -74,7 +74,7 @@ func (s *Service) erase(r *admin.Request, a admin.Account, set *belongings.Set) 
 func (s *Service) deleteByGame(r *admin.Request, w *belongings.World, a admin.Account) error {
 	for left := math.MaxInt; ; {
 		began := time.Now()
-		attempt, cancel := forBelongings(r)
+		attempt, cancel := r.ForBelongings()
 		_, failure := s.callAuth(attempt, "DeleteAccount", fields.AppendBin(nil, a.DoID[:]))
 		cancel()
 		if failure == nil || time.Since(began) < api.BelongingsTime/2 { // the game's clock may be ahead
@@ -117,7 +117,7 @@ func (s *Service) stillToDelete(r *admin.Request, w *belongings.World, id do.ID)
 		return nil, err
 	}
 
-	r, stop := forBelongings(r)
+	r, stop := r.ForBelongings()
 	defer stop()
 	set, err := s.belongings(r, w, a)
 	if err != nil {
@@ -178,7 +178,7 @@ func awaitErasure(r *admin.Request, e *erasure, answer api.AccountDeletion) (any
 }
 
 func progressOf(r *admin.Request, account do.ID) (*api.DeletionProgress, error) {
-	r, cancel := forBelongings(r)
+	r, cancel := r.ForBelongings()
 	defer cancel()
 	w, err := r.World()
 	if err != nil {

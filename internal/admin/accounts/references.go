@@ -13,8 +13,8 @@ import (
 	"github.com/otpd/otpd/internal/admin"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/operator/belongings"
-	"github.com/otpd/otpd/internal/stored/scores"
 	"github.com/otpd/otpd/internal/rules/secret"
+	"github.com/otpd/otpd/internal/stored/scores"
 )
 
 const (

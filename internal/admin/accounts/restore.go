@@ -77,7 +77,7 @@ func (s *Service) restoreAccount(r *admin.Request) (any, error) {
 		return nil, err
 	}
 
-	r, cancel := forBelongings(r)
+	r, cancel := r.ForBelongings()
 	defer cancel()
 	x, err := s.newRestore(r, &asked)
 	if err != nil {

@@ -30,7 +30,7 @@ func (s *Service) restoreThings(r *admin.Request) (any, error) {
 		return nil, admin.Errorf(http.StatusBadRequest, "keep_logins and rename are only for the restore of an account")
 	}
 
-	r, cancel := forBelongings(r)
+	r, cancel := r.ForBelongings()
 	defer cancel()
 	w, err := r.World()
 	if err != nil {

@@ -42,6 +42,9 @@ const usualPage = 100
 // withBoards gives a handler the world. A game without leaderboards gets the empty answer instead.
 func withBoards[A any](handle func(*admin.Request, *belongings.World) (A, error)) func(*admin.Request) (any, error) {
 	return func(r *admin.Request) (any, error) {
+		r, cancel := r.ForBelongings() // a player may be on thousands of boards
+		defer cancel()
+
 		w, err := r.World()
 		if err != nil || w.Boards() == nil {
 			return new(A), err
@@ -120,6 +123,7 @@ func selectScores(r *admin.Request, w *belongings.World) (*selection, error) {
 		return nil, err
 	}
 	s := &selection{player: player, boards: w.Boards()}
+	s.boards.Each = inLanes
 
 	entrant := player.ID
 	if id, isID := admin.PlayerID(r.Param("player")); isID { // a character's id stands for that alone
@@ -142,16 +146,28 @@ func selectScores(r *admin.Request, w *belongings.World) (*selection, error) {
 	return s, s.show(r.Context())
 }
 
+// inLanes is scores.Store.Each for the goroutines of a request.
+func inLanes(ctx context.Context, n int, task func(ctx context.Context, i int) error) error {
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+
+	admin.InLanes(ctx, n, func(i int) {
+		if err := task(ctx, i); err != nil {
+			fail(err)
+		}
+	})
+	return context.Cause(ctx)
+}
+
 // show adds the ranks.
 func (s *selection) show(ctx context.Context) error {
-	for i := range s.standings {
+	s.shown.Scores = make([]api.Score, len(s.standings))
+	return inLanes(ctx, len(s.standings), func(ctx context.Context, i int) error {
 		st := &s.standings[i]
-		if err := s.boards.Rank(ctx, st); err != nil {
-			return err
-		}
-		s.shown.Scores = append(s.shown.Scores, belongings.ShowScore(st.Board.Name, &st.Entry))
-	}
-	return nil
+		err := s.boards.Rank(ctx, st)
+		s.shown.Scores[i] = belongings.ShowScore(st.Board.Name, &st.Entry)
+		return err
+	})
 }
 
 func showScores(r *admin.Request, w *belongings.World) (api.Scores, error) {

@@ -121,6 +121,8 @@ type AccountDeletion struct {
 
 	Messages []Message `json:"messages,omitempty"` // to the objects. They are removed
 
+	Scores int `json:"scores,omitempty"` // how many they have on leaderboards. These are removed
+
 	Spared     []SparedObject `json:"spared"`
 	References []Reference    `json:"references"` // only in a dry run
 	Unsearched []string       `json:"unsearched"` // the classes that may have more references, and why

@@ -216,6 +216,10 @@ func (t *transaction) apply(c *Change, s *slot) {
 	case s == nil:
 	case c.Action == Remove, s.deleted:
 		s.next = nil
+	case c.Action == Rename && s.next != nil:
+		renamed := *s.next
+		renamed.Name = c.Name
+		s.next = &renamed
 	case c.Action.isScore() && !t.next.Closed:
 		if c.Order != t.next.Order {
 			t.result.Reversed++

@@ -150,6 +150,7 @@ const (
 	Remove Action = 4
 	Close  Action = 5
 	Drop   Action = 6
+	Rename Action = 7
 )
 
 func (a Action) isScore() bool { return a == Set || a == Add || a == Best }

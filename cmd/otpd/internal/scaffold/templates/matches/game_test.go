@@ -217,7 +217,7 @@ func TestMatchSurvivesCrashesOfBothRoles(t *testing.T) {
 
 func TestQueueWaitsForThePool(t *testing.T) {
 	w := newWorld(t)
-	w.Expect("matches")
+	w.Expect(poolName)
 	w.Kill("pool")
 	ann := w.login("")
 	call(w, ann, &ann.Queue, true)

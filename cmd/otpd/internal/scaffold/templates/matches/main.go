@@ -19,7 +19,7 @@ import (
 var files embed.FS
 
 const (
-	poolName    = "matches"
+	poolName    = "mygame-pool"
 	hangTimeout = 5 * time.Second // outside of dev mode, a handler that blocks for longer ends the program
 )
 

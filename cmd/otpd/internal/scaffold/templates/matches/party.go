@@ -50,6 +50,7 @@ func (p *PlayerAI) enter(party *Party) error {
 		return errors.New("that party is full")
 	}
 
+	p.restartWait()
 	p.Party = party.ID()
 	p.Ready = false
 	return p.Move(party.inside())

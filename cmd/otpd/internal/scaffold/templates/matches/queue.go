@@ -17,7 +17,7 @@ var rules = matchmaking.Rules{Teams: 2, Size: teamSize, Window: 100, Widen: 50, 
 // OnQueue says whether the player is ready for a match.
 func (p *PlayerAI) OnQueue(ready bool) (none, error) {
 	now := p.game.repo.Now()
-	if ready && p.isPlaying(now) {
+	if p.isPlaying(now) {
 		return none{}, errPlaying
 	}
 
@@ -30,6 +30,19 @@ func (p *PlayerAI) OnQueue(ready bool) (none, error) {
 
 // OnOwnerAway keeps a player who has lost the connection out of the next match.
 func (p *PlayerAI) OnOwnerAway() { p.Ready = false }
+
+// OnDelete runs after a logout.
+func (p *PlayerAI) OnDelete() { p.restartWait() }
+
+// restartWait is called when a player leaves a party. The time that the others have waited for that player was no time
+// in the queue.
+func (p *PlayerAI) restartWait() {
+	for _, other := range ai.In[Player](p.game.repo, p.Party) {
+		if other.Ready {
+			other.ReadySince = p.game.repo.Now()
+		}
+	}
+}
 
 // ticketOf describes a party, and reports whether it is in the queue.
 func (g *game) ticketOf(party do.ID) (matchmaking.Ticket[do.ID], bool) {

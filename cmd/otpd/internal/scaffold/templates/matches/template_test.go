@@ -28,10 +28,9 @@ func TestBackingOutAtTheStart(t *testing.T) {
 	for how, backOut := range map[string]func(w *world, u *user){
 		"second device": func(w *world, u *user) { w.login(u.token) },
 		"cancel": func(w *world, u *user) {
-			call(w, u, &u.Queue, false)
-			seated := !u.Match.IsZero()
+			_, tooLate := otpdtest.Call(u.client, &u.Queue, false)
 			w.Advance(time.Second)
-			require.Equal(w.t, seated, !u.Match.IsZero(), "a match has begun after the player has cancelled")
+			require.Equal(w.t, tooLate != nil, !u.Match.IsZero(), "the answer says whether the player has got out")
 		},
 	} {
 		for delay := 800 * time.Millisecond; delay < 1100*time.Millisecond; delay += 20 * time.Millisecond {
@@ -72,4 +71,37 @@ func TestPoolCrashesAroundTheEnd(t *testing.T) {
 			require.EqualValues(t, 1016, ann.Rating)
 		})
 	}
+}
+
+func TestWaitingForAFriendIsNoTimeInTheQueue(t *testing.T) {
+	for how, leave := range map[string]func(w *world, u *user){
+		"logout":      func(w *world, u *user) { w.Disconnect(u.device) },
+		"other party": func(w *world, u *user) { call(w, u, &u.Leave, none{}) },
+	} {
+		t.Run(how, func(t *testing.T) {
+			w := newWorld(t)
+			ann, bob := w.login(""), w.login("")
+			call(w, bob, &bob.Join, ann.party().Code)
+			call(w, ann, &ann.Queue, true)
+			w.Advance(time.Minute)
+
+			leave(w, bob)
+			w.Advance(rules.FillAfter - time.Second)
+			require.Nil(t, ann.match())
+			w.Advance(3 * time.Second)
+			require.NotNil(t, ann.match())
+		})
+	}
+}
+
+func TestACancelThatComesTooLateFails(t *testing.T) {
+	w := newWorld(t)
+	ann := w.play()[0]
+	refused(w, ann, &ann.Queue, false, "your match is not over")
+}
+
+// The game's name takes the place of the lobby's, and may be any word.
+func TestTheRolesHaveDifferentNamesInEveryGame(t *testing.T) {
+	require.Contains(t, new(game).pool().Name, new(game).lobby().Name)
+	require.NotEqual(t, new(game).lobby().Name, new(game).pool().Name)
 }
