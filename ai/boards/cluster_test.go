@@ -290,3 +290,44 @@ func TestTheBoardKeepsUpWithManyWriters(t *testing.T) {
 	require.Less(t, w.Now().Sub(began), 5*time.Second)
 	stop = true
 }
+
+// Otherwise forty processes would do the same work, and all but one in vain.
+func TestOneKeeperAppliesTheScoresOfAllProcesses(t *testing.T) {
+	w := newWorld(t)
+	w.SetDatabaseLink(otpdtest.Link{RoundTrip: 10 * time.Millisecond, Jitter: 10 * time.Millisecond})
+	for i := range 5 {
+		r := w.AI(fmt.Sprint("writer", i))
+		r.Every(30*time.Millisecond, func(context.Context) error { return boards.Named(r, season).Add(scored(i, 1, 0)) })
+	}
+	w.Advance(time.Second)
+
+	keepers := map[uint64]bool{}
+	for range 20 {
+		w.Advance(100 * time.Millisecond)
+		w.Do(w.game, func(ctx context.Context) error {
+			keepers[boardRow(ctx, w).Object.Keeper] = true
+			return nil
+		})
+	}
+	require.Len(t, keepers, 1)
+}
+
+func TestAPlayerWhoMovesDuringAReadIsListedOnce(t *testing.T) {
+	w := newWorld(t)
+	w.fill(w.board, 4)
+
+	busy, points := w.AI("busy"), int64(9)
+	busy.Every(70*time.Millisecond, func(context.Context) error {
+		points = -points
+		return boards.Named(busy, season).Set(scored(1, points, 0))
+	})
+	w.SetLink("game", otpdtest.Link{RoundTrip: 30 * time.Millisecond})
+
+	for range 20 {
+		seen := map[do.ID]bool{}
+		for _, e := range w.around(player(1), 4).Entries {
+			require.False(t, seen[e.ID])
+			seen[e.ID] = true
+		}
+	}
+}
