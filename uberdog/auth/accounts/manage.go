@@ -174,7 +174,11 @@ func (u *AuthUD) awaitOffline(ctx context.Context, account do.ID) error {
 // answers GetAll after the last handler in another process. The time is limited, so that thousands of rows leave some for their deletion.
 func (u *AuthUD) endObjects(ctx context.Context, ids []do.ID) {
 	for end := u.now().Add(agentTime); len(ids) > 0 && u.now().Before(end); ids = ids[1:] { // errors show when they are deleted
-		_, _ = u.repo.Request(ctx, do.ObjectChannel(ids[0]), func(c uint32) wire.Body { return &wire.DeleteRAM{Context: c, DO: ids[0]} })
+		// The session has ended, but its avatar may still be waiting for OnBeforeLeave.
+		owner, _ := u.repo.OwnerOf(ctx, ids[0])
+		_, _ = u.repo.Request(ctx, do.ObjectChannel(ids[0]), func(c uint32) wire.Body {
+			return &wire.DeleteRAM{Context: c, DO: ids[0], Logout: owner.Kind == do.KindSession}
+		})
 		_, _ = u.repo.Request(ctx, do.ObjectChannel(ids[0]), func(c uint32) wire.Body { return &wire.GetAll{Context: c, DO: ids[0]} })
 	}
 }
