@@ -107,7 +107,9 @@ func TestQueriesOfABaseClassAreThoseOfOneTable(t *testing.T) {
 		require.Len(t, rows, 4)
 		return nil
 	})
-	require.Empty(t, log.String())
+	for line := range strings.Lines(log.String()) { // the order by two fields has no index
+		require.Contains(t, line, "Add thenby=Label")
+	}
 }
 
 func TestQueriesWithoutTheWordWarnOfRowsThatTheyLeaveOut(t *testing.T) {

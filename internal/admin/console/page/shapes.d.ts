@@ -64,6 +64,7 @@ export type AccountDeletion = {
   objects: Seen[]
   deleted: boolean
   messages?: Message[]
+  scores?: number
   spared: SparedObject[]
   references: Reference[]
   unsearched: string[]
@@ -77,6 +78,7 @@ export type AccountExport = {
   objects: ExportedObject[]
   messages?: Message[]
   receipts?: ExportedObject[]
+  scores?: Score[]
   set_aside?: unknown[]
   ledger?: unknown[]
   stored?: StoredForm
@@ -178,6 +180,17 @@ export type Ban = {
 export type Below = ObjectRef & {
   parent: string
   kept: boolean
+}
+
+export type Board = {
+  name: string
+  entries: number
+  closed: boolean
+}
+
+export type Boards = {
+  boards: Board[]
+  next?: string
 }
 
 export type CallRequest = {
@@ -894,6 +907,21 @@ export type Schema = {
   classes: Class[]
   uberdogs: UberDOG[]
   text: string
+}
+
+export type Score = {
+  board: string
+  rank?: number
+  id: string
+  name: string
+  points: number
+  tiebreak: number
+  time: string
+}
+
+export type Scores = {
+  scores: Score[]
+  next?: string
 }
 
 export type Seen = {
