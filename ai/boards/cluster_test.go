@@ -75,7 +75,9 @@ func TestTopIsExactBesideABusyProcess(t *testing.T) {
 	w := newWorld(t)
 	busy := w.AI("busy")
 	w.SetDatabaseLink(otpdtest.Link{RoundTrip: 10 * time.Millisecond})
-	busy.Every(5*time.Millisecond, func(context.Context) error { return boards.Named(busy, season).Add(scored(0, -1, 0)) })
+	busy.Every(5*time.Millisecond, func(context.Context) error {
+		return boards.Named(busy, season).Add(scored(0, -1, 0))
+	})
 	w.Advance(time.Second)
 
 	for i := 1; i <= 40; i++ {
@@ -297,7 +299,9 @@ func TestOneKeeperAppliesTheScoresOfAllProcesses(t *testing.T) {
 	w.SetDatabaseLink(otpdtest.Link{RoundTrip: 10 * time.Millisecond, Jitter: 10 * time.Millisecond})
 	for i := range 5 {
 		r := w.AI(fmt.Sprint("writer", i))
-		r.Every(30*time.Millisecond, func(context.Context) error { return boards.Named(r, season).Add(scored(i, 1, 0)) })
+		r.Every(30*time.Millisecond, func(context.Context) error {
+			return boards.Named(r, season).Add(scored(i, 1, 0))
+		})
 	}
 	w.Advance(time.Second)
 

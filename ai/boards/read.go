@@ -80,10 +80,11 @@ func (b Board) Among(ctx context.Context, ids ...do.ID) (Page, error) {
 	})
 }
 
+// finder finds a page on a board.
+type finder func(*scores.Store, *scores.Board) (scores.Page, error)
+
 // read finds a page on the board as it was at most maxAge ago.
-func (b Board) read(
-	ctx context.Context, verb string, maxAge time.Duration, find func(*scores.Store, *scores.Board) (scores.Page, error),
-) (Page, error) {
+func (b Board) read(ctx context.Context, verb string, maxAge time.Duration, find finder) (Page, error) {
 	if err := scores.CheckName(b.name); err != nil {
 		return Page{}, b.wrap(verb, err)
 	}

@@ -185,7 +185,8 @@ func TestLeaderboardIsPublicAndKept(t *testing.T) {
 	s := newStage(t, "")
 	score := func(name string, score int64) {
 		s.Do(s.game.repo, func(context.Context) error {
-			return boards.Named(s.game.repo, "heroes").Set(do.NewID(1, score, 1), boards.Score{Points: score, Name: name})
+			heroes := boards.Named(s.game.repo, "heroes")
+			return heroes.Set(do.NewID(1, score, 1), boards.Score{Points: score, Name: name})
 		})
 	}
 	score("Ann", 5)

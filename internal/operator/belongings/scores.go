@@ -43,7 +43,8 @@ func random() uint64 {
 // ShowScore returns an entry of a board for people.
 func ShowScore(board string, e *scores.Entry) api.Score {
 	return api.Score{
-		Board: board, Rank: e.Rank, ID: e.Entrant, Name: e.Name, Points: e.Points, Tiebreak: e.Tiebreak, Time: e.Reached,
+		Board: board, Rank: e.Rank, ID: e.Entrant, Name: e.Name,
+		Points: e.Points, Tiebreak: e.Tiebreak, Time: e.Reached,
 	}
 }
 

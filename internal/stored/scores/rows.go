@@ -126,7 +126,8 @@ var ErrInvalid = errors.New("invalid argument")
 
 // CheckName returns an error if a board cannot have a name.
 func CheckName(name string) error {
-	if name == "" || len(name) > MaxBoardName || !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl) {
+	isText := utf8.ValidString(name) && !strings.ContainsFunc(name, unicode.IsControl)
+	if name == "" || len(name) > MaxBoardName || !isText {
 		return fmt.Errorf("%w: the name of a board has 1 to %d bytes of UTF-8, and no control characters",
 			ErrInvalid, MaxBoardName)
 	}
