@@ -62,6 +62,7 @@ func TestQueryThatNoIndexServesIsNamed(t *testing.T) {
 			return err
 		},
 		"thenby=Rating to the tag of Ladder.Season": func(ctx context.Context, repo *ai.Repository) error {
+			//lint:ignore SA1019 games that still use it get the advice, too
 			_, err := ai.QueryBy[Ladder](ctx, repo, "Season", int32(3), best, nil, 10)
 			return err
 		},
