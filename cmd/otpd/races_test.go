@@ -15,7 +15,8 @@ import (
 // Racetrack is #6, in zone 1 of #1.
 type Racetrack struct {
 	do.Object
-	Finish do.Call[Lap, bool] `do:"clsend"`
+	Finish  do.Call[Lap, bool]           `do:"clsend"`
+	Results do.Call[string, boards.Page] `do:"clsend"`
 }
 
 // Lap is a result of the caller's account.
@@ -49,6 +50,10 @@ func (r *racetrackAI) OnFinish(ctx context.Context, lap Lap) (_ bool, err error)
 		err = errors.Join(err, board.Close())
 	}
 	return true, err
+}
+
+func (r *racetrackAI) OnResults(ctx context.Context, board string) (boards.Page, error) {
+	return boards.Named(*r.repo, board).Top(ctx, "", 1000)
 }
 
 func withRaces(game whole.Game) whole.Game {
