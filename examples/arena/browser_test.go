@@ -147,6 +147,20 @@ func (m *match) save(name string, png []byte) {
 	}
 }
 
+// moor stops the ferry at x, so that it waits however slow the browser is. It returns once the page has drawn a later
+// moment than that of the ferry's leap. A page counts whole milliseconds, so the first frame that shows the ferry there
+// can be a fraction of one before the leap has ended for the server.
+func (m *match) moor(x float64) {
+	require.NoError(m.t, m.repo.DoWait(m.t.Context(), func(context.Context) error {
+		ferry := ai.Find[Ferry](m.repo, deck.Parent)
+		ferry.Pos.X, ferry.Speed = x, 0
+		return nil
+	}))
+
+	moored := time.Now().Add(time.Millisecond).UnixMilli()
+	m.Until(fmt.Sprintf(`timeline.now > %d && timeline.draw('Ferry', 'Pos')[0].position.X === %g`, moored, x))
+}
+
 // useEverything tries each control.
 func (m *match) useEverything() {
 	m.lineUp()
@@ -156,12 +170,7 @@ func (m *match) useEverything() {
 	m.act(`tap('KeyS')`, `drawn(true).object.Body.Y > 0.1`)
 
 	m.put(true, Spot{Y: ferryLane})
-	require.NoError(m.t, m.repo.DoWait(m.t.Context(), func(context.Context) error {
-		ferry := ai.Find[Ferry](m.repo, deck.Parent)
-		ferry.Pos.X, ferry.Speed = 1, 0 // it waits, however slow the browser is
-		return nil
-	}))
-	m.Until(`timeline.draw('Ferry', 'Pos')[0].position.X === 1`)
+	m.moor(1)
 	m.act(`tap('KeyE')`, `drawn(true).parent === world.all('Ferry')[0].id && drawn(true).position.X === -1`)
 	m.save("arena", m.Screenshot())
 	m.act(`tap('KeyE')`, `drawn(true).parent === drawn(false).parent && drawn(true).position.X === 0`)
