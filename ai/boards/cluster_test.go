@@ -316,6 +316,26 @@ func TestOneKeeperAppliesTheScoresOfAllProcesses(t *testing.T) {
 	require.Len(t, keepers, 1)
 }
 
+// A keeper has died while its clock was ahead.
+func TestALeaseFromTheFutureHoldsUpNoScore(t *testing.T) {
+	w := newWorld(t)
+	w.fill(w.board, 1)
+	w.Advance(time.Second)
+
+	w.Do(w.game, func(ctx context.Context) error {
+		row := boardRow(ctx, w)
+		row.Object.Keeper++
+		row.Object.KeptUntil = w.Now().Add(time.Hour).UnixNano()
+		_, err := ai.Store(ctx, w.game, row.ID, row.Object, row.Version)
+		return err
+	})
+
+	began := w.Now()
+	w.fill(w.board, 2)
+	w.requireTop(w.board, "1. p2 2/0", "2. p1 1/0")
+	require.Less(t, w.Now().Sub(began), time.Second)
+}
+
 func TestAPlayerWhoMovesDuringAReadIsListedOnce(t *testing.T) {
 	w := newWorld(t)
 	w.fill(w.board, 4)
