@@ -135,6 +135,9 @@ func (s Session) ClearPostRemoves(ctx context.Context) error {
 }
 
 // Presence is whether a client is there.
+//
+// A quiet client may skip one of its heartbeats. That does not count as silence, unless it has been silent for more
+// than 6 s. Asking makes it send the next one at once.
 type Presence struct {
 	Connected bool          // false: the client has lost its connection, and the session waits for it
 	Silent    time.Duration // since anything came from the client, which sends something every two seconds

@@ -24,6 +24,8 @@ const (
 	maxDatagrams = 128
 	// idleTime is how long the loop may be silent before the connection sends heartbeats itself. The loop sends one every two seconds.
 	idleTime = 3 * time.Second
+	// restSlack is how long after a rest the loop's heartbeat may take, before the connection sends one.
+	restSlack = 500 * time.Millisecond
 	// maxHeartbeats is how many of these heartbeats follow each other, so that a game may load a level, but not hang for ever.
 	maxHeartbeats = 100
 	// goodbyeTime is how long Close waits for an agent that does not read.
@@ -54,6 +56,8 @@ type connection struct {
 	received  uint64   // Guarded by mu. Frames for a heartbeat to acknowledge; 0: heartbeats have not begun
 	last      bool     // Guarded by mu. Nothing follows
 	failed    bool     // Guarded by mu. Writing has failed
+
+	restsUntil time.Time // Guarded by mu. The agent expects no heartbeat before
 }
 
 var _ repository.Line = (*connection)(nil)
@@ -135,6 +139,11 @@ func (c *connection) readDatagrams(ctx context.Context) {
 func (c *connection) Send(out repository.Output) {
 	c.mu.Lock()
 	c.received = out.Received
+	if out.Rest > 0 {
+		c.restsUntil = time.Now().Add(out.Rest + restSlack)
+	} else if len(out.Stream) > 0 {
+		c.restsUntil = time.Time{}
+	}
 	if len(out.Stream) == 0 && len(out.Datagrams) == 0 {
 		c.mu.Unlock()
 		return
@@ -228,16 +237,29 @@ func (c *connection) write() {
 		if len(stream)+len(datagrams) > 0 {
 			continue
 		}
-		idle.Reset(idleTime)
-		select {
-		case <-c.wake:
+		if c.awaitOutput(idle) {
 			heartbeats = 0
-		case <-idle.C:
-			if heartbeats++; heartbeats <= maxHeartbeats {
-				c.heartbeat()
-			}
+		} else if heartbeats++; heartbeats <= maxHeartbeats {
+			c.heartbeat()
 		}
 	}
+}
+
+// awaitOutput waits until the writer is woken. It returns false if the loop's heartbeat is overdue before that.
+func (c *connection) awaitOutput(idle *time.Timer) bool {
+	for wait := idleTime; wait > 0; {
+		idle.Reset(wait)
+		select {
+		case <-c.wake:
+			return true
+		case <-idle.C:
+		}
+
+		c.mu.Lock()
+		wait = time.Until(c.restsUntil)
+		c.mu.Unlock()
+	}
+	return false
 }
 
 // heartbeat queues the heartbeat that the loop would have sent.

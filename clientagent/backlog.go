@@ -257,7 +257,7 @@ const (
 
 // checkUnheard is called before each flush, and makes it the last one if the client is not heard.
 func (c *connection) checkUnheard() {
-	c.overdue.unheard = c.output.now-c.heard > unheardAfter && c.keeps
+	c.overdue.unheard = c.silence() > unheardAfter && c.keeps
 	if c.overdue.unheard && len(c.out.Stream) == 0 {
 		c.sendHeartbeat() // a datagram may be lost
 	}

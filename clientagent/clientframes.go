@@ -144,7 +144,7 @@ func (s *State) clientOther(t *session, f wire.Frame) {
 	case *wire.ClientFollow:
 		s.interests.clientFollow(t, f)
 	case *wire.ClientPing:
-		t.conn.send(&wire.ClientPong{T1: f.T1, T2: s.now, T3: s.now})
+		t.pong(f)
 	}
 }
 

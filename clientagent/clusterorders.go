@@ -162,7 +162,8 @@ func (s *State) networkAddress(m *wire.Message, b *wire.GetNetworkAddress) {
 		return // its client asks, and is let in where it is when the session has arrived
 	}
 	answer := &wire.NetworkAddress{
-		Context: b.Context, Remote: t.conn.remote, Local: t.conn.local, Away: t.toldAway, Silent: uint32((s.now - t.conn.heard) / 1e6),
+		Context: b.Context, Remote: t.conn.remote, Local: t.conn.local, Away: t.toldAway,
+		Silent: uint32(t.conn.askedSilence() / 1e6),
 	}
 	if t.conn.keeps && t.reads&wire.ReadsMoving != 0 {
 		answer.Agent = s.cfg.Address

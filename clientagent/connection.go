@@ -46,6 +46,8 @@ type connection struct {
 
 	bytesIn, bytesOut uint64 // since the session came to this agent
 
+	restUntil int64 // when the client's last rest ends, or has ended: see rest.go
+
 	heard    int64  // when the client last sent anything
 	flushed  int64  // when it was last flushed
 	progress int64  // when pending last decreased or was 0
@@ -224,6 +226,9 @@ func (c *connection) flush(deliver func(*Out)) {
 		c.progress = c.output.now
 	}
 	c.flushed = c.output.now
+	if o.Rest == 0 {
+		c.endRest()
+	}
 	c.checkUnheard()
 	if c.output.cfg.FindBudgets && c.output.now >= c.gauge.next {
 		c.checkLink()
@@ -245,7 +250,7 @@ func (c *connection) flush(deliver func(*Out)) {
 		c.output.unwritten = append(c.output.unwritten, c.session)
 	}
 	o.Stream, o.Datagrams, o.Ends = o.Stream[:0], o.Datagrams[:0], o.Ends[:0]
-	c.acks = 0
+	c.acks, o.Rest = 0, 0
 	c.entering.Reset()
 	c.small.endFrames()
 }

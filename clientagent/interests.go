@@ -20,6 +20,9 @@ type handle struct {
 	rules  *zoneRules // rules that permit the interest, where clients need a permission or the parent may be private
 }
 
+// loading reports whether the last change of the interest is not answered yet.
+func (h *handle) loading() bool { return h.op != nil && !h.op.answered }
+
 // serverHandles is the first handle number that only the cluster uses (rule 162).
 const serverHandles = 1 << 15
 

@@ -27,6 +27,8 @@ type Out struct {
 	Text   string
 	// Linger is how long the client may take to read the last frames and close the connection itself; 0: as after an eject.
 	Linger time.Duration
+	// Rest is for how long the client may be silent from now on, if Stream tells it so.
+	Rest time.Duration
 	// GoesOn says that the session does not end with the connection.
 	GoesOn bool
 	// Sought says that the connection had no session of its own: its client waited for one that this agent does not have yet.

@@ -103,7 +103,7 @@ func (s *State) leaveCarrier(t *session) {
 	t.conn.drained(0)
 }
 
-// quietAfter is after how long without a word a client counts as away for the AIs of what it owns, nanoseconds: three heartbeats.
+// quietAfter is after how long without a word a client counts as away for the AIs of what it owns, nanoseconds.
 const quietAfter = int64(6e9)
 
 // tellAway tells the AIs of what the session owns when its client goes away, and when it is back.

@@ -131,7 +131,7 @@ var optional = map[string]int{
 	"ClientHello": 5, "ClientReturn": 4, "Decision": 6, "DecisionDone": 6, "RowImage": 5, "Op": 11,
 	"StreamImage": 9, "KnownImage": 9, "TakeRole": 7, "Health": 7, "SetEach": 2, "TickEnd": 2, "WakeAI": 4,
 	"StateDone": 3, "AskHeld": 4, "Vote": 12, "DBTransact": 4, "GetAI": 3, "GetAIResp": 4,
-	"Shard": 3, "FindPlayers": 5, "PlayersFound": 5, "HoldZones": 4,
+	"Shard": 3, "FindPlayers": 5, "PlayersFound": 5, "HoldZones": 4, "ClientPong": 4,
 }
 
 // A member that was added later is not written if it is zero, so that older programs can read the rest. It may be missing.

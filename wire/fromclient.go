@@ -40,6 +40,8 @@ const (
 	ReadsInvite      Reads = 32768 // ClientInvite: the session can follow its avatar to another daemon
 	ReadsTiming      Reads = 65536 // ClientIntervals and ClientInputsWait
 
+	ReadsRest Reads = 131072 // the member Rest of ClientPong, and ClientProbe
+
 	ReadsAll = ReadsCaughtUp // what every client of this version reads
 )
 

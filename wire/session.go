@@ -103,7 +103,7 @@ type NetworkAddress struct {
 	Remote  string
 	Local   string
 	Away    bool   // the client has no connection, and may come back
-	Silent  uint32 // milliseconds since anything came from the client
+	Silent  uint32 // milliseconds since anything came from the client, or since its rest has ended
 	Agent   string // where the client finds its session, as host:port; empty: it cannot be sent there
 }
 

@@ -26,7 +26,7 @@ func (m *ClientSmall) code(c *coder) {
 }
 
 // ClientProbe asks for a ClientHeartbeat at once, whose count includes this frame. Its delay tells the agent whether
-// the link is slower than its traffic. It is sent only to clients that read ClientSmall.
+// the link is slower than its traffic. It also ends a rest. It is sent only to clients that read ClientSmall or rest.
 type ClientProbe struct{}
 
 func (*ClientProbe) FrameType() FrameType { return FrameClientProbe }

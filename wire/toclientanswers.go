@@ -242,8 +242,11 @@ func (m *ClientDraining) code(c *coder) {
 }
 
 // ClientPong answers ClientPing with T1, the time T2 when the ping came and the time T3 when this left, both by the server's
-// clock in unix nanoseconds.
-type ClientPong struct{ T1, T2, T3 int64 }
+// clock in unix nanoseconds. Rest is only for quiet clients with the bit 131072 of Reads.
+type ClientPong struct {
+	T1, T2, T3 int64
+	Rest       uint32 // milliseconds from the heartbeat that came with the ping to the next one; may be missing
+}
 
 func (*ClientPong) FrameType() FrameType { return FrameClientPong }
 func (m *ClientPong) String() string     { return text(m) }
@@ -252,6 +255,9 @@ func (m *ClientPong) code(c *coder) {
 	c.int("t1", &m.T1)
 	c.int("t2", &m.T2)
 	c.int("t3", &m.T3)
+	if c.optional(m.Rest == 0) {
+		num(c, "rest", &m.Rest)
+	}
 }
 
 // ServerHeartbeat acknowledges the client's frames on the stream except heartbeats, cumulatively. While some are unacknowledged, it is sent with other

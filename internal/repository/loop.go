@@ -450,4 +450,6 @@ type Output struct {
 	Stream    []byte   // whole frames
 	Datagrams [][]byte // each has whole frames, and may be lost
 	Received  uint64   // frames received so far, for a heartbeat by the connection itself; 0: not before the welcome
+
+	Rest time.Duration // for how long from now the agent expects no heartbeat
 }

@@ -17,7 +17,7 @@ namespace Otpd.Tests
     internal sealed partial class Driver : IDisposable
     {
         private static readonly string[] Abilities =
-            { "cancel", "patient", "send-rate", "draw", "ahead", "visit", "timeline", "timing" };
+            { "cancel", "patient", "send-rate", "draw", "ahead", "visit", "timeline", "timing", "rest" };
 
         private readonly GameClient client = new();
         private readonly ClientWebSocket suite = new();

@@ -47,7 +47,7 @@ func _process(_delta: float) -> void:
 		queue_free()
 	elif _socket.get_ready_state() == WebSocketPeer.STATE_OPEN and not _greeted:
 		_greeted = true
-		var can := ["cancel", "patient", "send-rate", "draw", "ahead", "visit", "timeline", "timing"]
+		var can := ["cancel", "patient", "send-rate", "draw", "ahead", "visit", "timeline", "timing", "rest"]
 		_say({"can": can + ["udp"] if ClassDB.class_exists(&"OtpdNative") else can})
 	while _socket.get_available_packet_count() > 0:
 		_answer(Form.parse(_socket.get_packet().get_string_from_utf8()))

@@ -12,7 +12,7 @@ from pathlib import Path
 import otpd
 from websocket import WebSocket
 
-ABILITIES = ["udp", "cancel", "patient", "send-rate", "visit", "timeline", "timing"]
+ABILITIES = ["udp", "cancel", "patient", "send-rate", "visit", "timeline", "timing", "rest"]
 FIELDS = {"Avatar": "Name Mood Level Motto Gold", "Bell": "Rings Note Height Pitch Volume Swing", "Gong": "Size"}
 EVENTS = {"Avatar": "Say Whisper", "Bell": "Ring", "Board": "News"}
 

@@ -444,7 +444,7 @@ async function play(url, setup) {
   const socket = new WebSocket(url);
   const driver = new Driver(schema, setup, (m) => socket.readyState === WebSocket.OPEN && socket.send(JSON.stringify(m)));
   return new Promise((resolve, reject) => {
-    const can = ["cancel", "patient", "send-rate", "draw", "ahead", "visit", "timeline", "timing"];
+    const can = ["cancel", "patient", "send-rate", "draw", "ahead", "visit", "timeline", "timing", "rest"];
     if (setup.carrier === "webtransport") can.push("udp");
     socket.onopen = () => socket.send(JSON.stringify({ can }));
     socket.onmessage = (m) => {

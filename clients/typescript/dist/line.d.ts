@@ -56,6 +56,8 @@ export declare class Line {
     private rest;
     private heardAt;
     private beatAt;
+    /** The ping that went with the last heartbeat, in microseconds; 0: none did. Its pong may put off the next one. */
+    private beatPing;
     /** When the first frame was sent after which nothing has come on the stream; 0: there is none. */
     private owed;
     private doubtful;
@@ -88,15 +90,19 @@ export declare class Line {
     datagram(b: Uint8Array<ArrayBuffer>): void;
     /** Sends a hello, which comes before all other frames. */
     greet(w: Writer): void;
+    /** Sends the frames that wait. `heartbeat` shares their packet, and is not kept. */
     private flush;
     /** Forgets the frames that the agent has not acknowledged. */
     private discard;
     private acknowledged;
+    /** Sends a ping on the stream, and returns its time in microseconds. */
     private ping;
-    /** Asks for the agent's time: some times at the start, then every five seconds. */
+    /** Asks for the agent's time: some times at the start, then every five seconds, unless pings go with the heartbeats. */
     private tick;
     /** Shows that the client is alive, and what it has received. */
     private beat;
+    /** Schedules the next heartbeat, so many milliseconds after the last one. */
+    private beatAfter;
     private hear;
     private stream;
     private take;

@@ -43,10 +43,19 @@ const doubtWithHeir = 350
 const mostSlack = 4
 /** How long the stream may stay silent although datagrams arrive. The agent acknowledges every frame within about 5 s. */
 const stalledAfter = 10000
+/** How early a rest ends. A hidden tab runs its timers only at whole seconds, and would otherwise just miss one. */
+const restEarly = 30
 /** How much longer than the agent a client believes in its session: their clocks begin at different times. */
 const grace = 5000
 /** How long the first session may take to begin once no other connection is left to try. It is generous, because the server may be busy. */
 const welcomeWithin = 30000
+
+function joined(first: Uint8Array, second: Uint8Array): Uint8Array<ArrayBuffer> {
+  const both = new Uint8Array(first.length + second.length)
+  both.set(first)
+  both.set(second, first.length)
+  return both
+}
 
 export class Line {
   readonly clock = new Clock()
@@ -78,6 +87,8 @@ export class Line {
 
   private heardAt = 0
   private beatAt = 0
+  /** The ping that went with the last heartbeat, in microseconds; 0: none did. Its pong may put off the next one. */
+  private beatPing = 0
   /** When the first frame was sent after which nothing has come on the stream; 0: there is none. */
   private owed = 0
   private doubtful = false
@@ -190,13 +201,14 @@ export class Line {
     this.link!.send(w.take())
   }
 
-  private flush(): void {
+  /** Sends the frames that wait. `heartbeat` shares their packet, and is not kept. */
+  private flush(heartbeat?: Uint8Array): void {
     if (!this.queued || !this.begun) return
     const b = this.out.take()
     this.kept.push({ b, from: this.sent, end: (this.sent += this.queued) })
     this.queued = 0
     if (!this.open) return
-    this.link!.send(b)
+    this.link!.send(heartbeat ? joined(heartbeat, b) : b)
     this.owed ||= performance.now()
     this.expect()
   }
@@ -212,14 +224,19 @@ export class Line {
     this.kept = this.kept.filter(x => x.end > frames)
   }
 
-  private ping(): Writer {
-    return this.frame(F.Ping, 1).int(Math.round(performance.now() * 1000))
+  /** Sends a ping on the stream, and returns its time in microseconds. */
+  private ping(): number {
+    const t1 = Math.round(performance.now() * 1000)
+    this.frame(F.Ping, 1).int(t1)
+    return t1
   }
 
-  /** Asks for the agent's time: some times at the start, then every five seconds. */
+  /** Asks for the agent's time: some times at the start, then every five seconds, unless pings go with the heartbeats. */
   private tick(left: number): void {
-    if (this.datagrams) this.datagram(new Writer().array(2).int(F.Ping).int(Math.round(performance.now() * 1000)).take())
-    else this.ping()
+    if (left >= 0 || !this.beatPing) {
+      if (this.datagrams) this.datagram(new Writer().array(2).int(F.Ping).int(Math.round(performance.now() * 1000)).take())
+      else this.ping()
+    }
     this.search.refresh()
     this.timers[0] = setTimeout(() => this.tick(left - 1), left > 0 ? 200 : 5000)
   }
@@ -232,10 +249,23 @@ export class Line {
       this.hangUp()
       return this.lost(0, '')
     }
-    this.link!.send(new Writer().array(2).int(F.Heartbeat).int(this.received).take())
-    if (now - this.heardAt > 1000) this.ping()
+
+    const heartbeat = new Writer().array(2).int(F.Heartbeat).int(this.received).take()
+    this.beatPing = 0
+    if (now - this.heardAt > 1000) {
+      this.probed = true
+      this.beatPing = this.ping()
+      this.flush(heartbeat)
+    } else {
+      this.link!.send(heartbeat)
+    }
+    this.beatAfter(this.pass.beat)
+  }
+
+  /** Schedules the next heartbeat, so many milliseconds after the last one. */
+  private beatAfter(pause: number): void {
     clearTimeout(this.timers[1])
-    this.timers[1] = setTimeout(() => this.beat(), this.pass.beat)
+    this.timers[1] = setTimeout(() => this.beat(), this.beatAt + pause - performance.now())
   }
 
   // In.
@@ -270,12 +300,7 @@ export class Line {
     this.owed = 0
     if (this.trial) clearTimeout(this.leaving)
     this.trial?.(true)
-    if (this.rest.length) {
-      const both = new Uint8Array(this.rest.length + b.length)
-      both.set(this.rest)
-      both.set(b, this.rest.length)
-      b = both
-    }
+    if (this.rest.length) b = joined(this.rest, b)
     let at = 0
     for (let end; at < b.length && (end = skip(b, at)) > 0; at = end) {
       this.received++
@@ -287,7 +312,7 @@ export class Line {
 
   private take(b: Uint8Array, datagram = false): void {
     const r = new Reader(b)
-    r.array()
+    const members = r.array() - 1
     const kind: F = r.int()
     switch (kind) {
       case F.Welcome: {
@@ -340,8 +365,9 @@ export class Line {
       case F.Probe: return this.beat()
       case F.Pong: {
         this.slack = 1
-        const [t1, t2, t3] = [r.int() / 1000, Number(r.bigint()) / 1e6, Number(r.bigint()) / 1e6]
-        return this.clock.sample(t1, t2, t3, performance.now())
+        const [t1, t2, t3] = [r.int(), Number(r.bigint()) / 1e6, Number(r.bigint()) / 1e6]
+        if (members > 3 && t1 === this.beatPing) this.beatAfter(r.int() - restEarly)
+        return this.clock.sample(t1 / 1000, t2, t3, performance.now())
       }
     }
     this.ends.hear(kind, r, datagram)

@@ -274,8 +274,8 @@ export class Session<G extends Game = Game> {
     const hash = early || schema.anonymous ? unhex(schema.hash) : new Uint8Array(32)
     const w = new Writer().array(7).int(F.Hello).string(this.options.version ?? '').bytes(hash)
     // It reads tokens, a draining server's successor, Moving, schemas as JSON and their changes, patches, longer types, batches, heirs,
-    // small values, invitations and timing; and Draining, if the game wants it.
-    const reads = 122 | 128 | 256 | 1024 | 2048 | 4096 | 16384 | 32768 | 65536 | (this.options.draining ? 4 : 0)
+    // small values, invitations, timing and rests; and Draining, if the game wants it.
+    const reads = 122 | 128 | 256 | 1024 | 2048 | 4096 | 16384 | 32768 | 65536 | 131072 | (this.options.draining ? 4 : 0)
     this.line.greet(w.string(this.options.meta ?? '').bool(early).bool(false).int(reads))
   }
 

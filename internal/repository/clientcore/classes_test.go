@@ -28,7 +28,7 @@ func newClientTest(t testing.TB) *clientTest {
 	x.class = cfg.Registry.Schema().Class("Avatar")
 	x.c.Start(x.now)
 	sum := cfg.Registry.Schema().Fingerprint()
-	reads := wire.ReadsAll | wire.ReadsPatches | wire.ReadsLatestBatch | wire.ReadsTiming
+	reads := wire.ReadsAll | wire.ReadsPatches | wire.ReadsLatestBatch | wire.ReadsTiming | wire.ReadsRest
 	hello := &wire.ClientHello{Version: "1", Schema: sum[:], Enters: true, Reads: reads}
 	require.Equal(t, []wire.Frame{hello}, x.sent())
 	x.feed(&wire.ClientWelcome{Session: do.NewID(1, 1, 7), Schema: sum[:], Partitions: 4, Now: 5})

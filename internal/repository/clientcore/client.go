@@ -121,7 +121,7 @@ func (c *Client) hello(early bool) {
 		s = c.cluster
 	}
 	sum := s.Fingerprint()
-	reads := wire.ReadsAll | wire.ReadsPatches | wire.ReadsLatestBatch | wire.ReadsTiming
+	reads := wire.ReadsAll | wire.ReadsPatches | wire.ReadsLatestBatch | wire.ReadsTiming | wire.ReadsRest
 	if c.cc.Small {
 		reads |= wire.ReadsSmall
 	}

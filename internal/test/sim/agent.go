@@ -93,6 +93,9 @@ func (a *agent) flush() {
 	a.serveWaits()
 
 	write := func(o *clientagent.Out) {
+		if o.Rest > 0 {
+			a.w.count.Rests++
+		}
 		if l := a.lines[o.Session]; l != nil {
 			l.write(o)
 		} else if c := a.cables[o.Session]; c != nil {

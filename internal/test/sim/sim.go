@@ -240,6 +240,7 @@ type Counters struct {
 	SmallValues          int `count:"small values on streams,rare"`
 	SmallDatagrams       int `count:"small values in datagrams,rare"`
 	Intervals            int `count:"intervals at rest,rare"`
+	Rests                int `count:"rests of quiet clients,rare"`
 	OverBudget           int `count:"waits for a budget,rare"`
 	Ticks                int `count:"ticks"`
 	TickSets             int `count:"sets in a SetEach"`

@@ -14,6 +14,7 @@ import (
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/rig/linktest"
+	"github.com/otpd/otpd/internal/rig/tier"
 	"github.com/otpd/otpd/internal/test/testcluster"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/uberdog/auth/accounts"
@@ -220,6 +221,22 @@ func TestRule146RefuseNewOverQUIC(t *testing.T) {
 	first.hangUp(repo, who.Account)
 	_, err = second.login("flippy", secret)
 	require.NoError(t, err)
+}
+
+// The first player has been quiet for so long that more than 2.5 s lie between its heartbeats.
+func TestRefuseNewKeepsAQuietPlayer(t *testing.T) {
+	tier.Integration(t)
+	t.Parallel()
+	c := &cluster{testcluster.New(t), t}
+	c.process(accounts.Config{Sessions: accounts.RefuseNew})
+	first, second := c.player(), c.player()
+	_, err := first.register("flippy")
+	require.NoError(t, err)
+
+	time.Sleep(5 * time.Second) // its rest lasts from the second heartbeat to the fourth
+	_, err = second.login("flippy", secret)
+	require.ErrorIs(t, err, client.CodeExists)
+	require.Equal(t, wire.StateEstablished, first.state())
 }
 
 // A player's machine dies, and the player logs in from another one: whatever the policy, nobody else is there.

@@ -81,6 +81,8 @@ namespace Otpd
         /// <summary>There was a long frame since <see cref="Start"/>.</summary>
         private bool stalled;
         private int quickPings, restarts;
+        /// <summary>The ping that went with the last heartbeat, in microseconds. Its pong may put off the next one.</summary>
+        private long? beatPing;
         private double polledAt, heardAt, beatAt, pingAt, nextWayAt, doubtAt = Never, giveUpAt = Never;
         /// <summary>The game was told of a wrong certificate since the last connection.</summary>
         private bool pinReported;
@@ -169,8 +171,8 @@ namespace Otpd
             if (Open && now >= beatAt) Beat(now);
             if (Open && now >= pingAt)
             {
+                if (quickPings >= 0 || beatPing == null) Ping();
                 pingAt = now + (quickPings-- > 0 ? 200 : 5000);
-                Ping();
                 Search.Refresh();
             }
             if (now >= doubtAt)
@@ -229,7 +231,7 @@ namespace Otpd
 
         private void Take(Reader r)
         {
-            r.Array();
+            int members = r.Array() - 1;
             var kind = (Frame)r.Int();
             switch (kind)
             {
@@ -274,10 +276,12 @@ namespace Otpd
                     if (!StartsOver()) user.Ended(new ServerException(r.String(), 0, reason));
                     break;
                 case Frame.Acknowledged: Acknowledge(r.Int()); break;
-                case Frame.Probe: beatAt = 0; break; // the heartbeat leaves at the end of this poll
+                case Frame.Probe: (beatAt, beatPing) = (0, null); break; // the heartbeat leaves at the end of this poll
                 case Frame.Pong:
                     doubtAfter = DoubtAfter;
-                    Clock.Sample(r.Int() / 1e3, r.Int() / 1e6, r.Int() / 1e6, loop.Now);
+                    long t1 = r.Int();
+                    Clock.Sample(t1 / 1e3, r.Int() / 1e6, r.Int() / 1e6, loop.Now);
+                    if (members > 3 && t1 == beatPing) beatAt = t1 / 1e3 + r.Int();
                     break;
                 default: user.Hear(kind, ref r); break;
             }
@@ -294,7 +298,7 @@ namespace Otpd
         private void Carry()
         {
             Open = begun = true;
-            (giveUpAt, quickPings, beatAt, pingAt) = (Never, 5, 0, 0);
+            (giveUpAt, quickPings, beatAt, pingAt, beatPing) = (Never, 5, 0, 0, null);
             Search.Found(url!);
             if (kept.Length > 0) link!.Send(kept.Span);
             user.Connected(true);
@@ -304,8 +308,17 @@ namespace Otpd
         private void Beat(double now)
         {
             beatAt = now + beatEvery;
-            link!.Send(Begin(Frame.Heartbeat, 1).Int(received).Span);
-            if (now - heardAt > 1000) Ping();
+            beatPing = now - heardAt > 1000 ? (long)(now * 1e3) : null;
+            Begin(Frame.Heartbeat, 1).Int(received);
+
+            if (beatPing is { } t1)
+            {
+                // One write has both, so that they share a packet.
+                int heartbeat = frame.Length;
+                kept.Raw(frame.Array(2).Int((int)Frame.Ping).Int(t1).Span.Slice(heartbeat));
+                Expect();
+            }
+            link!.Send(frame.Span);
         }
 
         /// <summary>Answers an invitation. Inside the switch, its closure would be allocated for every frame.</summary>

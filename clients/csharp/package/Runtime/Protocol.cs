@@ -20,7 +20,8 @@ namespace Otpd
     internal static class Reads
     {
         public const int Token = 2, Draining = 4, Successor = 8, Moving = 16, JsonSchema = 32, SchemaChanges = 64, Patches = 128, LongerTypes = 256,
-            LatestBatch = 1024, Heirs = 2048, Small = 4096, Maintenance = 16384, Invite = 32768, Timing = 65536;
+            LatestBatch = 1024, Heirs = 2048, Small = 4096, Maintenance = 16384, Invite = 32768, Timing = 65536,
+            Rest = 131072;
     }
 
     /// <summary>The codes that the library acts on.</summary>

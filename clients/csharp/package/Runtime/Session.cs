@@ -232,7 +232,7 @@ namespace Otpd
         private void Greet(bool early)
         {
             int reads = Reads.Token | Reads.Successor | Reads.Moving | Reads.JsonSchema | Reads.SchemaChanges | Reads.Patches | Reads.LongerTypes
-                | Reads.LatestBatch | Reads.Heirs | Reads.Small | Reads.Maintenance | Reads.Invite | Reads.Timing
+                | Reads.LatestBatch | Reads.Heirs | Reads.Small | Reads.Maintenance | Reads.Invite | Reads.Timing | Reads.Rest
                 | (game.HearsDraining ? Reads.Draining : 0);
             Line.Greet(Line.Begin(Frame.Hello, 6).Text(game.Version, 1000).Bytes(Classes.Own.Hash).Text(game.Meta, 1000).Bool(early).Bool(false).Int(reads));
         }

@@ -46,7 +46,7 @@ export async function play(url: string, setup: Setup): Promise<boolean> {
   const socket = new WebSocket(url)
   const driver = new Driver(schema, setup, m => socket.readyState === WebSocket.OPEN && socket.send(JSON.stringify(m)))
   return new Promise<boolean>((resolve, reject) => {
-    const can = ['cancel', 'patient', 'send-rate', 'draw', 'ahead', 'visit', 'timeline', 'timing']
+    const can = ['cancel', 'patient', 'send-rate', 'draw', 'ahead', 'visit', 'timeline', 'timing', 'rest']
     if (setup.carrier === 'webtransport') can.push('udp')
     socket.onopen = () => socket.send(JSON.stringify({ can }))
     socket.onmessage = m => {

@@ -36,6 +36,7 @@ type network struct {
 	dials   int              // how many it has used in all
 	dead    map[[4]byte]bool // the QUIC connection ids seen so far, by their first bytes; true: from before a cut
 	parked  []func()         // UDP packets that are held
+	rests   rests
 }
 
 func newNetwork() (*network, error) {
@@ -97,6 +98,10 @@ func beginsHandshake(b []byte, first bool) bool {
 
 // write passes bytes on at the link's rate.
 func (n *network) write(to net.Conn, b []byte, toServer, first bool) (err error) {
+	if toServer {
+		n.locked(func() { n.rests.hear(time.Now()) })
+	}
+
 	var slow time.Duration
 	if n.locked(func() { slow = n.slow }); slow > 0 && toServer && beginsHandshake(b, first) {
 		time.Sleep(slow)
@@ -115,6 +120,10 @@ func (n *network) write(to net.Conn, b []byte, toServer, first bool) (err error)
 
 // divert drops or holds a UDP packet.
 func (n *network) divert(f relay.Fault, toServer bool, packet []byte, send func()) (taken bool) {
+	if toServer {
+		n.rests.hear(time.Now())
+	}
+
 	if toServer && !n.alive(packet, f.Closed) || f.Closed || n.blocked || n.silent {
 		return true
 	}

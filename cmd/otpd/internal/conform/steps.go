@@ -85,6 +85,7 @@ var verbs = map[string]verb{
 	"closed":   {do: (*play).expectClosed},
 	"attempts": {args: 2, do: (*play).attempts},
 	"dials":    {args: 2, do: (*play).dials},
+	"rests":    {args: 1, do: (*play).rests},
 	"finish":   {do: (*play).finish},
 	"settle":   {do: (*play).settle},
 

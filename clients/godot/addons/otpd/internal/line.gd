@@ -76,9 +76,12 @@ var _sent := 0 # frames before these
 var _kept: Array[Batch]
 var _received := 0
 var _rest: PackedByteArray
+var _members := 0 # of the frame that is being handled
 
 var _heard_at := 0.0
 var _beat_at := 0.0
+## The ping that went with the last heartbeat, in microseconds; 0: none did. Its pong may put off the next one.
+var _beat_ping := 0
 var _ping_at := 0.0
 var _pings := 0
 ## When the next step of doubt is due, and how many were taken: one pings, two dial.
@@ -159,7 +162,8 @@ func greet(w: Writer) -> void:
 	_send(w.take())
 
 
-func flush() -> void:
+## Sends the frames that wait. [param heartbeat] shares their packet, and is not kept.
+func flush(heartbeat := PackedByteArray()) -> void:
 	if _queued == 0 or not _begun:
 		return
 	var batch := Batch.new()
@@ -170,7 +174,7 @@ func flush() -> void:
 	_queued = 0
 	_kept.append(batch)
 	if open:
-		_send(batch.bytes)
+		_send(heartbeat + batch.bytes if heartbeat else batch.bytes)
 		_expect()
 
 
@@ -222,20 +226,28 @@ func _send(b: PackedByteArray) -> void:
 		_link.send(b)
 
 
-func _ping() -> void:
-	frame(F.PING, 1).integer(Time.get_ticks_usec())
+## Returns the time of the ping, in microseconds.
+func _ping() -> int:
+	var t1 := Time.get_ticks_usec()
+	frame(F.PING, 1).integer(t1)
+	return t1
 
 
 func _keep_alive(now: float) -> void:
 	if now >= _ping_at:
-		_ping()
+		if _pings <= QUICK_PINGS or _beat_ping == 0:
+			_ping()
 		_pings += 1
 		_ping_at = now + (PING_QUICKLY if _pings <= QUICK_PINGS else PING_EVERY)
 	if now >= _beat_at:
 		_beat_at = now + _beat
-		_send(Writer.new().array(2).integer(F.HEARTBEAT).integer(_received).take())
+		_beat_ping = 0
+		var heartbeat := Writer.new().array(2).integer(F.HEARTBEAT).integer(_received).take()
 		if now - _heard_at > 1:
-			_ping()
+			_beat_ping = _ping()
+			flush(heartbeat)
+		else:
+			_send(heartbeat)
 
 
 ## Notes that something was sent which the agent answers.
@@ -286,7 +298,7 @@ func _take_frames(link: Link) -> void:
 			r.fail("frame")
 		else:
 			r.seek(at)
-			r.array()
+			_members = r.array() - 1
 			var kind := r.integer()
 			if kind != F.DATAGRAM_LATEST:
 				_received += 1
@@ -373,11 +385,15 @@ func _on_acknowledged(r: Reader) -> int:
 ## The heartbeat leaves at the end of this poll.
 func _on_probe(_r: Reader) -> void:
 	_beat_at = 0
+	_beat_ping = 0
 
 
 func _on_pong(r: Reader) -> void:
 	_doubt_after = DOUBT_AFTER
-	clock.sample(r.integer() * 1e-6, r.integer() * 1e-9, r.integer() * 1e-9, _heard_at)
+	var t1 := r.integer()
+	clock.sample(t1 * 1e-6, r.integer() * 1e-9, r.integer() * 1e-9, _heard_at)
+	if _members > 3 and t1 == _beat_ping:
+		_beat_at = t1 * 1e-6 + r.integer() / 1000.0
 
 
 ## The session goes on, on the present connection.
@@ -386,6 +402,7 @@ func _carry() -> void:
 	_begun = true
 	_give_up_at = INF
 	_beat_at = 0
+	_beat_ping = 0
 	_ping_at = 0
 	_pings = 0
 	dialer.carrier = _link.carrier

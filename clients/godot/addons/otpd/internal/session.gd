@@ -25,7 +25,7 @@ const Writes = preload("writes.gd")
 
 ## Tokens, Draining and its successor, Moving, schemas as JSON and their changes, patches, longer types, batches of latest values, heirs,
 ## small values, invitations and timing.
-const READS = 2 | 4 | 8 | 16 | 32 | 64 | 128 | 256 | 1024 | 2048 | 4096 | 32768 | 65536
+const READS = 2 | 4 | 8 | 16 | 32 | 64 | 128 | 256 | 1024 | 2048 | 4096 | 32768 | 65536 | 131072
 ## The reason Maintenance, in place of Kicked.
 const READS_MAINTENANCE = 16384
 ## The state of a session that is logged in.

@@ -107,7 +107,7 @@ func play(ctx context.Context, url string, carrier client.Carrier) (more bool, e
 	if carrier == client.QUIC {
 		can = append(can, "udp")
 	}
-	d.say(message{"can": append(can, "send-rate", "draw", "ahead", "visit", "timeline", "timing")})
+	d.say(message{"can": append(can, "send-rate", "draw", "ahead", "visit", "timeline", "timing", "rest")})
 	for {
 		var c command
 		switch err := wsjson.Read(ctx, ws, &c); {
