@@ -23,6 +23,7 @@ type resident struct {
 	trades bool // its calls need the database
 	ticket bool // it has no password
 	stays  bool // it repeats a login that has failed in the same session
+	idles  bool // once it has played in a session, it does nothing
 
 	client   *clientcore.Client // nil: its program does not run
 	cable    *cable
@@ -163,10 +164,20 @@ func (r *resident) tick() {
 	if r.errand || w.now < r.next {
 		return
 	}
+	if r.idle() {
+		r.played = w.now
+		return
+	}
 	r.next = w.now + 100*ms + w.within(500*ms)
 	if h := r.hero(); h != nil {
 		r.act(h)
 	}
+}
+
+// idle reports whether the resident has nothing to do, and no reason to doubt its session.
+func (r *resident) idle() bool {
+	c := r.client
+	return r.idles && r.t.w.playing && !r.session.IsZero() && r.session == c.Session() && !c.Away() && !c.Doubtful()
 }
 
 func (r *resident) act(h *Hero) {
@@ -239,8 +250,11 @@ func (r *resident) cheered(c cheer) {
 	r.cheer = c
 }
 
-// dialEvery and stayConnected follow client/redial.go.
-const dialEvery = 250 * ms
+// These constants, stayConnected and awaitWelcome follow client/redial.go.
+const (
+	dialEvery   = 250 * ms
+	welcomeTime = 3 * second
+)
 
 func (r *resident) stayConnected() {
 	w, c := r.t.w, r.client
@@ -269,6 +283,7 @@ func (r *resident) stayConnected() {
 			r.connect(w.agents[i])
 			c.Connected(false, w.now)
 		})
+		r.awaitWelcome(c)
 	}
 	wait := int64(0)
 	if n := c.Refusals(); n > 0 {
@@ -276,6 +291,17 @@ func (r *resident) stayConnected() {
 		wait = wait/2 + w.within(wait)
 	}
 	w.after(wait, func() { attempt(0) })
+}
+
+// awaitWelcome gives up the present connection if no session begins on it.
+func (r *resident) awaitWelcome(c *clientcore.Client) {
+	w, cable := r.t.w, r.cable
+	w.after(welcomeTime<<min(c.Refusals(), 3), func() {
+		if r.client == c && r.cable == cable && !cable.left && !c.Ready() {
+			cable.abandon()
+			r.run(func() { c.Lost(errSilent, w.now) })
+		}
+	})
 }
 
 // where returns the addresses to dial, the best one first.

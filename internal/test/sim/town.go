@@ -66,6 +66,8 @@ type sending struct {
 // TownCounters are the situations that towns have met.
 type TownCounters struct {
 	Faults, Logins, LoginsCut, JoinsCut, JobsAgain, Cellars, Claims, Adopted, MoversDied, Outages, SlowQueries int
+
+	Rests int // of quiet clients
 }
 
 const (
@@ -108,6 +110,7 @@ func runTown(t *testing.T, seed uint64, opts Options, add func(*town) annex) (r 
 		r, err = w.report(seed)
 		met = w.town.met
 		met.MoversDied = w.count.MoversDied
+		met.Rests = w.count.Rests
 		for _, a := range w.everyAgent {
 			met.Adopted += int(a.state.Stats().Adopted)
 		}
@@ -150,6 +153,7 @@ func (w *world) buildTown(seed uint64, add func(*town) annex) (err error) {
 	}
 	for i, name := range []string{"ann", "bob", "cleo", "dan", "eve", "finn"} {
 		r := &resident{t: t, name: name, trades: i >= 2, ticket: i%2 == 0, stays: w.chance(50), played: w.now + second}
+		r.idles = name == "bob" && seed%2 == 1 && t.annex == nil
 		t.residents = append(t.residents, r)
 		w.after(500*ms+w.within(500*ms), r.come)
 	}
