@@ -173,12 +173,15 @@ func (s *service) startSession(ctx context.Context, a *account, session do.Chann
 	if err != nil {
 		return err
 	}
-	if err = s.sessions.bind(ctx, session, a.id); outcomeUnknown(err) { // its agent may have died, and another one has adopted it
+
+	err = s.sessions.bind(ctx, session, a.id)
+	mayBeBound := outcomeUnknown(err)
+	if mayBeBound { // its agent may have died, and another one has adopted it
 		err = s.sessions.bind(ctx, session, a.id)
 	}
 	if err != nil {
 		s.unloadObjects(ctx, session, brought)
-		if outcomeUnknown(err) { // it may be bound all the same, without being the holder
+		if mayBeBound { // it would be logged in without its objects, and without being the holder
 			err = errors.Join(err, s.sessions.kick(session, wire.ReasonInternal, "the login was not finished"))
 		}
 	}

@@ -115,6 +115,21 @@ func TestFailedLoginFreesTheAccount(t *testing.T) {
 	w.logsIn()
 }
 
+// The first attempt may have bound the session. It would stay logged in without its objects, whatever it tried.
+func TestSessionEndsIfASecondAttemptToBindItFails(t *testing.T) {
+	w := newWorld(t)
+	w.registers()
+	w.as(2)
+
+	errs := []error{wire.CodeLinkLost, wire.CodeConflict}
+	w.binding = func() { w.failed, errs = errs[0], errs[1:] }
+	_, err := w.OnLogin(t.Context(), flippy)
+	require.ErrorIs(t, err, wire.CodeConflict)
+
+	kick := fmt.Sprintf("kick %s %d the login was not finished", w.who.Channel, wire.ReasonInternal)
+	require.Contains(t, w.heard(), kick)
+}
+
 // Two processes serve Auth; two sessions log in to one account at once, one by each. Whatever comes between, one of them
 // is the holder, and the other was kicked by the holder's process or ended by its own.
 func TestTwoProcessesAgreeOnOneSession(t *testing.T) {
