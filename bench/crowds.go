@@ -4,7 +4,6 @@ package main
 
 import (
 	"fmt"
-	"os/exec"
 	"strconv"
 
 	"github.com/otpd/otpd/bench/load"
@@ -33,16 +32,6 @@ func crowdRows() []row {
 
 		slow.on(otpd, 1, 1), slow.on(alsoQUIC, 1, 1),
 	}
-}
-
-// hasBudgets reports whether a commit has the setting budget and bench/crowd. The empty commit is this checkout.
-func hasBudgets(commit string) bool {
-	if commit == "" {
-		return true
-	}
-
-	found, err := exec.Command("git", "ls-tree", "--full-tree", commit, "bench/crowd").Output()
-	return err != nil || len(found) > 0 // the build explains what is wrong with an unknown commit
 }
 
 // traffic returns the KB that one player receives in a second.

@@ -12,7 +12,7 @@
 //	game/      otpd's side
 //	crowd/     the game for bytes, budgets and slow links
 //	lobby/     the game for logins and idle sessions
-//	rush/      its classes, and players who log in at once
+//	rush/      its classes, and Go clients that log in at once, or stay idle
 //	colyseus/  the same game for Colyseus
 //	floor/     a server that does nothing but read and write
 //	load/      the generator

@@ -33,8 +33,9 @@ func main() {
 	cache, _ := os.UserCacheDir()
 	flag.StringVar(&o.rows, "rows", "", "regular expression for the names of the rows to measure; empty: all")
 	flag.BoolVar(&o.list, "list", false, "print the names of these rows, and exit")
-	flag.DurationVar(&o.warm, "warm", -1, "time under load that is not counted; negative: 15s beside Colyseus, else 2s")
-	flag.DurationVar(&o.time, "for", 10*time.Second, "measured time of each run")
+	flag.DurationVar(&o.warm, "warm", -1,
+		"time under load that is not counted; negative: 15s beside Colyseus, 30s for idle sessions, else 2s")
+	flag.DurationVar(&o.time, "for", 0, "measured time of each run; 0: 20s for idle sessions, else 10s")
 	flag.IntVar(&o.runs, "runs", 5, "how often the leading rows are measured in turn; the others three times or once")
 	flag.BoolVar(&o.equal, "equal", false, "measure all rows as often as the leading ones")
 	flag.IntVar(&o.players, "players", 0, "number of players in the place of each row's own: a multiple of ten")
@@ -58,7 +59,7 @@ func (o *options) run(ctx context.Context) error {
 		return fmt.Errorf("-rows: %w", err)
 	}
 	rows := slices.DeleteFunc(allRows(strings.Fields(strings.ReplaceAll(o.before, ",", " "))...), func(r row) bool { return !wanted.MatchString(r.name()) })
-	rows = slices.DeleteFunc(rows, func(r row) bool { return r.budget != "" && !hasBudgets(r.commit) })
+	rows = slices.DeleteFunc(rows, func(r row) bool { return !r.exists() })
 	for i := range rows {
 		if o.equal {
 			rows[i].runs = 0
@@ -111,6 +112,7 @@ func (o *options) run(ctx context.Context) error {
 	for _, r := range rows {
 		if results.have(r) {
 			fmt.Println(line(r, results.median(r)))
+			fmt.Print(results.ratioLines(r, rows))
 		}
 	}
 	if o.page != "" {

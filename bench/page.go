@@ -82,16 +82,6 @@ func (all results) median(r row) (m load.Result) {
 	return m
 }
 
-// ratio compares the costs of two rows. It counts only the rounds in which both have run, because the speed of a
-// virtual machine drifts.
-func (all results) ratio(r, peer row) float64 {
-	ours, theirs := all[r.name()], all[peer.name()]
-	rounds := min(len(ours), len(theirs))
-
-	shared := results{r.name(): ours[:rounds], peer.name(): theirs[:rounds]}
-	return cost(shared.median(r)) / cost(shared.median(peer))
-}
-
 func (all results) have(rows ...row) bool {
 	return !slices.ContainsFunc(rows, func(r row) bool { return len(all[r.name()]) == 0 })
 }
@@ -121,7 +111,7 @@ func (all results) players(rows []row) *table {
 	for _, r := range rows {
 		x, peer, ratio := all.median(r), r, ""
 		if peer.system = colyseus; r.system != colyseus && all.have(peer) {
-			ratio = "**" + figure(all.ratio(r, peer), 2) + "**"
+			ratio = "**" + figure(all.ratio(r, peer), 2) + "**" + all.ratioRange(r, peer)
 		}
 		t.add(figure(float64(r.players), 0), title(r, x), figure(x.Cores, 2), figure(cost(x), 2), ratio,
 			figure(x.P50, 0), figure(x.P99, 0), figure(x.P999, 0), figure(x.Bytes, 1), figure(x.Memory, 0), strconv.Itoa(len(all[r.name()])))
@@ -175,7 +165,7 @@ func (all results) writePage(o *options) error {
 		case "budget", "slow":
 			table, runs = all.wedding, "Observed for "
 		}
-		runs += fmt.Sprintf("%.0f s", o.time.Seconds())
+		runs += fmt.Sprintf("%.0f s", rows[0].measured(o.time).Seconds())
 		if name == "logins" { // they take as long as they need
 			runs = "Measured"
 		}

@@ -31,7 +31,7 @@ func TestPageGetsMediansAndRatiosAndStaysShort(t *testing.T) {
 	require.NoError(t, all.writePage(o))
 	page, err = os.ReadFile(o.page)
 	require.NoError(t, err)
-	require.Contains(t, string(page), "| 300 | otpd (disturbed) | 0.20 | 1.00 | **0.50** |")
+	require.Contains(t, string(page), "| 300 | otpd (disturbed) | 0.20 | 1.00 | **0.50** (0.50 to 0.50) |")
 	require.Equal(t, 6, strings.Count(string(page), "Runs of 20 s"))
 
 	some := results{}
@@ -56,5 +56,6 @@ func TestRowsHaveNamesOfTheirOwn(t *testing.T) {
 	}
 	require.True(t, names["groups-tick-500@b"])
 	require.True(t, names["budget-otpd-100@a"])
+	require.True(t, names["idle-quic-5000@a"])
 	require.False(t, names["groups-colyseus-500@b"])
 }

@@ -3,7 +3,9 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
+	"os/exec"
 	"slices"
 	"time"
 
@@ -106,7 +108,36 @@ func (r row) warmUp() time.Duration {
 	if r.workload == world.Wedding { // sessions have to find their rates
 		return 15 * time.Second
 	}
+	if r.workload == world.Idle { // clients send more at the beginning of a session
+		return 30 * time.Second
+	}
 	return 2 * time.Second
+}
+
+// measured returns the measured time of a run: the one that was asked for, or the row's own if that is 0.
+func (r row) measured(asked time.Duration) time.Duration {
+	if r.workload == world.Idle { // each session has to send something meanwhile
+		return cmp.Or(asked, 20*time.Second)
+	}
+	return cmp.Or(asked, 10*time.Second)
+}
+
+// exists reports whether the row's commit has what the row needs.
+func (r row) exists() bool {
+	if r.budget != "" {
+		return hasProgram(r.commit, "crowd")
+	}
+	return r.program() != "lobby" || hasProgram(r.commit, "lobby")
+}
+
+// hasProgram reports whether a commit has a program in bench. The empty commit is this checkout.
+func hasProgram(commit, program string) bool {
+	if commit == "" {
+		return true
+	}
+
+	found, err := exec.Command("git", "ls-tree", "--full-tree", commit, "bench/"+program).Output()
+	return err != nil || len(found) > 0 // the build explains what is wrong with an unknown commit
 }
 
 // program returns the name of what players connect to, unless the game is apart.
@@ -183,11 +214,11 @@ func allRows(commits ...string) (rows []row) {
 	fog := row{table: "fog", workload: world.Grid} // no release has it
 	rows = append(rows, fog.on(otpdClear, 200, 3), fog.on(otpdFog, 200, 3))
 
-	for _, r := range crowdRows() {
+	for _, r := range append(crowdRows(), sessionRows()...) {
 		rows = append(rows, r)
 		for _, r.commit = range commits {
 			rows = append(rows, r)
 		}
 	}
-	return append(rows, sessionRows()...)
+	return rows
 }

@@ -116,7 +116,7 @@ func (s *session) start() {
 	s.p.session, s.p.send = s, s.sender()
 	s.p.beat = func() {
 		s.say(s.stream, &wire.ClientHeartbeat{Frames: s.in.Frames})
-		if beats++; beats%5%2 == 1 || s.r.Workload == world.Idle { // twice in ten seconds, and after silence
+		if beats++; beats%5%2 == 1 { // twice in ten seconds
 			s.say(s.datagram, &wire.ClientPing{T1: int64(s.r.now())})
 		}
 	}
@@ -134,9 +134,6 @@ func (s *session) start() {
 
 // sender returns the function that sends the player's n-th value.
 func (s *session) sender() func(n int) {
-	if s.r.Workload == world.Idle {
-		return nil
-	}
 	if s.r.Workload == world.Tick {
 		set, steer := wire.ClientSet{}, s.r.field("Avatar", "Steer")
 		return func(n int) {
@@ -239,7 +236,7 @@ func (s *session) other(f wire.Frame, at time.Duration) {
 	zone := do.Zone(1 + s.p.i/s.r.Group)
 	switch f := f.(type) {
 	case *wire.ClientWelcome:
-		if s.r.Workload != world.Template && s.r.Workload != world.Idle {
+		if s.r.Workload != world.Template {
 			s.say(s.stream, call(enterCall, s.r.field("Gate", "Enter"), fields.AppendUint(nil, uint64(zone))))
 			break
 		}

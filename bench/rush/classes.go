@@ -1,5 +1,5 @@
 // Package rush has the classes of bench/lobby, and players who all log in to it at once. Unlike those of bench/load
-// they use the Go client, because its way of repeating a login is part of what is measured.
+// they use the Go client, because how it repeats a login, and what it sends while idle, are part of what is measured.
 package rush
 
 import (

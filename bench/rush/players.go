@@ -21,7 +21,7 @@ const (
 	callerEvery = 50
 	callEvery   = 250 * time.Millisecond
 	// maxDials is how many handshakes are open at once. A handshake costs a client as much as its server, so the
-	// generator's one core would otherwise be the first to be overloaded. For that reason clients never redial.
+	// generator's one core would otherwise be the first to be overloaded. For that reason only idle clients redial.
 	maxDials = 256
 	// redialAfter is the pause after a dial that has failed.
 	redialAfter = 250 * time.Millisecond
@@ -36,10 +36,22 @@ type Wave struct {
 	Failures int             // how often a client gave up, and its player had to start it again
 }
 
+// Config describes the players.
+type Config struct {
+	Count   int
+	Port    int // of the server, on loopback
+	Carrier client.Carrier
+	TLS     *tls.Config
+
+	// Idle players make no calls. They use client.Dial as a game does, so the agent keeps a session for their return.
+	Idle bool
+}
+
 // Players are guests of a server on loopback.
 type Players struct {
 	// Set by Start, then read-only.
 	count  int
+	idle   bool
 	addr   string
 	config client.Config
 	dials  chan struct{} // has an element for each open handshake
@@ -54,9 +66,9 @@ type Players struct {
 }
 
 // Start lets all players dial at once.
-func Start(ctx context.Context, count, port int, carrier client.Carrier, trust *tls.Config) (*Players, error) {
-	p := &Players{count: count, addr: fmt.Sprint("127.0.0.1:", port), entered: map[int]bool{}}
-	p.config = client.Config{Registry: do.NewRegistry(), TLS: trust, Carrier: carrier}
+func Start(ctx context.Context, cfg Config) (*Players, error) {
+	p := &Players{count: cfg.Count, idle: cfg.Idle, addr: fmt.Sprint("127.0.0.1:", cfg.Port), entered: map[int]bool{}}
+	p.config = client.Config{Registry: do.NewRegistry(), TLS: cfg.TLS, Carrier: cfg.Carrier}
 	p.dials = make(chan struct{}, maxDials)
 	p.config.Log = slog.New(slog.DiscardHandler)
 	if err := Classes(p.config.Registry); err != nil {
@@ -64,7 +76,7 @@ func Start(ctx context.Context, count, port int, carrier client.Carrier, trust *
 	}
 
 	ctx, p.cancel = context.WithCancel(ctx)
-	for i := range count {
+	for i := range p.count {
 		p.work.Go(func() { (&player{all: p, number: i}).play(ctx) })
 	}
 	return p, nil
@@ -94,6 +106,23 @@ func (p *Players) Await(ctx context.Context) (Wave, error) {
 	p.wave = Wave{}
 	clear(p.entered)
 	return wave, nil
+}
+
+// Lost returns an error if a player has lost its connection or its session since Await has returned.
+func (p *Players) Lost() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.wave.Failures > 0 {
+		return fmt.Errorf("%d connections or sessions were lost: %w", p.wave.Failures, p.failure)
+	}
+	return nil
+}
+
+func (p *Players) fail(err error) {
+	p.locked(func() {
+		p.wave.Failures++
+		p.failure = err
+	})
 }
 
 func (p *Players) locked(f func()) {
@@ -143,12 +172,14 @@ func (c watchedConn) Read(p []byte) (int, error) {
 
 // play begins another session whenever one has ended.
 func (p *player) play(ctx context.Context) {
+	session := p.session
+	if p.all.idle {
+		session = p.idleSession
+	}
+
 	for ctx.Err() == nil {
-		if err := p.session(ctx); err != nil {
-			p.all.locked(func() {
-				p.all.wave.Failures++
-				p.all.failure = err
-			})
+		if err := session(ctx); err != nil {
+			p.all.fail(err)
 			sleep.For(ctx, time.Second)
 		}
 	}
@@ -167,6 +198,26 @@ func (p *player) session(ctx context.Context) error {
 	config := p.all.config
 	config.Login = p.login
 	c, err := client.Open(ctx, watchedConn{conn, cancel}, config)
+	if err != nil {
+		return err
+	}
+	return c.Run(ctx)
+}
+
+// idleSession lasts until ctx ends, or the client gives up.
+func (p *player) idleSession(ctx context.Context) error {
+	config := p.all.config
+	config.Login = p.login
+	config.Connected = func(_ context.Context, connected bool) error {
+		if !connected {
+			p.all.fail(errors.New("a client had to reconnect"))
+		}
+		return nil
+	}
+
+	p.all.dials <- struct{}{}
+	c, err := client.Dial(ctx, p.all.addr, config)
+	<-p.all.dials
 	if err != nil {
 		return err
 	}
@@ -202,7 +253,7 @@ func (p *player) login(ctx context.Context, c *client.Repository) error {
 			p.all.wave.Entries = append(p.all.wave.Entries, time.Now())
 		}
 	})
-	if p.number%callerEvery == 0 {
+	if !p.all.idle && p.number%callerEvery == 0 {
 		c.Every(callEvery, func(ctx context.Context) error { return p.call(ctx, me) }).For(&me.Object)
 	}
 	return nil
