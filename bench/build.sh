@@ -4,15 +4,15 @@ set -eu
 dir=$1 program=$2 commit=${3:-}
 mkdir -p "$dir"
 
-# An earlier commit runs today's bench/game. If it lacks ai.TickEach, the game gets a Tick in its place.
+# An earlier commit runs today's bench/game and bench/lobby. If it lacks ai.TickEach, the game gets a Tick in its place.
 if [ -n "$commit" ]; then
 	if [ ! -d "$dir/src" ]; then
 		git archive -o "$dir/src.tar" "$commit"
 		mkdir "$dir/src"
 		tar -xf "$dir/src.tar" -C "$dir/src"
 	fi
-	rm -rf "$dir/src/bench/game" "$dir/src/bench/world"
-	cp -r bench/game bench/world "$dir/src/bench"
+	rm -rf "$dir/src/bench/game" "$dir/src/bench/lobby" "$dir/src/bench/world"
+	cp -r bench/game bench/lobby bench/world "$dir/src/bench"
 	cd "$dir/src"
 	if ! grep -q '^func TickEach' ai/*.go; then
 		sed -i 's/ai\.TickEach(/tickEach(/' bench/game/main.go

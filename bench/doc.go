@@ -11,8 +11,7 @@
 //	world/     the classes
 //	game/      otpd's side
 //	crowd/     the game for bytes, budgets and slow links
-//	lobby/     the game for logins and idle sessions
-//	rush/      its classes, and Go clients that log in at once, or stay idle
+//	lobby/     the game for logins and idle sessions, and its players, who use the Go client of the same commit
 //	colyseus/  the same game for Colyseus
 //	floor/     a server that does nothing but read and write
 //	load/      the generator

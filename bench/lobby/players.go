@@ -1,18 +1,23 @@
-package rush
+package main
 
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"log/slog"
+	"os"
+	"runtime/debug"
 	"sync"
 	"time"
 
+	"github.com/otpd/otpd/bench/world"
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/link"
-	"github.com/otpd/otpd/internal/sys/sleep"
 	"github.com/otpd/otpd/uberdog/auth"
 )
 
@@ -27,105 +32,119 @@ const (
 	redialAfter = 250 * time.Millisecond
 	// waveTime is how long all players may take to come in.
 	waveTime = 3 * time.Minute
+	// lookEvery is how often the players are counted.
+	lookEvery = 10 * time.Millisecond
 )
 
-// Wave is what the players have seen while they came in.
-type Wave struct {
-	Entries  []time.Time     // when each was logged in, and saw its surroundings
-	Calls    []time.Duration // the round trips of players who were in
-	Failures int             // how often a client gave up, and its player had to start it again
-}
-
-// Config describes the players.
-type Config struct {
-	Count   int
-	Port    int // of the server, on loopback
-	Carrier client.Carrier
-	TLS     *tls.Config
-
-	// Idle players make no calls. They use client.Dial as a game does, so the agent keeps a session for their return.
-	Idle bool
-}
-
-// Players are guests of a server on loopback.
-type Players struct {
-	// Set by Start, then read-only.
+// players are guests of a server on loopback.
+type players struct {
+	// Read-only once they play.
 	count  int
 	idle   bool
 	addr   string
 	config client.Config
 	dials  chan struct{} // has an element for each open handshake
-	cancel context.CancelFunc
-	work   sync.WaitGroup
 
 	mu sync.Mutex
 	// Guarded by mu.
-	wave    Wave
+	wave    world.Wave
 	entered map[int]bool
-	failure error // the last one
+	failure error // the last one of this wave
 }
 
-// Start lets all players dial at once.
-func Start(ctx context.Context, cfg Config) (*Players, error) {
-	p := &Players{count: cfg.Count, idle: cfg.Idle, addr: fmt.Sprint("127.0.0.1:", cfg.Port), entered: map[int]bool{}}
-	p.config = client.Config{Registry: do.NewRegistry(), TLS: cfg.TLS, Carrier: cfg.Carrier}
-	p.dials = make(chan struct{}, maxDials)
-	p.config.Log = slog.New(slog.DiscardHandler)
-	if err := Classes(p.config.Registry); err != nil {
+// runPlayers lets all players dial at once, and prints a world.Wave whenever all have logged in. It returns only to
+// say what went wrong; otherwise the players stay until the process is killed.
+func runPlayers(args []string) error {
+	p, err := newPlayers(args)
+	if err != nil {
+		return err
+	}
+
+	debug.SetGCPercent(800) // as the other generator
+	for i := range p.count {
+		go (&player{all: p, number: i}).play(context.Background())
+	}
+
+	for {
+		wave, err := p.await()
+		if err != nil {
+			return err
+		}
+		if err := json.NewEncoder(os.Stdout).Encode(wave); err != nil {
+			return err
+		}
+		if p.idle {
+			return p.awaitLoss()
+		}
+	}
+}
+
+func newPlayers(args []string) (*players, error) {
+	p := &players{dials: make(chan struct{}, maxDials), entered: map[int]bool{}}
+
+	flags := flag.NewFlagSet("players", flag.ExitOnError)
+	flags.IntVar(&p.count, "count", 1, "number of players")
+	flags.BoolVar(&p.idle, "idle", false, "make no calls, dial as a game does, and fail if a connection is lost")
+	port := flags.Int("port", 0, "port of the server, on loopback")
+	cert := flags.String("cert", "", "file with the server's certificate, for localhost")
+	quic := flags.Bool("quic", false, "use QUIC instead of WebSocket")
+	_ = flags.Parse(args) // which exits after an error
+
+	pem, err := os.ReadFile(*cert)
+	if err != nil {
 		return nil, err
 	}
+	trust := &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "localhost"}
+	trust.RootCAs.AppendCertsFromPEM(pem)
 
-	ctx, p.cancel = context.WithCancel(ctx)
-	for i := range p.count {
-		p.work.Go(func() { (&player{all: p, number: i}).play(ctx) })
+	p.addr = fmt.Sprint("127.0.0.1:", *port)
+	p.config = client.Config{
+		Registry: do.NewRegistry(), TLS: trust, Carrier: client.WebSocket, Log: slog.New(slog.DiscardHandler),
 	}
-	return p, nil
+	if *quic {
+		p.config.Carrier = client.QUIC
+	}
+	return p, sharedClasses(p.config.Registry)
 }
 
-// Stop ends all sessions.
-func (p *Players) Stop() {
-	p.cancel()
-	p.work.Wait()
-}
-
-// Await returns when each player has logged in since the last call.
-func (p *Players) Await(ctx context.Context) (Wave, error) {
-	ctx, cancel := context.WithTimeout(ctx, waveTime)
-	defer cancel()
-	for complete := false; !complete && sleep.For(ctx, 10*time.Millisecond); {
+// await returns when each player has logged in since the last call.
+func (p *players) await() (world.Wave, error) {
+	end := time.Now().Add(waveTime)
+	for complete := false; !complete && time.Now().Before(end); {
+		time.Sleep(lookEvery)
 		p.locked(func() { complete = len(p.entered) == p.count })
 	}
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.entered) < p.count {
-		return Wave{}, fmt.Errorf("%d of %d came in: %w", len(p.entered), p.count, errors.Join(ctx.Err(), p.failure))
+		cause := errors.Join(context.DeadlineExceeded, p.failure)
+		return world.Wave{}, fmt.Errorf("%d of %d came in: %w", len(p.entered), p.count, cause)
 	}
 
 	wave := p.wave
-	p.wave = Wave{}
+	p.wave, p.failure = world.Wave{}, nil
 	clear(p.entered)
 	return wave, nil
 }
 
-// Lost returns an error if a player has lost its connection or its session since Await has returned.
-func (p *Players) Lost() error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.wave.Failures > 0 {
-		return fmt.Errorf("%d connections or sessions were lost: %w", p.wave.Failures, p.failure)
+// awaitLoss returns when a player has lost its connection or its session, which would look cheap.
+func (p *players) awaitLoss() (err error) {
+	for err == nil {
+		time.Sleep(lookEvery)
+		p.locked(func() { err = p.failure })
 	}
-	return nil
+	return fmt.Errorf("a connection or session was lost: %w", err)
 }
 
-func (p *Players) fail(err error) {
+func (p *players) fail(err error) {
 	p.locked(func() {
 		p.wave.Failures++
 		p.failure = err
 	})
 }
 
-func (p *Players) locked(f func()) {
+func (p *players) locked(f func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	f()
@@ -133,13 +152,13 @@ func (p *Players) locked(f func()) {
 
 // player belongs to the loop of its client.
 type player struct {
-	all    *Players
+	all    *players
 	number int
 	token  string
 }
 
-// dial tries until it has a connection, or ctx ends.
-func (p *Players) dial(ctx context.Context) (client.Conn, error) {
+// dial tries until it has a connection.
+func (p *players) dial(ctx context.Context) client.Conn {
 	p.dials <- struct{}{}
 	defer func() { <-p.dials }()
 
@@ -150,9 +169,10 @@ func (p *Players) dial(ctx context.Context) (client.Conn, error) {
 
 	for {
 		conn, err := by(ctx, p.addr, link.DialConfig{TLS: p.config.TLS})
-		if err == nil || !sleep.For(ctx, redialAfter) {
-			return conn, err
+		if err == nil {
+			return conn
 		}
+		time.Sleep(redialAfter)
 	}
 }
 
@@ -177,10 +197,10 @@ func (p *player) play(ctx context.Context) {
 		session = p.idleSession
 	}
 
-	for ctx.Err() == nil {
+	for {
 		if err := session(ctx); err != nil {
 			p.all.fail(err)
-			sleep.For(ctx, time.Second)
+			time.Sleep(time.Second)
 		}
 	}
 }
@@ -190,21 +210,16 @@ func (p *player) session(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	conn, err := p.all.dial(ctx)
-	if err != nil {
-		return err
-	}
-
 	config := p.all.config
 	config.Login = p.login
-	c, err := client.Open(ctx, watchedConn{conn, cancel}, config)
+	c, err := client.Open(ctx, watchedConn{p.all.dial(ctx), cancel}, config)
 	if err != nil {
 		return err
 	}
 	return c.Run(ctx)
 }
 
-// idleSession lasts until ctx ends, or the client gives up.
+// idleSession lasts until the client gives up.
 func (p *player) idleSession(ctx context.Context) error {
 	config := p.all.config
 	config.Login = p.login
