@@ -24,17 +24,16 @@ func requireStream(t *testing.T, c Conn, want []byte) {
 func TestNothingOvertakesSealedRecords(t *testing.T) {
 	client, server := webSocketPair(t, false)
 	ws := server.(*webSocketConn)
-	var b Batch
 
-	require.True(t, b.TryWrite(server, []byte("a")))
-	require.NotEmpty(t, ws.prompt.rest, "it waits for Send")
+	require.True(t, ws.trySeal(wsBinary, []byte("a")))
+	require.NotEmpty(t, ws.prompt.rest, "it waits for sendSealed")
 	require.True(t, ws.tryFrame(wsPong, nil))
 
-	require.True(t, b.TryWrite(server, []byte("b")))
+	require.True(t, ws.trySeal(wsBinary, []byte("b")))
 	_, err := server.Write([]byte("c"))
 	require.NoError(t, err)
 
-	require.True(t, b.TryWrite(server, []byte("d")))
+	require.True(t, ws.trySeal(wsBinary, []byte("d")))
 	require.NoError(t, server.Close(wire.ReasonKicked, ""))
 	requireStream(t, client, []byte("abcd"))
 
@@ -42,27 +41,25 @@ func TestNothingOvertakesSealedRecords(t *testing.T) {
 	var closed *ClosedError
 	require.ErrorAs(t, err, &closed)
 	require.Equal(t, wire.ReasonKicked, closed.Reason)
-	b.Send()
+	ws.sendSealed()
 }
 
 // The connections share buffers, and one of them keeps its buffer for long.
-func TestBatchGoesOnBesideAPeerThatDoesNotRead(t *testing.T) {
+func TestWritesGoOnBesideAPeerThatDoesNotRead(t *testing.T) {
 	deaf, toDeaf := webSocketPair(t, false)
 	other, toOther := webSocketPair(t, false)
-	var b Batch
 	var taken []byte
 
 	for i, refused := 0, 0; refused < 10; i++ {
 		require.Less(t, i, 10_000, "the output piles up")
-		if p := bytes.Repeat([]byte{byte(i)}, 5000); b.TryWrite(toDeaf, p) {
+		if p := bytes.Repeat([]byte{byte(i)}, 5000); toDeaf.TryWrite(p) {
 			taken = append(taken, p...)
 		} else {
 			refused++
 		}
 
 		p := bytes.Repeat([]byte{^byte(i)}, 5000)
-		require.True(t, b.TryWrite(toOther, p))
-		b.Send()
+		require.True(t, toOther.TryWrite(p))
 		requireStream(t, other, p)
 	}
 	requireStream(t, deaf, taken)
