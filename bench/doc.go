@@ -11,10 +11,11 @@
 //	world/     the classes
 //	game/      otpd's side
 //	crowd/     the game for bytes, budgets and slow links
+//	fog/       the game with and without fog of war
 //	lobby/     the game for logins and idle sessions, and its players, who use the Go client of the same commit
 //	colyseus/  the same game for Colyseus
 //	floor/     a server that does nothing but read and write
-//	load/      the generator
+//	load/      the generator for all other rows
 //	statecost/ a benchmark of its own: the core of a shard's owner, with forty machines
 //	loss/      another one: the C# client by QUIC and by WebSocket, while packets are lost
 //	build.sh   builds them, and the game of otpd new with a larger map

@@ -33,7 +33,7 @@ type quicNet struct {
 func (r *run) openQUIC() (err error) {
 	if r.Protocol == QUIC {
 		r.quic.server = &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1), Port: r.Port}
-		r.quic.net, err = leanlink.New(1+r.Players/256, r.quic.server)
+		r.quic.net, err = leanlink.New(r.Players, r.quic.server)
 	}
 	return err
 }

@@ -23,8 +23,9 @@ func serve(t *testing.T) (link.Listener, *net.UDPAddr, [32]byte) {
 
 func TestBothWays(t *testing.T) {
 	l, addr, pin := serve(t)
-	n, err := New(2, addr)
+	n, err := New(perSocket, addr)
 	require.NoError(t, err)
+	require.Len(t, n.sockets, 2)
 	defer func() { require.NoError(t, n.Close()) }()
 	came, ended := make(chan []byte, 1000), make(chan error, 1)
 	c, err := n.Dial(t.Context(), addr, link.Pinned(pin), func(p []byte, datagram bool) { came <- append([]byte(nil), p...) }, func(err error) { ended <- err })

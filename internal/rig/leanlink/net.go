@@ -32,16 +32,17 @@ const (
 	batch      = 64      // packets that one system call moves
 	packetMost = 1500    // bytes
 	readBuffer = 4 << 20 // of a socket
+	perSocket  = 256     // connections that share a socket and its buffer
 )
 
-// New opens sockets to reach a server's address. Close ends them.
-func New(sockets int, server *net.UDPAddr) (*Net, error) {
+// New opens enough sockets for so many connections to a server's address. Close ends them.
+func New(conns int, server *net.UDPAddr) (*Net, error) {
 	network := "udp6"
 	if server.IP.To4() != nil {
 		network = "udp4"
 	}
 	n := &Net{stop: make(chan struct{})}
-	for range sockets {
+	for range 1 + conns/perSocket {
 		udp, err := net.ListenUDP(network, nil)
 		if err != nil {
 			return nil, errors.Join(fmt.Errorf("leanlink: %w", err), n.Close())

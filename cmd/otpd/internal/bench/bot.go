@@ -315,9 +315,6 @@ func (b *bot) appendSet(frame []byte, field fields.Number, value []byte) []byte 
 	return wire.AppendFrame(frame, &b.set)
 }
 
-// leanPerSocket is how many lean clients share a UDP socket and its receive buffer.
-const leanPerSocket = 256
-
 // connect makes the connection of a bot.
 func (l *load) connect(addr string, cfg link.DialConfig, b *bot) (link.Conn, error) {
 	if l.cfg.WebSocket {

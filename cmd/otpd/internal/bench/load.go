@@ -152,7 +152,7 @@ func (l *load) enterAll(server Info) (err error) {
 		if err != nil {
 			return err
 		}
-		if l.lean, err = leanlink.New(1+l.cfg.Clients/leanPerSocket, addr); err != nil {
+		if l.lean, err = leanlink.New(l.cfg.Clients, addr); err != nil {
 			return err
 		}
 	}
