@@ -149,9 +149,9 @@ func TestASpreadTickVisitsEachObjectOnceInAPeriod(t *testing.T) {
 		f.game.Stop(loop)
 		f.Advance(2 * period)
 
-		require.Len(t, moments, 10)
+		require.Len(t, moments, 4)
 		for at, n := range moments {
-			require.InDelta(t, 110, n, 60, at)
+			require.InDelta(t, 275, n, 60, at)
 		}
 		for n, id := range f.ids {
 			require.GreaterOrEqual(t, len(visits[id]), 24)
@@ -163,6 +163,19 @@ func TestASpreadTickVisitsEachObjectOnceInAPeriod(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestASpreadTickHasAPartForEvery250Objects(t *testing.T) {
+	for sheep, parts := range map[int]int{199: 1, 200: 2, 749: 2, 750: 3, 2750: 10} {
+		f := newFlock(t, sheep)
+		moments := map[time.Time]bool{}
+		f.each(func(context.Context, *Sheep, time.Duration) error { moments[f.game.Now()] = true; return nil })
+		f.Advance(2 * period)
+
+		clear(moments)
+		f.Advance(period)
+		require.Len(t, moments, parts, "%d sheep", sheep)
+	}
 }
 
 func TestASpreadTickVisitsOnlyWhatItsProcessRuns(t *testing.T) {

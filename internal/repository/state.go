@@ -53,7 +53,7 @@ type Config struct {
 	// Writing reports whether the output of an earlier tick is still being written on the processor that the next one needs. That one then
 	// waits: otherwise ticks that nobody gets would take the time from those that somebody does. nil: never.
 	Writing func() bool
-	// PartLeast is how many objects are worth a part of a spread tick. 0: 100.
+	// PartLeast is how many objects are worth a part of a spread tick. 0: 250.
 	PartLeast int
 	// Borrowing says when an AI sends the steps of an object straight to the agents.
 	Borrowing Borrowing
