@@ -166,6 +166,33 @@ func TestSkipDepth(t *testing.T) {
 	}
 }
 
+func TestSkipListOfBlobs(t *testing.T) {
+	list := AppendArrayHeader(nil, 6)
+	for _, size := range []int{16, 0, 255, 1, 256, 16} {
+		list = AppendBin(list, []byte(strings.Repeat("\xc4", size)))
+	}
+
+	n, err := Skip(append(list, 1, 2, 3))
+	require.NoError(t, err)
+	require.Equal(t, len(list), n)
+
+	for n := range list {
+		_, err := Skip(list[:n:n])
+		require.ErrorIs(t, err, ErrShort, "%d bytes", n)
+	}
+}
+
+func BenchmarkSkipListOfIDs(b *testing.B) {
+	list := AppendArrayHeader(nil, 50)
+	for range 50 {
+		list = AppendBin(list, make([]byte, 16))
+	}
+
+	for b.Loop() {
+		_, _ = Skip(list)
+	}
+}
+
 // What an encoder packs is within half a step, angles in [0, 360).
 func TestPackedValues(t *testing.T) {
 	for in, want := range map[float32]string{
