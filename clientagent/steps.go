@@ -42,13 +42,9 @@ func (o *object) isAt(v do.Version) bool {
 
 // showSteps passes on the steps of an AI.
 func (s *State) showSteps(m *wire.Message, b *wire.Steps) {
-	if s.schema.hides { // the schema is new, and the loans are about to end
-		return
-	}
-
 	for i := range b.Steps {
 		step := &b.Steps[i]
-		if o := s.objects.byID[step.DO]; o != nil && o.class != nil && o.isAt(step.Version) {
+		if o := s.objects.byID[step.DO]; o != nil && o.class != nil && o.isAt(step.Version) && !s.mayBeHidden(o) {
 			s.fanout.showStep(o, step)
 		}
 	}
@@ -56,6 +52,31 @@ func (s *State) showSteps(m *wire.Message, b *wire.Steps) {
 	if b.Phase.Part <= b.Phase.Parts {
 		s.tickEnd(bypass.TickEnd(m.To, b.Phase))
 	}
+}
+
+// mayBeHidden reports whether an object or an ancestor has a hidden field, as far as the agent can tell. A step could
+// overtake the update that sets it. The State ends such a loan, but the AI may not have heard of that yet.
+func (s *State) mayBeHidden(o *object) bool {
+	if !s.schema.hides {
+		return false
+	}
+
+	parent := s.zones.byParent[o.location.Parent]
+	if parent == nil || o.class.Marks().Has(fields.Hidden) {
+		return true
+	}
+
+	for r := range parent.upward() {
+		switch {
+		case !r.known:
+			return true
+		case r.class == nil:
+			return r.hidden || !r.parent.IsWellKnown()
+		case s.schema.current.ByNumber(r.class.Number()).Marks().Has(fields.Hidden): // r may have an older schema
+			return true
+		}
+	}
+	return false
 }
 
 func (fo *fanout) showStep(o *object, step *wire.Step) {

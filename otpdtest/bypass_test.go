@@ -339,3 +339,56 @@ func TestWhatATickHasDoneForAnInputIsNotRepeatedAfterACrash(t *testing.T) {
 		require.EqualValues(t, 1, other.me.Hits, "inside Atomic: %t", atomic)
 	}
 }
+
+type Stroller struct {
+	do.Object `do:"subclasses"`
+	Pos       Point `do:"required,latest,broadcast,position"`
+}
+
+type Pitfall struct {
+	do.Object
+	Covered bool `do:"required,hidden"`
+}
+
+// Prowler is a Stroller that can hide.
+type Prowler struct {
+	Stroller
+	Crouches bool `do:"required,hidden"`
+}
+
+func TestOnlyStepsThatCanBeHiddenPassTheState(t *testing.T) {
+	t.Parallel()
+	classes := do.NewRegistry()
+	require.NoError(t, errors.Join(
+		classes.Class(Arena{}), classes.Class(Stroller{}), classes.Class(Prowler{}), classes.Class(Pitfall{}),
+	))
+	w := New(t, classes, DirectSteps())
+	game, other := w.AI("game", buildArena), w.AI("other")
+
+	free, trapped, prowler, pitfall := &Stroller{}, &Stroller{}, &Prowler{}, &Pitfall{}
+	w.Do(game, func(ctx context.Context) error {
+		for _, o := range []any{free, prowler, pitfall} {
+			require.NoError(t, game.CreateWait(ctx, o, ai.Place{At: cellAt(1, 1)}))
+		}
+		return game.CreateWait(ctx, trapped, ai.Place{At: do.Location{Parent: pitfall.ID(), Zone: 1}})
+	})
+	w.Do(other, func(context.Context) error {
+		_, err := other.AddInterest(arenaID(), cellAt(1, 1).Zone)
+		require.NoError(t, err)
+
+		_, err = other.AddInterest(pitfall.ID(), 1)
+		return err
+	})
+
+	ai.TickEach(game, 10*time.Millisecond, func(_ context.Context, d *Stroller, _ time.Duration) error {
+		d.Pos.X += 0.01
+		return nil
+	})
+	w.Advance(555 * time.Millisecond)
+
+	stateLags := func(d *Stroller) bool { return d.Pos.X > ai.Find[Stroller](other, d.ID()).Pos.X }
+	require.True(t, stateLags(free))
+	require.False(t, stateLags(trapped))
+	require.False(t, stateLags(&prowler.Stroller))
+	require.Positive(t, prowler.Pos.X)
+}

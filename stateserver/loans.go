@@ -32,6 +32,7 @@ type loan struct {
 	field  fields.Number
 	number uint32 // as the AI has chosen it
 	stage  loanStage
+	paced  bool // as in wire.Set
 
 	reported uint16 // the serial of the last report; 0: there was none
 	silent   uint8  // sweeps since the last report, or since the recall
@@ -53,6 +54,8 @@ const (
 	// maxLoanSilence is after how many sweeps a loan is revoked. Unlike time, sweeps do not pass while the State
 	// stalls.
 	maxLoanSilence = 7
+	// maxLentDepth limits the search among an object's ancestors, which each report repeats.
+	maxLentDepth = 16
 )
 
 // loan returns the object's loan, or nil.
@@ -64,14 +67,37 @@ func (o *object) loan() *loan {
 }
 
 // allows is the rule for which steps may bypass the State. It is asked before a loan begins, and at each report.
-func (ls *loans) allows(o *object, ai do.Channel, f *do.Field) bool {
+// paced is as in wire.Set.
+func (ls *loans) allows(o *object, ai do.Channel, f *do.Field, paced bool) bool {
 	switch {
 	case f != o.class.lendable:
 		return false
 	case o.ai != ai, len(ls.resting) > 0 && ls.resting[ai] != nil: // the AI is being replaced
 		return false
+	case o.class.amongHidden && (!paced || o.mayBeHidden()): // an older AI keeps its loans when it moves an ancestor
+		return false
 	}
 	return o.place != nil && !o.hasWatchers() // steps go only to the location
+}
+
+// mayBeHidden reports whether an update can hide the object, which a step could overtake. That is so if the object or
+// an ancestor has a hidden field, whatever its value, or if this State lacks an ancestor.
+func (o *object) mayBeHidden() bool {
+	for range maxLentDepth {
+		if o.class.Marks().Has(fields.Hidden) {
+			return true
+		}
+		if o.place == nil {
+			return false
+		}
+
+		f := o.place.family
+		if f.parent == nil { // games use well-known ids as roots without creating them
+			return f.foreign || !f.id.IsWellKnown()
+		}
+		o = f.parent
+	}
+	return true
 }
 
 // answer completes the answer to an applied set that asks for a loan.
@@ -87,10 +113,10 @@ func (ls *loans) answer(done *wire.SetDone, o *object, ai do.Channel, set *wire.
 func (ls *loans) lend(o *object, ai do.Channel, set *wire.Set, out *wire.Outbox) bool {
 	f, _ := o.class.Lone(set.Fields)
 	switch l := o.loan(); {
-	case f == nil, !ls.allows(o, ai, f):
+	case f == nil, !ls.allows(o, ai, f, set.Paced):
 		return false
 	case l == nil:
-		ls.add(&loan{o: o, ai: ai, field: f.Number, number: set.Borrow})
+		ls.add(&loan{o: o, ai: ai, field: f.Number, number: set.Borrow, paced: set.Paced})
 		return true
 	case l.stage != loanOpen:
 		return false

@@ -40,7 +40,7 @@ func (ls *loans) applyReport(o *object, set fields.Map, c checked, serial uint16
 	switch {
 	case !serials.Newer(serial, o.serial):
 		ls.recall(l, loanOvertaken, out)
-	case !ls.allows(o, l.ai, c.found[0].field):
+	case !ls.allows(o, l.ai, c.found[0].field, l.paced):
 		ls.recall(l, loanRecalled, out)
 	}
 

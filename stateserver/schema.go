@@ -167,6 +167,7 @@ type class struct {
 	takesRequests             bool // its AI handles calls, events or reviews
 	retires                   bool // it has a retired field
 	watchable                 bool // some class of the schema has a field with the keyword watch or hidden
+	amongHidden               bool // some class of the schema has a field with the keyword hidden
 }
 
 // storedField is a stored field with what is needed for each object and entry.
@@ -254,10 +255,8 @@ func (ss *schemas) learn(schema *do.Schema) {
 	for i, c := range schema.Classes() {
 		ss.classes[i] = newClass(c)
 		ss.classes[i].watchable = schema.Marks().Any(fields.Watch | fields.Hidden)
-		// A step could overtake the update that hides its object, or an ancestor.
-		if !schema.Marks().Has(fields.Hidden) {
-			ss.classes[i].lendable = bypass.Field(c)
-		}
+		ss.classes[i].amongHidden = schema.Marks().Has(fields.Hidden)
+		ss.classes[i].lendable = bypass.Field(c)
 	}
 	for _, o := range ss.state.objects {
 		// Nothing here reaches the outbox, so the order of the map does not matter.

@@ -60,7 +60,7 @@ type Set struct {
 	After   uint32 // the context of an earlier set of the object, as in Bundle; 0: none. Since BusProtocol 4
 	Serial  uint16 // not 0: the set reports the step with this serial, under a loan. Since BusProtocol 5
 	Borrow  uint32 // not 0: the AI asks for a loan of the field, and gives it this number. Since BusProtocol 5
-	Paced   bool   // with Borrow: the AI can read SetDone.ReportEvery. Since BusProtocol 6
+	Paced   bool   // with Borrow: the AI reads ReportEvery, and ends loans below what it moves. Since BusProtocol 6
 }
 
 func (m *Set) code(c *coder) {

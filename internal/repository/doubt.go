@@ -289,6 +289,8 @@ func (ws *writes) sendOrHold(w *Write) {
 		ws.send(w)
 		return
 	}
+
+	ws.loans.beforeWrite(w)
 	if o.held == nil {
 		o.held, ws.held[o] = &Write{tick: w.tick}, struct{}{}
 	}

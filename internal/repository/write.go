@@ -101,6 +101,7 @@ func (ws *writes) send(w *Write) *Write {
 
 // transmit is send for a write whose ops have begun.
 func (ws *writes) transmit(w *Write) *Write {
+	ws.loans.beforeWrite(w)
 	if ws.s.port.Bundles() && !w.Lead().UberDOG {
 		ws.follow(w, ws.predecessorsOf(w))
 	}

@@ -2,6 +2,7 @@ package aicore
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"time"
 
@@ -193,5 +194,54 @@ func TestOnlyAStateThatKnowsItIsAskedForTheIntervalOfReports(t *testing.T) {
 		set := x.laneSets()[0]
 		require.NotZero(t, set.Borrow)
 		require.Equal(t, paced, set.Paced)
+	}
+}
+
+// The new parent may be hidden, and a step must not reach the agents before the move does.
+func TestLoansBelowAnObjectEndWhenItGetsAnotherParent(t *testing.T) {
+	bay := do.Location{Parent: do.NewID(1, 1, 77), Zone: 1}
+	for name, c := range map[string]struct {
+		change func(x *aiTest, ship *CartAI)
+		ends   bool
+	}{
+		"a handler moves it": {func(x *aiTest, ship *CartAI) {
+			x.do(func(context.Context) error { return ship.Move(bay) })
+		}, true},
+		"a tick moves it while its State is behind": {func(x *aiTest, ship *CartAI) {
+			x.once(func(context.Context) error { ship.Body.X++; return ship.Save() })
+			x.tick(int64(300 * time.Millisecond))
+			x.once(func(context.Context) error { return ship.Move(bay) })
+		}, true},
+		"its missing parent is created": {func(x *aiTest, _ *CartAI) {
+			require.NoError(t, x.a.Create(do.New[CartAI](), Place{ID: coretest.Street, At: bay}))
+		}, true},
+		"it only changes its zone": {func(x *aiTest, ship *CartAI) {
+			x.do(func(context.Context) error { return ship.Move(do.Location{Parent: coretest.Street, Zone: 99}) })
+		}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			x, all, _ := carts(t, 3, wire.BusProtocol)
+			x.a.Config.Borrowing = repository.EagerBorrowing()
+			ship, deck, passenger := all[0], all[1], all[2]
+			require.NoError(t, deck.Move(do.Location{Parent: ship.ID(), Zone: 1}))
+			require.NoError(t, passenger.Move(do.Location{Parent: deck.ID(), Zone: 1}))
+			x.accept(x.bodies()...)
+
+			bypasses := func() bool {
+				before := x.a.StepCounts.Bypassed.Load()
+				x.once(func(context.Context) error { passenger.Body.X++; return passenger.Save() })
+				return x.a.StepCounts.Bypassed.Load() > before
+			}
+			require.False(t, bypasses())
+			lent := wire.SetDone{Context: x.laneSets()[0].Context, Version: do.Version{Inc: 1, N: 9}, Now: 1, Lent: true}
+			x.step(&wire.DoneEach{Sets: []wire.SetDone{lent}})
+			require.True(t, bypasses())
+			x.bodies()
+
+			c.change(x, ship)
+			isReturn := func(b wire.Body) bool { _, is := b.(*wire.ReturnLoan); return is }
+			require.Equal(t, c.ends, slices.ContainsFunc(x.bodies(), isReturn))
+			require.Equal(t, !c.ends, bypasses())
+		})
 	}
 }

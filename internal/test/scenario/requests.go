@@ -32,7 +32,7 @@ import (
 //	query street zones=20,21 / ask street zones=20 dos=avatar1 asker=agent1 / children street
 //	call avatar1 Buy {Item:"hat"} caller=client1 deadline=500ms
 //	seteach avatar1 phase=2/10 (a part of 50 ms), and below it: set avatar1 HP=3 had={HP:5}, whose contexts count from 1
-//	seteach avatar1 borrow=7 / seteach avatar1 report=3 / returnloan avatar1 loan=7 serial=3
+//	seteach avatar1 borrow=7 paced / seteach avatar1 report=3 / returnloan avatar1 loan=7 serial=3
 //	step avatar1 at=street/20 life=2 n=1 serial=3 Turn=5
 //	bundle avatar1 durable, and below it: set avatar1 HP=3 had={HP:5} / unset avatar1 Nick / move avatar1 to=street/20 /
 //	  create avatar2 class=Avatar at=street/20 Name=Sam / delete avatar2 / reply client1 Buy {Paid:3} call=1 /
@@ -187,7 +187,7 @@ func (w *World) complete(b wire.Body, cmd *Command) (err error) {
 			}
 			b.Sets = append(b.Sets, wire.Set{
 				Context: uint32(i + 1), DO: op.DO, Fields: op.Fields, Had: op.Had,
-				Borrow: cmd.number("borrow"), Serial: uint16(cmd.number("report")),
+				Borrow: cmd.number("borrow"), Paced: cmd.Has("paced"), Serial: uint16(cmd.number("report")),
 			})
 		}
 	case *wire.Bundle:

@@ -21,6 +21,8 @@ func (a *process) actAI() {
 	}
 	a.run(func() {
 		switch n := a.w.rand.IntN(100); {
+		case a.w.opts.Secrets && a.w.opts.Bypass && a.w.chance(35):
+			a.runMules()
 		case a.w.opts.Secrets && a.w.chance(80):
 			a.runSpies()
 		case a.w.opts.Dungeons:

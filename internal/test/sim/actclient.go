@@ -27,6 +27,9 @@ func (c *player) actClient() {
 		if c.w.opts.crowded() && len(c.handles) == 0 {
 			c.watchCrowd()
 		}
+		if c.w.opts.Bypass && c.w.opts.Secrets && len(c.handles) < 3 {
+			c.lookForSpies()
+		}
 		if c.w.opts.Bypass && c.w.chance(85) { // most of what else it could do would end a loan
 			c.stroll()
 			return

@@ -66,6 +66,7 @@ func (a *process) startDrift() {
 				x.Glow = w.rand.Uint32()
 			}
 		}
+		a.leaveTrails()
 		return nil
 	})
 }
@@ -82,6 +83,7 @@ func (w *world) observeBypass(from *participant, m wire.Message) {
 			} else {
 				w.count.StepsDirect++
 				w.tellings.numbered(step.DO, step.Version, step.Serial, step.Fields)
+				w.observeTrail(step)
 			}
 		}
 	case *wire.Inputs:

@@ -35,10 +35,22 @@ func simulateBypass(t *testing.T, worlds uint64) {
 	require.Positive(t, sum.StepsStored)
 }
 
-func TestNoStepBypassesInAGameWithHiddenObjects(t *testing.T) {
-	for s := range uint64(3) {
-		r, err := Run(s+1, Options{Bypass: true, Secrets: true})
-		require.NoError(t, err)
-		require.Zero(t, r.Counters.StepsDirect)
+// TestBypassAmongSecrets simulates worlds in which mules take the bypass, and climb on and off spies.
+func TestBypassAmongSecrets(t *testing.T) { simulateMules(t, 4) }
+
+func TestBypassAmongSecretsInMoreWorlds(t *testing.T) {
+	tier.Integration(t)
+	simulateMules(t, 30)
+}
+
+func simulateMules(t *testing.T, worlds uint64) {
+	var sum Counters
+	for s := uint64(1); s <= worlds || min(sum.TrailsDirect, sum.InputsDirect, sum.HiddenShown) == 0; s++ {
+		require.Less(t, s, uint64(200), "one of them never happens")
+
+		opts := Options{Bypass: true, Secrets: true, Calm: s%4 < 2}
+		r, err := Run(s, opts)
+		require.NoError(t, err, "go run ./internal/test/sim/cmd/simulate -bypass -secrets -calm=%t -seed %d", opts.Calm, s)
+		sum.Add(r.Counters)
 	}
 }

@@ -318,6 +318,11 @@ func (w *world) registry(ticked bool) (*do.Registry, error) {
 			return nil, fmt.Errorf("sim: register spies: %w", err)
 		}
 	}
+	if w.opts.Secrets && w.opts.Bypass {
+		if err := errors.Join(behave[muleHere](w, r, do.SideAI), behave[muleHere](w, r, do.SideClient)); err != nil {
+			return nil, fmt.Errorf("sim: register mules: %w", err)
+		}
+	}
 	if w.doors.open {
 		return r, nil
 	}

@@ -250,6 +250,7 @@ type Counters struct {
 	StepsOfFormerAIs     int `count:"steps that arrived after a change of AI,rare"`
 	StepsDirect          int `count:"steps sent straight to agents,rare"`
 	StepsStored          int `count:"reports of such steps,rare"`
+	TrailsDirect         int `count:"steps of mules sent straight to agents,rare"`
 	InputsDirect         int `count:"inputs sent straight to AIs,rare"`
 	LoansRecalled        int `count:"loans recalled,rare"`
 	LoansInherited       int `count:"loans that a promoted standby has recalled,rare"`

@@ -364,7 +364,7 @@ func (t truth) judgeView(a *actor, covered map[do.Location]bool, me do.Channel, 
 		_, parented := t.objects[o.Location.Parent]
 		want := repository.ObjectView{Visible: covered[o.Location] && parented || t.watches(me, id), Owned: o.Owner == me, AI: runs(o)}
 		v, ok := have[id]
-		if a.player != nil && o.Class.Name() == "Spy" {
+		if a.player != nil && (o.Class.Name() == "Spy" || o.Class.Name() == "Mule") {
 			sees, open := t.seesSpy(me, id, want.Visible)
 			want.Visible = sees || (open && v.Visible)
 		}
