@@ -1,6 +1,7 @@
 package stateserver
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -90,6 +91,7 @@ func TestOnlyWhatNothingCanHideIsLent(t *testing.T) {
 		"on a cart on a ship":             {do.WellKnown(10), []string{"Ship", "Cart", "Crab"}, false},
 		"below a parent in another State": {do.NewID(2, 1, 1), []string{"Cart", "Crab"}, false},
 		"below a parent that is missing":  {do.NewID(1, 1, 99), []string{"Cart", "Crab"}, false},
+		"too deep to search":              {do.ID{}, append(slices.Repeat([]string{"Cart"}, 20), "Crab"), false},
 	} {
 		l := newLender(t, hidingClasses)
 		require.Equal(t, c.lent, l.lends(l.stack(c.top, c.classes...), true), name)

@@ -212,6 +212,10 @@ func TestLoansBelowAnObjectEndWhenItGetsAnotherParent(t *testing.T) {
 			x.tick(int64(300 * time.Millisecond))
 			x.once(func(context.Context) error { return ship.Move(bay) })
 		}, true},
+		"it moves below its own deck": {func(x *aiTest, ship *CartAI) {
+			deck := repository.In[CartAI](&x.a.State, ship.ID(), nil)[0]
+			x.do(func(context.Context) error { return ship.Move(do.Location{Parent: deck.ID(), Zone: 1}) })
+		}, true},
 		"its missing parent is created": {func(x *aiTest, _ *CartAI) {
 			require.NoError(t, x.a.Create(do.New[CartAI](), Place{ID: coretest.Street, At: bay}))
 		}, true},
