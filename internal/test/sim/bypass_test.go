@@ -50,7 +50,8 @@ func simulateMules(t *testing.T, worlds uint64) {
 
 		opts := Options{Bypass: true, Secrets: true, Calm: s%4 < 2}
 		r, err := Run(s, opts)
-		require.NoError(t, err, "go run ./internal/test/sim/cmd/simulate -bypass -secrets -calm=%t -seed %d", opts.Calm, s)
+		require.NoError(t, err,
+			"go run ./internal/test/sim/cmd/simulate -bypass -secrets -calm=%t -seed %d", opts.Calm, s)
 		sum.Add(r.Counters)
 	}
 }
