@@ -237,7 +237,8 @@ func TestLoansBelowAnObjectEndWhenItGetsAnotherParent(t *testing.T) {
 				return x.a.StepCounts.Bypassed.Load() > before
 			}
 			require.False(t, bypasses())
-			lent := wire.SetDone{Context: x.laneSets()[0].Context, Version: do.Version{Inc: 1, N: 9}, Now: 1, Lent: true}
+			asked := x.laneSets()[0]
+			lent := wire.SetDone{Context: asked.Context, Version: do.Version{Inc: 1, N: 9}, Now: 1, Lent: true}
 			x.step(&wire.DoneEach{Sets: []wire.SetDone{lent}})
 			require.True(t, bypasses())
 			x.bodies()
