@@ -144,6 +144,7 @@
 //	callsite.go      the line of the game that advice is about
 //	refunds.go       advice on a refund that an error undoes
 //	besidegrid.go    advice on an object beside its grid
+//	waitloops.go     advice on a loop whose waits compare ever more objects
 //	queryadvice.go   advice on a query that lacks an index
 //
 // # Handlers

@@ -59,6 +59,11 @@ type run struct {
 	movedAway         bool   // it has put an object in transit
 	movedTo           do.ID  // with movedAway: the new parent of the last such object
 
+	// What its waits have cost: see waitloops.go.
+	builtOnSet     objectSet // the objects that were added to builtOn after a wait
+	visits         int       // the objects that its save points have gone through, added up
+	advisedOfWaits bool      // that has become too much
+
 	// Who follows it.
 	observer Observer // nil: nobody traces it
 	reach    *Reach   // nil: nobody has asked for it
@@ -85,7 +90,22 @@ func (o *Object) hidden() bool {
 }
 
 // BuildOn makes the handler's writes and requests follow the writes of an object that it does not change.
-func (a *Handler) BuildOn(o *Object) { a.builtOn = append(a.builtOn, o) }
+func (a *Handler) BuildOn(o *Object) {
+	if !a.waited {
+		a.builtOn = append(a.builtOn, o)
+		return
+	}
+
+	// Each write goes through the list, so a loop that waits must not add the same object again and again.
+	if _, ok := a.builtOnSet[o]; ok {
+		return
+	}
+	if a.builtOnSet == nil {
+		a.builtOnSet = make(objectSet)
+	}
+	a.builtOnSet[o] = struct{}{}
+	a.builtOn = append(a.builtOn, o)
+}
 
 // involve adds an object to those that are compared when the handler ends.
 func (a *Handler) involve(o *Object) {

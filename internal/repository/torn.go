@@ -28,6 +28,8 @@ func (a *Handler) Refuse(err error) error {
 // gatherBeforeWait is gatherToSend for a handler that goes on after an error. It then undoes all changes since the last
 // wait, as the refusal of a State does.
 func (a *Handler) gatherBeforeWait() error {
+	a.noteSavePoint()
+
 	err := a.gatherToSend()
 	if err != nil && a.s.port.Bundles() {
 		a.undo()
