@@ -186,6 +186,27 @@ func TestQuickQueriesShareTransactions(t *testing.T) {
 	})
 }
 
+// The courier asks like this when many messages are due.
+func TestBurstsOfQuickQueriesShareTransactions(t *testing.T) {
+	withRanks(t, Config{}, time.Microsecond, func(t *testing.T, c *cluster, b *large) {
+		burst := func(pause time.Duration) (batches int32) {
+			later(pause)
+			before := b.batches.Load()
+			c.askRanks(mostQueries)
+			later(time.Millisecond)
+			require.Equal(t, mostQueries, c.count("DBCounted"))
+			return b.batches.Load() - before
+		}
+
+		first := burst(0)
+		for range mostQueries {
+			burst(0)
+		}
+		require.EqualValues(t, 1, burst(0))
+		require.Equal(t, first, burst(quickQueries), "after a pause, the next queries may be slow ones")
+	})
+}
+
 func TestQueryDoesNotOvertakeAWrite(t *testing.T) {
 	withRanks(t, Config{}, time.Second, func(t *testing.T, c *cluster, _ *large) {
 		c.ask(&wire.DBDelete{Context: 1, DO: avatarID}, &wire.DBSelect{Context: 2, Class: c.schema.Class("Avatar").Number(), Count: true})

@@ -185,16 +185,33 @@ const (
 // lane has the queries whose cost may grow with their table. They run beside all other requests, in batches of their own. A query
 // first passes through the queue, so that it does not overtake the writes before it.
 type lane struct {
-	lines   []*line // in the order of their turns
-	waiting int     // in all lines
-	running int     // batches
+	lines   []*line           // those with waiting queries, in the order of their turns
+	all     map[lineKey]*line // also the empty ones, so that bursts of quick queries keep sharing transactions
+	waiting int               // in all lines
+	running int               // batches
+}
+
+// lineKey says which queries share a line.
+type lineKey struct {
+	class uint32
+	kind  OpKind
+}
+
+// lineOf returns the line of a query. It makes that if there is none.
+func (l *lane) lineOf(r *request) *line {
+	key := lineKey{r.class, r.op.Kind}
+	if l.all == nil {
+		l.all = make(map[lineKey]*line)
+	}
+	if l.all[key] == nil {
+		l.all[key] = &line{size: 1}
+	}
+	return l.all[key]
 }
 
 // line has the waiting queries of one kind about one class. Lines take turns, so that a crowd at a leaderboard does not starve the
 // count of a group's members.
 type line struct {
-	class   uint32
-	kind    OpKind
 	waiting []*request
 	size    int    // of its next batch
 	ended   *batch // its last one, until that has been timed
@@ -226,12 +243,13 @@ func (s *State) enterLane(queries []*request, out *wire.Outbox) {
 			_ = s.fail(r, wire.CodeOverload, fmt.Sprintf("too many queries wait for the database: the limit is %d", s.cfg.Waiting), out)
 			continue
 		}
-		i := slices.IndexFunc(l.lines, func(n *line) bool { return n.class == r.class && n.kind == r.op.Kind })
-		if i < 0 {
-			i, l.lines = len(l.lines), append(l.lines, &line{class: r.class, kind: r.op.Kind, size: 1})
+
+		n := l.lineOf(r)
+		if len(n.waiting) == 0 {
+			l.lines = append(l.lines, n)
 		}
 		r.at = s.now
-		l.lines[i].waiting = append(l.lines[i].waiting, r)
+		n.waiting = append(n.waiting, r)
 		l.waiting++
 	}
 }
