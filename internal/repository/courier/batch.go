@@ -148,6 +148,10 @@ func (b *batch) runMethods(ctx context.Context, target, row *do.Instance, check 
 	for b.current < len(b.page) && b.isCurrent(b.current) {
 		b.current++
 	}
+
+	if b.done == len(b.page) { // only the commit is left
+		b.visit.releasePage()
+	}
 	return nil
 }
 

@@ -11,9 +11,12 @@ import (
 )
 
 const (
-	// maxVisits is how many targets of one class are served at once. Together with pageBudget it limits the work
-	// between two ticks.
-	maxVisits = 32
+	// maxVisits is how many targets of one class are served at once. Most of them wait for the database, and the more
+	// do, the more share each of its transactions.
+	maxVisits = 128
+	// maxPages is how many of these visits may be reading a page, or have one with methods still to run. Together with
+	// pageBudget it limits the work between two ticks.
+	maxPages = 32
 	// maxWaitingVisits is how many targets wait in memory, of which half may be late. Sweeps find the others again.
 	maxWaitingVisits = 1 << 16
 )
@@ -28,6 +31,28 @@ const (
 
 	lanes // their number
 )
+
+// lines has the visits that wait for the same thing, by lane.
+type lines struct {
+	visits [lanes][]*visit
+	turn   lane // of the visit that was taken last
+}
+
+// add puts a visit at the end of its lane.
+func (l *lines) add(v *visit) { l.visits[v.lane] = append(l.visits[v.lane], v) }
+
+// next takes the first visit of the next lane that has one, or returns nil.
+func (l *lines) next() *visit {
+	for range lanes {
+		l.turn = (l.turn + 1) % lanes
+		if line := l.visits[l.turn]; len(line) > 0 {
+			v := line[0]
+			line[0], l.visits[l.turn] = nil, line[1:]
+			return v
+		}
+	}
+	return nil
+}
 
 // errand says why a target is visited.
 type errand struct {
@@ -45,9 +70,10 @@ type classQueue struct {
 	leads   bool     // this process leads one of the claims
 	hadPeer bool     // another process is, or has been, a dispatcher
 
-	waiting [lanes][]*visit     // a visit that has become fresh is in two lanes
-	turn    lane                // of the last visit that has started
+	waiting lines               // visits that have not started. One that has become fresh is in two lanes
 	running int                 // visits that count towards maxVisits
+	located lines               // visits that have found their target, and may not read a page yet
+	pages   int                 // visits that count towards maxPages
 	drained repository.Waitlist // woken when the backlog is empty
 
 	sweep   sweep
@@ -89,7 +115,7 @@ func (c *Courier) enqueue(q *classQueue, target do.ID, e errand) {
 
 	if isNew || (!v.started && e.lane == fresh && v.lane != fresh) {
 		v.lane = e.lane
-		v.queue.waiting[e.lane] = append(v.queue.waiting[e.lane], v)
+		v.queue.waiting.add(v)
 	}
 	c.startVisits(v.queue)
 }
@@ -97,7 +123,7 @@ func (c *Courier) enqueue(q *classQueue, target do.ID, e errand) {
 // startVisits starts as many of the waiting visits of a class as may run.
 func (c *Courier) startVisits(q *classQueue) {
 	for q.running < maxVisits {
-		v := q.next()
+		v := q.waiting.next()
 		if v == nil {
 			break
 		}
@@ -112,22 +138,25 @@ func (c *Courier) startVisits(q *classQueue) {
 		}
 	}
 
-	if len(q.waiting[backlog]) == 0 {
+	if len(q.waiting.visits[backlog]) == 0 {
 		q.drained.Wake(c.repo)
 	}
 }
 
-// next takes the first visit of the next lane that has one, or returns nil.
-func (q *classQueue) next() *visit {
-	for range lanes {
-		q.turn = (q.turn + 1) % lanes
-		if line := q.waiting[q.turn]; len(line) > 0 {
-			v := line[0]
-			line[0], q.waiting[q.turn] = nil, line[1:]
-			return v
+// grantPages lets as many located visits of a class read their pages as may.
+func (c *Courier) grantPages(q *classQueue) {
+	for q.pages < maxPages {
+		v := q.located.next()
+		if v == nil {
+			return
+		}
+
+		if c.visits[v.target] == v { // otherwise its wait has failed
+			v.hasPage = true
+			q.pages++
+			v.granted.Wake(c.repo)
 		}
 	}
-	return nil
 }
 
 // visitAll adds the targets of some messages to the backlog, and waits until all of that has started.
@@ -135,5 +164,5 @@ func (c *Courier) visitAll(ctx context.Context, q *classQueue, page []messagerow
 	for i := range page {
 		c.enqueue(q, page[i].Target, errand{lane: backlog, forward: true})
 	}
-	return c.await(ctx, &q.drained, func() bool { return len(page) == 0 || len(q.waiting[backlog]) == 0 })
+	return c.await(ctx, &q.drained, func() bool { return len(page) == 0 || len(q.waiting.visits[backlog]) == 0 })
 }

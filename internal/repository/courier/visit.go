@@ -43,6 +43,9 @@ type visit struct {
 	again   bool // there may be messages that it has not read
 	late    bool // those that it has read were due some time ago
 
+	hasPage bool                // it counts towards maxPages
+	granted repository.Waitlist // woken when it does
+
 	progress  bool // it has delivered or postponed a message
 	conflicts int  // since its last progress
 	singly    bool // a transaction has failed for one of its messages, and each needs its own to find out which
@@ -86,10 +89,36 @@ func (v *visit) nextErrand() errand {
 
 // makeRoom lets the next visit start.
 func (v *visit) makeRoom() {
+	v.releasePage()
 	if v.counts {
 		v.counts = false
 		v.queue.running--
 		v.c.startVisits(v.queue)
+	}
+}
+
+// acquirePage waits until the visit counts towards maxPages.
+func (v *visit) acquirePage(ctx context.Context) error {
+	q := v.queue
+	switch {
+	case v.hasPage:
+		return nil
+	case q.pages < maxPages: // so no other visit is waiting
+		v.hasPage = true
+		q.pages++
+		return nil
+	}
+
+	q.located.add(v)
+	return v.c.await(ctx, &v.granted, func() bool { return v.hasPage })
+}
+
+// releasePage lets the next visit read its page.
+func (v *visit) releasePage() {
+	if v.hasPage {
+		v.hasPage = false
+		v.queue.pages--
+		v.c.grantPages(v.queue)
 	}
 }
 
@@ -99,6 +128,7 @@ func (v *visit) run(ctx context.Context) error {
 	for v.c.works() {
 		v.again = false
 		err := v.deliverPage(ctx)
+		v.releasePage()
 		if !errors.Is(err, errStartAnew) {
 			return err
 		}
@@ -117,6 +147,10 @@ func (v *visit) run(ctx context.Context) error {
 
 // readPage reads the first due messages of the target behind some place. If the page is full, there may be more.
 func (v *visit) readPage(ctx context.Context, from *messagerow.Row) (page []messagerow.Row, full bool, err error) {
+	if err := v.acquirePage(ctx); err != nil {
+		return nil, false, err
+	}
+
 	c := v.c
 	limit := max(leastPage, pageBudget/c.running)
 	page, err = c.selectMessages(ctx, from, limit, messagerow.To(v.target), messagerow.Until(c.now()))
@@ -148,6 +182,11 @@ func (v *visit) deliverPage(ctx context.Context) error {
 			if err != nil || at.whereabouts == outOfReach || at.whereabouts == noRoot {
 				return err
 			}
+		}
+
+		// A visit has given up its page if a transaction has failed, or if its zone was slow to wake.
+		if err := v.acquirePage(ctx); err != nil {
+			return err
 		}
 
 		var delivered int

@@ -210,7 +210,8 @@ func TestZoneThatDoesNotLoadItsObjectsHoldsUpNoOtherTarget(t *testing.T) {
 
 	// These rows name a place whose objects have been loaded without them.
 	place := fields.Pair{Number: do.PlaceField, Value: messagerow.Text(w.online(East).Location().String())}
-	for range 40 {
+	const stuck = 160 // more than a process serves at once
+	for range stuck {
 		id := w.sow(1, do.ID{}, time.Time{}, ripe)
 		w.Do(w.tool, func(ctx context.Context) error {
 			_, err := w.tool.Request(ctx, do.Control(do.RoleDatabase), func(c uint32) wire.Body {
@@ -221,5 +222,5 @@ func TestZoneThatDoesNotLoadItsObjectsHoldsUpNoOtherTarget(t *testing.T) {
 	}
 
 	w.requireOnTime(ripe.Add(time.Second))
-	require.Len(t, w.messages(), 40)
+	require.Len(t, w.messages(), stuck)
 }

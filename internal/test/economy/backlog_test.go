@@ -1,0 +1,111 @@
+package economy
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/otpdtest"
+)
+
+const (
+	// trip is how long each request of the couriers takes. The tests count in it.
+	trip = 10 * time.Millisecond
+	// atOnce is for how many targets of a class a process may run methods between two ticks.
+	atOnce = 32
+)
+
+// farWorld returns a world whose processes are a trip away from the daemon, and crops that are all ripe at one time.
+func farWorld(t *testing.T, crops int) (w *world, ripe time.Time) {
+	w = newWorld(t, withCrops)
+	ripe = w.in(5 * time.Second)
+	for sown := 0; sown < crops; sown += 160 {
+		w.sow(160, do.ID{}, time.Time{}, ripe)
+	}
+
+	w.moveAway()
+	return w, ripe
+}
+
+// moveAway puts both processes a trip away from the daemon.
+func (w *world) moveAway() {
+	w.SetLink(roleOf(East), otpdtest.Link{RoundTrip: trip})
+	w.SetLink(roleOf(West), otpdtest.Link{RoundTrip: trip})
+}
+
+// harvests returns how many crops were harvested at each time.
+func (w *world) harvests() map[time.Time]int {
+	at := map[time.Time]int{}
+	w.Do(w.east, func(ctx context.Context) error {
+		for row, err := range ai.List[Crop](ctx, w.east) {
+			if err != nil {
+				return err
+			}
+			at[row.Object.Harvested]++
+		}
+		return nil
+	})
+	return at
+}
+
+func TestBacklogKeepsTheDatabaseBusyAndTicksOnTime(t *testing.T) {
+	const crops = 960
+	w, ripe := farWorld(t, crops)
+	w.Advance(10 * time.Second)
+	require.Empty(t, w.messages())
+
+	// A target takes four trips. Only one of them, the reading of its messages, holds up other targets.
+	for at, n := range w.harvests() {
+		require.LessOrEqual(t, n, atOnce)
+		require.WithinRange(t, at, ripe, ripe.Add((crops/atOnce+6)*trip))
+	}
+}
+
+func TestNewMessagePassesABacklogThatWaitsToBeRead(t *testing.T) {
+	w, ripe := farWorld(t, 960)
+	w.SetDatabaseLink(otpdtest.Link{RoundTrip: trip})
+	w.Advance(ripe.Add(50 * trip).Sub(w.Now()))
+
+	// Behind the targets whose turn to be read has not come, it would take several trips more.
+	id := w.sow(1, do.ID{}, time.Time{}, w.Now())
+	sent := w.Now()
+	w.Advance(10 * time.Second)
+	require.WithinRange(t, w.crop(id).Harvested, sent, sent.Add(14*trip))
+}
+
+func TestBacklogIsDeliveredOnceThroughACrash(t *testing.T) {
+	for _, trips := range []time.Duration{4, 5, 6, 7} {
+		w := newWorld(t, nil)
+		heroes := make([]do.ID, 200)
+		for i := range heroes {
+			heroes[i] = w.newHero()
+		}
+
+		due := w.in(5 * time.Second)
+		w.Do(w.east, func(context.Context) error {
+			for _, id := range heroes {
+				if _, err := ai.To[Hero](w.east, id).Pay.SendAt(due, 1); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+
+		w.moveAway()
+		w.Advance(due.Add(trips * trip).Sub(w.Now()))
+		require.NotEmpty(t, w.messages(), "the crash comes in the middle")
+		w.Kill(roleOf(East))
+		w.Kill(roleOf(West))
+		w.start(East)
+
+		w.Advance(15 * time.Second)
+		require.Empty(t, w.messages())
+		for _, id := range heroes {
+			require.EqualValues(t, 1001, w.hero(id).Gold)
+		}
+	}
+}
