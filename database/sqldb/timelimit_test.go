@@ -43,6 +43,27 @@ func TestTimeLimitHoldsUntilTheLastRow(t *testing.T) {
 	})
 }
 
+// A statement that finds its row by id can still take long, here because of an operator's trigger.
+func TestTimeLimitHoldsInABatchWithoutQueries(t *testing.T) {
+	address, s := newSQLite(t), declared(t, "Avatar", "Gold db int64")
+	b, class := opened(t, address), s.Class("Avatar")
+	_, err := b.SetSchema(t.Context(), 0, s)
+	require.NoError(t, err)
+	done(t, b, s, database.Op{Kind: database.OpCreate, ID: nth(1), Class: class})
+	raw(t, address, `CREATE TRIGGER slow BEFORE DELETE ON otpd_object BEGIN SELECT count(*) FROM (`+endless+`); END`)
+
+	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+	defer cancel()
+	_, err = b.Do(ctx, s, []database.Op{{Kind: database.OpDelete, ID: nth(1), Class: class}})
+	require.ErrorIs(t, err, database.ErrUnavailable)
+	require.ErrorIs(t, err, context.DeadlineExceeded)
+
+	get := database.Op{Kind: database.OpGet, ID: nth(1), Class: class}
+	_, err = b.Do(ctx, s, []database.Op{get})
+	require.ErrorIs(t, err, context.DeadlineExceeded, "a read that is too late does not begin")
+	done(t, b, s, get) // the deletion was rolled back
+}
+
 // The context of each first statement ends at about the same time as the statement.
 func TestInterruptSparesTheNextStatement(t *testing.T) {
 	const count = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 300) SELECT max(i) FROM n"
