@@ -65,6 +65,48 @@ func TestBacklogKeepsTheDatabaseBusyAndTicksOnTime(t *testing.T) {
 	}
 }
 
+// Each vault's messages take several transactions, because their method reads.
+func TestTargetKeepsItsTurnWhileItHasMethodsToRun(t *testing.T) {
+	ran := map[time.Time]int{}
+	w := newWorld(t, func(g *Game, r *do.Registry) error {
+		return r.Behave(func() *CountedVaultAI { return &CountedVaultAI{Game: g, ran: ran} })
+	})
+
+	due := w.in(5 * time.Second)
+	w.Do(w.east, func(context.Context) error {
+		for range 4 * atOnce {
+			id, err := ai.Insert(w.east, new(CountedVaultAI))
+			require.NoError(t, err)
+			for range 3 {
+				_, err = ai.To[Vault](w.east, id).Count.SendAt(due, false)
+				require.NoError(t, err)
+			}
+		}
+		return nil
+	})
+
+	w.moveAway()
+	w.Advance(10 * time.Second)
+	require.Empty(t, w.messages())
+	require.NotEmpty(t, ran)
+	for _, n := range ran {
+		require.LessOrEqual(t, n, atOnce)
+	}
+}
+
+// CountedVaultAI notes when its method runs.
+type CountedVaultAI struct {
+	Vault
+	*Game
+	ran map[time.Time]int
+}
+
+func (v *CountedVaultAI) OnCount(context.Context, bool) error {
+	v.ran[v.repo.Now()]++
+	v.Size++
+	return nil
+}
+
 func TestNewMessagePassesABacklogThatWaitsToBeRead(t *testing.T) {
 	w, ripe := farWorld(t, 960)
 	w.SetDatabaseLink(otpdtest.Link{RoundTrip: trip})
@@ -74,7 +116,7 @@ func TestNewMessagePassesABacklogThatWaitsToBeRead(t *testing.T) {
 	id := w.sow(1, do.ID{}, time.Time{}, w.Now())
 	sent := w.Now()
 	w.Advance(10 * time.Second)
-	require.WithinRange(t, w.crop(id).Harvested, sent, sent.Add(14*trip))
+	require.WithinRange(t, w.crop(id).Harvested, sent, sent.Add(11*trip))
 }
 
 func TestBacklogIsDeliveredOnceThroughACrash(t *testing.T) {
