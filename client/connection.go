@@ -23,11 +23,12 @@ const (
 	// maxDatagrams is how many datagrams may wait to be sent, or to be handled. More are dropped.
 	maxDatagrams = 128
 	// idleTime is how long the loop may be silent before the connection sends heartbeats itself. The loop sends one every two seconds.
-	idleTime = 3 * time.Second
+	// After 2.5 s, a second login may take the player's place.
+	idleTime = 2250 * time.Millisecond
 	// restSlack is how long after a rest the loop's heartbeat may take, before the connection sends one.
 	restSlack = 500 * time.Millisecond
 	// maxHeartbeats is how many of these heartbeats follow each other, so that a game may load a level, but not hang for ever.
-	maxHeartbeats = 100
+	maxHeartbeats = int(5*time.Minute/idleTime) + 1
 	// goodbyeTime is how long Close waits for an agent that does not read.
 	goodbyeTime = 500 * time.Millisecond
 	// lastWordsTime is how long it waits for the agent to take the game's last sets and events.
@@ -88,6 +89,7 @@ func (c *connection) readStream(ctx context.Context) {
 		n, err := c.conn.Read(buf)
 		if n > 0 {
 			at := c.loop.Now()
+			c.endRest()
 			ok := c.loop.Post(func() {
 				c.receive(buf[:n], false, at)
 				taken <- struct{}{}
@@ -109,6 +111,14 @@ func (c *connection) readStream(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// endRest forgets a rest when something arrives. That may be a probe, which a game that does not Poll would not answer.
+// If the rest goes on, the loop says so again.
+func (c *connection) endRest() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.restsUntil = time.Time{}
 }
 
 // readDatagrams passes datagrams to the loop.
@@ -256,7 +266,7 @@ func (c *connection) awaitOutput(idle *time.Timer) bool {
 		}
 
 		c.mu.Lock()
-		wait = time.Until(c.restsUntil)
+		wait = min(time.Until(c.restsUntil), idleTime/2) // the rest may end early
 		c.mu.Unlock()
 	}
 	return false

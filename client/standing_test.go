@@ -14,6 +14,35 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
+// deadAfter is after how much silence accounts.RefuseNew lets a second login take a player's place.
+const deadAfter = 2500 * time.Millisecond
+
+func TestGameThatStopsPollingInARestProvesLife(t *testing.T) {
+	for name, probed := range map[string]bool{"when the rest is over": false, "soon after a probe": true} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var a *agent
+				r := connect(t, func(far *agent) { a = far })
+				defer r.Close()
+				for range 5 { // until the first ping is answered
+					synctest.Wait()
+					require.NoError(t, r.Poll())
+				}
+
+				before, began, want := len(a.heartbeats()), time.Now(), 4*time.Second+restSlack
+				r.line.Send(repository.Output{Received: 1, Rest: 4 * time.Second})
+				if probed {
+					a.send(&wire.ClientProbe{})
+					want = idleTime
+				}
+
+				time.Sleep(time.Minute)
+				require.Equal(t, want, a.heartbeats()[before].Sub(began))
+			})
+		})
+	}
+}
+
 // TestRule99GameThatDoesNotPollProvesLife: one that loads a level is back in a minute or so; one that hangs is not. The sleeps take no
 // time, because the clock is that of synctest.
 func TestRule99GameThatDoesNotPollProvesLife(t *testing.T) {
@@ -25,7 +54,7 @@ func TestRule99GameThatDoesNotPollProvesLife(t *testing.T) {
 		synctest.Wait()
 		last := began
 		for _, at := range a.heartbeats() {
-			require.LessOrEqual(t, at.Sub(last), 5*time.Second)
+			require.Less(t, at.Sub(last), deadAfter)
 			last = at
 		}
 		require.Less(t, time.Since(last), 5*time.Second)
