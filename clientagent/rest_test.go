@@ -147,6 +147,15 @@ func TestRestingClientThatDiesIsAwayAfterSixSeconds(t *testing.T) {
 	require.Equal(t, 6500*time.Millisecond, x.silent())
 }
 
+func TestSilentClientIsAwayWithoutLinger(t *testing.T) {
+	for reads, away := range map[wire.Reads]bool{wire.ReadsToken: true, 0: false} {
+		x := newIdler(t)
+		x.s.cfg.Linger, x.u.conn.keeps, x.u.reads = -1, false, reads
+		x.wait(6500 * time.Millisecond)
+		require.Equal(t, away, x.u.toldAway)
+	}
+}
+
 func TestOutputEndsARest(t *testing.T) {
 	x := doze(t)
 	x.wait(3900 * time.Millisecond)

@@ -112,7 +112,9 @@ func (s *State) tellAway(t *session) {
 		return
 	}
 
-	away := t.conn.away() || t.conn.keeps && s.now-t.conn.heard > quietAfter
+	// A client that asks for a token sends regular heartbeats, also where sessions do not linger.
+	regular := t.conn.keeps || (s.cfg.Linger < 0 && t.reads&wire.ReadsToken != 0)
+	away := t.conn.away() || (regular && s.now-t.conn.heard > quietAfter)
 	if away == t.toldAway || t.hooked && s.schema.current == nil { // without the schema the hook could not be sent
 		return
 	}
