@@ -27,7 +27,7 @@ func (r *Repository) Create(obj any, at do.Location) error { return r.CreateAs(o
 //	bell := do.New[BellAI]()
 //	err := repo.CreateWait(ctx, bell, ai.Place{At: square()})
 //
-// Each wait compares all objects that the handler has used. To create thousands, see
+// Each wait compares all objects that the handler has used. To create thousands, use [Repository.Create], or see
 // https://github.com/otpd/otpd/blob/main/docs/games/handlers-in-depth.md#loops-that-wait.
 func (r *Repository) CreateWait(ctx context.Context, obj any, p Place) error {
 	err := r.core.CreateWait(ctx, obj, aicore.Place(p))

@@ -115,9 +115,12 @@ func TestRestingClientNoticesADeadAgent(t *testing.T) {
 		require.True(t, x.c.link.doubtful)
 	})
 
-	for _, rest := range []time.Duration{0, 4 * time.Second} {
-		t.Run("after five seconds if it does not", func(t *testing.T) {
-			x := newQuietTest(t, rest)
+	for name, rest := range map[string]time.Duration{"in a rest": 4 * time.Second, "after its last rest": 0} {
+		t.Run("after five seconds if it does not act "+name, func(t *testing.T) {
+			x := newQuietTest(t, 4*time.Second)
+			x.rest = rest
+			x.run(4 * time.Second)
+
 			heard := x.now
 			x.dead = true
 			x.run(4900 * ms)

@@ -349,7 +349,7 @@ type Subject struct {
 // ErrTicket refuses a ticket: it is forged, expired, or for another game.
 var ErrTicket = errors.New("the ticket is not valid")
 
-// Anybody accepts every ticket and uses its text as the name. It is for demos and development.
+// Anybody accepts every ticket and uses its text as the name of the Subject. It is for demos and development.
 func Anybody() Authenticator {
 	return AuthenticatorFunc(func(_ context.Context, t auth.Ticket) (Subject, error) {
 		if t.Text == "" {
