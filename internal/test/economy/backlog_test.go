@@ -2,6 +2,7 @@ package economy
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
@@ -92,6 +93,64 @@ func TestTargetKeepsItsTurnWhileItHasMethodsToRun(t *testing.T) {
 	for _, n := range ran {
 		require.LessOrEqual(t, n, atOnce)
 	}
+}
+
+// All messages of a vault insert the same name. So the database refuses their transaction, and each gets its own.
+func TestTargetWaitsForItsTurnAfterAFailedTransaction(t *testing.T) {
+	served := map[time.Time]map[do.ID]bool{}
+	w := newWorld(t, func(g *Game, r *do.Registry) error {
+		return errors.Join(
+			r.Behave(func() *Plaque { return new(Plaque) }),
+			r.Behave(func() *NamedVaultAI { return &NamedVaultAI{Game: g, served: served} }),
+		)
+	})
+
+	due := w.in(5 * time.Second)
+	w.Do(w.east, func(context.Context) error {
+		for range 4 * atOnce {
+			id, err := ai.Insert(w.east, new(NamedVaultAI))
+			require.NoError(t, err)
+			for range 10 {
+				_, err = ai.To[Vault](w.east, id).Put.SendAt(due, 60)
+				require.NoError(t, err)
+			}
+		}
+		return nil
+	})
+
+	w.Expect("a message could not be delivered")
+	w.moveAway()
+	w.Advance(5*time.Second + 80*trip)
+	require.NotEmpty(t, served)
+
+	// A few more than atOnce: a target that has its messages already begins at the moment at which another one ends.
+	for _, vaults := range served {
+		require.LessOrEqual(t, len(vaults), atOnce*3/2)
+	}
+}
+
+// NamedVaultAI notes when its method runs.
+type NamedVaultAI struct {
+	Vault
+	*Game
+	served map[time.Time]map[do.ID]bool
+}
+
+func (v *NamedVaultAI) OnPut(int32) error {
+	now := v.repo.Now()
+	if v.served[now] == nil {
+		v.served[now] = map[do.ID]bool{}
+	}
+	v.served[now][v.ID()] = true
+
+	_, err := ai.Insert(v.repo, &Plaque{Name: v.ID().String()})
+	return err
+}
+
+// Plaque has the name of a vault.
+type Plaque struct {
+	do.Object
+	Name string `do:"required,db,unique"`
 }
 
 // CountedVaultAI notes when its method runs.
