@@ -415,8 +415,8 @@ func (r *Repository) Now() (now time.Time, bound time.Duration, ok bool) {
 	return time.Unix(0, server), time.Duration(err), ok
 }
 
-// RoundTrip returns the round-trip time (ping) to the agent, as last measured. It is measured at least every five seconds.
-// Before the agent's first answer ok is false. It can be called on any goroutine.
+// RoundTrip returns the round-trip time (ping) to the agent, as last measured. It is measured at least every five
+// seconds. Before the agent's first answer ok is false. It can be called on any goroutine.
 func (r *Repository) RoundTrip() (rtt time.Duration, ok bool) {
 	c := r.clock.Load()
 	if c == nil {
