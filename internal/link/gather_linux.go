@@ -58,8 +58,8 @@ const (
 // gather returns the socket for quic-go.
 func gather(udp *net.UDPConn) net.PacketConn {
 	g := &gatherer{
-		UDPConn: udp, batch: ipv4.NewPacketConn(udp), leaving: newPackets(), waiting: newPackets(), wake: make(chan struct{}, 1),
-		ended: make(chan struct{}),
+		UDPConn: udp, batch: newPacketWriter(udp), leaving: newPackets(), waiting: newPackets(),
+		wake: make(chan struct{}, 1), ended: make(chan struct{}),
 	}
 	go g.run()
 	return g

@@ -11,7 +11,7 @@ func Receive(fd uintptr, p []byte) (int, unix.Errno) {
 	return call(unix.SYS_RECVFROM, fd, unsafe.Pointer(unsafe.SliceData(p)), len(p), 0)
 }
 
-// Message is struct mmsghdr of recvmmsg(2).
+// Message is struct mmsghdr of recvmmsg(2) and sendmmsg(2).
 type Message struct {
 	unix.Msghdr
 	Length uint32
@@ -30,6 +30,12 @@ func Send(fd uintptr, p []byte) (sent int, errno unix.Errno) {
 		sent += n
 	}
 	return sent, errno
+}
+
+// SendMessages writes several datagrams, and returns their number. It returns an error only if the first was not sent,
+// and EAGAIN if there was no room for it.
+func SendMessages(fd uintptr, ms []Message) (int, unix.Errno) {
+	return call(unix.SYS_SENDMMSG, fd, unsafe.Pointer(unsafe.SliceData(ms)), len(ms), 0)
 }
 
 // call makes a system call on an array without blocking, and repeats it if a signal interrupts it.
