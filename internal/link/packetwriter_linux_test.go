@@ -2,9 +2,10 @@ package link
 
 import (
 	"net"
-	"strconv"
+	"os"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/net/ipv4"
@@ -81,14 +82,38 @@ func TestWriteStopsAtThePacketThatIsRefused(t *testing.T) {
 	require.ErrorIs(t, err, net.ErrClosed)
 }
 
+// UDP on loopback always has room. So TCP stands in for it, which ignores the address of a message.
+func TestWriteWaitsForRoom(t *testing.T) {
+	deaf, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	require.NoError(t, err)
+	defer deaf.Close()
+
+	tcp, err := net.DialTCP("tcp", nil, deaf.Addr().(*net.TCPAddr))
+	require.NoError(t, err)
+	defer tcp.Close()
+	require.NoError(t, tcp.SetWriteDeadline(time.Now().Add(100*time.Millisecond)))
+
+	udp := localUDP(t)
+	w := newPacketWriter(udp)
+	w.raw, err = tcp.SyscallConn()
+
+	batch := []ipv4.Message{packetTo(addrOf(udp), string(make([]byte, 1<<20)))}
+	for err == nil {
+		_, err = w.WriteBatch(batch, 0)
+	}
+	require.ErrorIs(t, err, os.ErrDeadlineExceeded)
+}
+
 func TestLinkLocalAddressIsWrittenWithItsInterface(t *testing.T) {
 	all, err := net.Interfaces()
 	require.NoError(t, err)
 
 	w := newPacketWriter(localUDP(t))
-	for zone, index := range map[string]int{all[0].Name: all[0].Index, strconv.Itoa(4711): 4711, "": 0} {
-		var name unix.RawSockaddrInet6
-		w.setAddress(&name, &net.UDPAddr{IP: net.ParseIP("fe80::1"), Zone: zone})
-		require.EqualValues(t, index, name.Scope_id, zone)
+	for zone, index := range map[string]int{all[0].Name: all[0].Index, "4711": 4711, "": 0} {
+		for range 2 { // the second time, the index is known
+			var name unix.RawSockaddrInet6
+			w.setAddress(&name, &net.UDPAddr{IP: net.ParseIP("fe80::1"), Zone: zone})
+			require.EqualValues(t, index, name.Scope_id, zone)
+		}
 	}
 }
