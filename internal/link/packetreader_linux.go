@@ -68,16 +68,21 @@ func (r *packetReader) ReadNow(ms []ipv4.Message) (int, error) {
 func (r *packetReader) prepare(ms []ipv4.Message) {
 	r.room = min(len(ms), readPackets)
 	for i := range r.room {
-		m, h, v := &ms[i], &r.headers[i], &r.vectors[i]
-		v.Base = unsafe.SliceData(m.Buffers[0])
-		v.SetLen(len(m.Buffers[0]))
-
-		h.Msghdr = unix.Msghdr{
-			Name: (*byte)(unsafe.Pointer(&r.names[i])), Namelen: unix.SizeofSockaddrInet6,
-			Iov: v, Iovlen: 1, Control: unsafe.SliceData(m.OOB),
-		}
-		h.SetControllen(len(m.OOB))
+		r.headers[i].Msghdr = messageHeader(&ms[i], &r.vectors[i], &r.names[i], unix.SizeofSockaddrInet6)
 	}
+}
+
+// messageHeader describes a message and its address to the system. It fills v, to which the header points.
+func messageHeader(m *ipv4.Message, v *unix.Iovec, name *unix.RawSockaddrInet6, nameLen uint32) unix.Msghdr {
+	v.Base = unsafe.SliceData(m.Buffers[0])
+	v.SetLen(len(m.Buffers[0]))
+
+	h := unix.Msghdr{
+		Name: (*byte)(unsafe.Pointer(name)), Namelen: nameLen,
+		Iov: v, Iovlen: 1, Control: unsafe.SliceData(m.OOB),
+	}
+	h.SetControllen(len(m.OOB))
+	return h
 }
 
 func (r *packetReader) results(ms []ipv4.Message) (int, error) {

@@ -46,15 +46,8 @@ func newPacketWriter(udp *net.UDPConn) *packetWriter {
 func (w *packetWriter) WriteBatch(ms []ipv4.Message, _ int) (int, error) {
 	w.count = min(len(ms), gatherPackets)
 	for i := range w.count {
-		m, h, v := &ms[i], &w.headers[i], &w.vectors[i]
-		v.Base = unsafe.SliceData(m.Buffers[0])
-		v.SetLen(len(m.Buffers[0]))
-
-		h.Msghdr = unix.Msghdr{
-			Name: (*byte)(unsafe.Pointer(&w.names[i])), Namelen: w.setAddress(&w.names[i], m.Addr.(*net.UDPAddr)),
-			Iov: v, Iovlen: 1, Control: unsafe.SliceData(m.OOB),
-		}
-		h.SetControllen(len(m.OOB))
+		nameLen := w.setAddress(&w.names[i], ms[i].Addr.(*net.UDPAddr))
+		w.headers[i].Msghdr = messageHeader(&ms[i], &w.vectors[i], &w.names[i], nameLen)
 	}
 
 	if err := w.raw.Write(w.try); err != nil {
