@@ -143,7 +143,8 @@ type env struct {
 	cfg  Config
 	self do.Channel // the State's own channel: the sender of what is no object's, and where the database answers
 
-	now      int64 // the time of the last Tick
+	now      int64      // the time of the last Tick
+	level    wire.Level // of the world: the State writes nothing newer
 	contexts uint32
 	counters Counters
 	refusals refusals

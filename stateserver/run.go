@@ -261,8 +261,16 @@ func (s *Server) stepAll(inputs []wire.Message) {
 	}
 }
 
-// tick tells the State the time.
+// tellLevel tells the State the level of its world, if that has changed.
+func (s *Server) tellLevel() {
+	if level := messagedirector.LevelOf(s.participant.Director()); level != s.state.level {
+		s.step(wire.Message{Body: &wire.LevelIs{Level: level}})
+	}
+}
+
+// tick tells the State the time and the level.
 func (s *Server) tick() {
+	s.tellLevel()
 	s.step(wire.Message{Body: &wire.Tick{Unix: s.options.Now().UnixNano()}})
 }
 

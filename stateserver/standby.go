@@ -185,6 +185,7 @@ func (s *Standby) promote(epoch uint32, options Options) (*Server, error) {
 	p.Log.Start()
 	server.route()
 	s.participant.Route([]wire.Message{p.Resign})
+	server.tellLevel()
 	server.stepAll(p.Inputs)
 	server.tick()
 	server.route()

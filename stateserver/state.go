@@ -89,6 +89,7 @@ func New(cfg Config) (*State, error) {
 	s := &State{
 		env: env{cfg: cfg.withDefaults(), self: do.ControlOf(do.RoleStateServer, cfg.Instance)},
 	}
+	s.level = wire.NewestLevel
 	s.resting = make(map[do.Channel]*rest)
 	s.turns = make(map[do.Channel]uint64)
 	s.mail = mail{state: s, byID: make(map[do.ID][]keptMessage), loads: make(map[do.Channel]mailLoad)}
@@ -264,7 +265,7 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 		return s.bundles.handle(m, b, out)
 	case *wire.AskShard:
 		out.SendTo(m.From, s.self, &wire.Shard{
-			Protocol: wire.BusProtocol, Partitions: s.cfg.Partitions, Reasons: b.Protocol >= 4 && !s.cfg.NoDatabase,
+			Protocol: uint64(s.level), Partitions: s.cfg.Partitions, Reasons: b.Protocol >= 4 && !s.cfg.NoDatabase,
 		})
 	case *wire.GetField:
 		return s.queries.getField(m, b, out)
@@ -469,9 +470,11 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 	case *wire.Replica:
 		return s.images.take(b, out)
 
-	// Time, the schema, and the database's answers.
+	// Time, the level, the schema, and the database's answers.
 	case *wire.Tick:
 		s.tick(b.Unix, out)
+	case *wire.LevelIs:
+		s.level = b.Level
 	case *wire.SchemaRecord:
 		return s.schemaRecord(b, out)
 	case *wire.DBWentBack:

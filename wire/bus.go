@@ -27,10 +27,10 @@ type PacketType uint16
 // The versions of what processes say to each other.
 const (
 	// BusProtocol is the version of the packets, and of the messages that AI processes send or receive. These only grow, and an
-	// addition is sent only to a process that is known to understand it: see AskShard.
-	BusProtocol = 6
-	// DaemonProtocol is the version of the messages that only daemons exchange.
-	DaemonProtocol = 5
+	// addition is sent only to a process that is known to understand it: see AskShard. It is NewestLevel.
+	BusProtocol = newestLevel
+	// DaemonProtocol is the version of the messages that only daemons exchange. It is NewestLevel, too.
+	DaemonProtocol = newestLevel
 )
 
 // packet returns the spec of a struct.
@@ -87,8 +87,9 @@ type BusHello struct {
 	Name       string // for people: the process and its host
 	Partitions bool   // it hosts partitions, so openings wait for its acknowledgements
 	Clock      int64  // the host's clock, unix nanoseconds
-	Daemon     uint64 // a daemon's DaemonProtocol; 0: it is no daemon, or one from before that version
-	Speaks     uint64 // the node's BusProtocol; 0: one before 5
+	Daemon     uint64 // the level that a daemon writes; 0: it is no daemon, or one from before DaemonProtocol
+	Speaks     uint64 // the node's BusProtocol, which is the newest level that it reads; 0: one before 5
+	Oldest     Level  // the oldest level that a daemon reads; 0: it is no daemon, or one from before levels
 }
 
 func (*BusHello) PacketType() PacketType { return 1 }
@@ -99,11 +100,14 @@ func (m *BusHello) code(c *coder) {
 	c.string("name", &m.Name)
 	c.bool("partitions", &m.Partitions)
 	c.int("clock", &m.Clock)
-	if c.optional(m.Daemon == 0 && m.Speaks == 0) {
+	if c.optional(m.Daemon == 0 && m.Speaks == 0 && m.Oldest == 0) {
 		num(c, "daemon", &m.Daemon)
 	}
-	if c.optional(m.Speaks == 0) {
+	if c.optional(m.Speaks == 0 && m.Oldest == 0) {
 		num(c, "speaks", &m.Speaks)
+	}
+	if c.optional(m.Oldest == 0) {
+		num(c, "oldest", &m.Oldest)
 	}
 	c.later()
 }
@@ -335,6 +339,16 @@ func DecodePacket(b []byte) (Packet, error) {
 	return p, nil
 }
 
+// SourceOf, for otpd's own packages, returns the Source of a packet, even if the rest cannot be decoded. Every packet
+// of every release begins with its number and its Source.
+func SourceOf(packet []byte) (src Source, ok bool) {
+	c := coder{mode: decoding, buf: packet}
+	c.open()
+	num(&c, "number", new(uint64))
+	c.nested("source", &src)
+	return src, c.err == nil
+}
+
 // How an AI process learns what the States are and what they understand.
 
 // ShardsChannel returns the channel on which States hear AskShard. Those of BusProtocol 1 do not subscribe to it, so the question
@@ -359,7 +373,7 @@ func (m *AskShard) code(c *coder) { num(c, "protocol", &m.Protocol) }
 //
 //	state server → sender of AskShard
 type Shard struct {
-	Protocol   uint64 // the State's BusProtocol
+	Protocol   uint64 // the world's level, which is the newest BusProtocol that the asker may use
 	Partitions []do.Partition
 	Reasons    bool // it has a database, and knows why zones are awake. Only for an asker of BusProtocol 4 or later
 }

@@ -64,7 +64,7 @@ func untraced(v any) any {
 func TestAMemberTooManyIsAnError(t *testing.T) {
 	each(t, func(t *rapid.T, s subject, v any) {
 		if hello, ok := v.(*BusHello); ok {
-			hello.Speaks |= 1 // else the member would be taken for this one
+			hello.Oldest |= 1 // else the member would be taken for this one
 		}
 		b := append(s.append(untraced(v)), 0xc0)
 		b[s.body(b)]++

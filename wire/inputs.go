@@ -17,6 +17,16 @@ func (m *Tick) String() string { return text(m) }
 func (*Tick) Facts() Facts     { return Facts{} }
 func (m *Tick) code(c *coder)  { c.int("unix", &m.Unix) }
 
+// LevelIs, for otpd's own packages, tells a pure core the level that it has to write. Until then that is NewestLevel.
+//
+//	the shell of a core → its core
+type LevelIs struct{ Level Level }
+
+func (*LevelIs) Type() Type       { return 5409 }
+func (m *LevelIs) String() string { return text(m) }
+func (*LevelIs) Facts() Facts     { return Facts{} }
+func (m *LevelIs) code(c *coder)  { num(c, "level", &m.Level) }
+
 // Flush says that an agent's core had to hand over its output. It changes nothing, but recordings contain it, because the time of
 // writing decides what a session has been told.
 //

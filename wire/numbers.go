@@ -237,6 +237,7 @@ var messages = specs[Type, Body]{
 	of[Drain](),
 	of[MoveSessions](),
 	of[SendSessions](),
+	of[LevelIs](),
 	of[HoldZones](),
 	of[ZoneState](),
 	of[PageZone](),

@@ -303,7 +303,7 @@ func protocol(t *testing.T) string {
 			}
 		}
 	}
-	p.printf("# Packets between directors\n\n%s\n\n`BusProtocol` is %d, and `DaemonProtocol` is %d.\n\n", p.heads["bus.go"], BusProtocol, DaemonProtocol)
+	p.printf("# Packets between directors\n\n%s\n\n`BusProtocol` is %d.\n\n", p.heads["bus.go"], BusProtocol)
 	for _, k := range packets {
 		p.printf("### %d %s\n\n", k.number, k.name)
 		p.entry(k.name, k.empty())

@@ -257,23 +257,12 @@ func HasOlderPeer(d *Director, protocol uint64) bool {
 	return d.node != nil && slices.ContainsFunc(d.node.peers, older)
 }
 
-// daemonProtocol returns the node's version of the protocol among daemons, or 0 if it is no daemon.
-func (n *Node) daemonProtocol() uint64 {
-	if n.serves == nil {
-		return 0
-	}
-	return wire.DaemonProtocol
-}
-
 // greeted handles the first packet of a peer. If the two do not understand each other, the one that joined later ends. Called
 // under the director's mu.
 func (n *Node) greeted(p *peer, hello *wire.BusHello) {
 	err := speaks(p.name, "bus", hello.Protocol, helloProtocol)
-	own := n.daemonProtocol()
-	bothDaemons := own != 0 && hello.Daemon != 0 // the database refuses daemons without a version
-	if err == nil && bothDaemons && hello.Daemon != own {
-		err = fmt.Errorf("%w: %s speaks version %d of the daemon protocol, this process version %d: "+
-			"stop all daemons of one release before you start those of another", ErrProtocol, p.name, hello.Daemon, own)
+	if err == nil {
+		err = checkLevels(n.hello(false), hello)
 	}
 	if err != nil {
 		n.log.Error("node is incompatible", "node", p.id, "name", p.name, "err", err)

@@ -26,7 +26,8 @@ type Director struct {
 	time    *timekeeper
 	gone    counters // of participants that left
 	writers atomic.Int32
-	beat    atomic.Int64 // see AnnounceBeat
+	beat    atomic.Int64  // see AnnounceBeat
+	level   atomic.Uint64 // see SetLevel
 
 	// Changed under mu. See follow.go.
 	period atomic.Uint64             // rises with each followPeriod and each node; 0: there has been no node

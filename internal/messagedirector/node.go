@@ -219,10 +219,7 @@ func willOf(m *Member, key do.Channel) *wire.BusWill {
 // director's mu.
 func (n *Node) snapshot(p *peer) {
 	covered := n.director.table.Covered()
-	p.queue(&wire.BusHello{
-		Protocol: helloProtocol, Name: n.config.Name, Partitions: len(covered.AddRanges) > 0, Clock: n.director.Now().UnixNano(),
-		Daemon: n.daemonProtocol(), Speaks: wire.BusProtocol,
-	})
+	p.queue(n.hello(len(covered.AddRanges) > 0))
 	for _, q := range n.director.participants {
 		for _, key := range q.member.posts.sorted() {
 			n.tellWill(p, q.member, key)

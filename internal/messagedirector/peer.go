@@ -61,7 +61,9 @@ type peer struct {
 	overdue  uint64 // it is behind until it has acknowledged this change of subscriptions
 	executed bool   // another daemon runs its will, so later changes would not count, and are not acknowledged
 
-	pieces []byte // Owned by the reader: of a packet that comes in parts
+	// Owned by the reader.
+	pieces []byte // of a packet that comes in parts
+	broken bool   // a packet could not be decoded, so no later one is taken
 
 	mu sync.Mutex
 	// Guarded by mu.

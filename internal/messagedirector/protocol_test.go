@@ -35,10 +35,10 @@ func TestNodeOfAnotherProtocolEnds(t *testing.T) {
 	require.NoError(t, n1.Err())
 }
 
-// What daemons say among themselves may change without AI processes noticing. Daemons need the same version.
+// What daemons say among themselves may change without AI processes noticing. Daemons from before levels are refused.
 func TestOnlyDaemonsCompareTheirProtocol(t *testing.T) {
 	daemon, ai, _, _ := pair(t)
-	hello := &wire.BusHello{Protocol: helloProtocol, Daemon: wire.DaemonProtocol - 1}
+	hello := &wire.BusHello{Name: "older", Protocol: helloProtocol, Daemon: 4}
 	ai.director.mu.Lock()
 	ai.greeted(ai.peers[0], hello)
 	ai.director.mu.Unlock()

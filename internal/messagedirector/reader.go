@@ -1,6 +1,8 @@
 package messagedirector
 
 import (
+	"fmt"
+
 	"github.com/nats-io/nats.go"
 
 	"github.com/otpd/otpd/do"
@@ -24,15 +26,18 @@ func (n *Node) listen() error {
 func (n *Node) receive(data []byte, in *sending) {
 	packet, err := wire.DecodePacket(data)
 	if err != nil {
-		n.log.Error("cannot decode a message from another process: run the same release everywhere", "err", err)
+		n.undecodable(data, err)
 		return
 	}
-	p := n.sender(packet)
-	if p == nil || !p.hears(packet, len(data), n.now()) {
+	p := n.sender(packet.Origin())
+	if p == nil || p.broken || !p.hears(packet, len(data), n.now()) {
 		return
 	}
 	if part, ok := packet.(*wire.BusPart); ok {
-		if packet = p.collect(part); packet == nil {
+		if packet, err = p.collect(part); err != nil {
+			n.breakLink(p, err)
+		}
+		if packet == nil {
 			return
 		}
 	}
@@ -59,26 +64,55 @@ func (n *Node) receive(data []byte, in *sending) {
 }
 
 // collect takes a part of a packet, and returns the packet after the last one.
-func (p *peer) collect(part *wire.BusPart) wire.Packet {
+func (p *peer) collect(part *wire.BusPart) (wire.Packet, error) {
 	p.pieces = append(p.pieces, part.Bytes...)
 	if !part.Last {
-		return nil
+		return nil, nil
 	}
-	packet, err := wire.DecodePacket(p.pieces)
+
+	whole := p.pieces
 	p.pieces = nil
-	if err != nil {
-		p.bus.log.Error("cannot decode a message from another process: run the same release everywhere", "node", p.id, "name", p.name, "err", err)
-		return nil
+	return wire.DecodePacket(whole)
+}
+
+// undecodable ends the link on which a packet has come that cannot be decoded.
+func (n *Node) undecodable(data []byte, err error) {
+	src, ok := wire.SourceOf(data)
+	if !ok {
+		n.log.Error("something that is no packet has come on the bus", "err", err)
+		return
 	}
-	return packet
+
+	if p := n.sender(&src); p != nil && !p.broken {
+		n.breakLink(p, err)
+	}
+}
+
+// breakLink ends the link to a peer after a packet that cannot be decoded. To skip the packet would lose its messages,
+// and to wait would hold up all later ones. A link lasts as long as both epochs, so one of them has to end. That is the
+// sender's, which may be sending the same to all others. Only a game does not get to end a daemon.
+func (n *Node) breakLink(p *peer, err error) {
+	p.broken = true
+	n.log.Error("cannot decode a packet, so the link to its sender ends: check the releases of both processes",
+		"node", p.id, "name", p.name, "err", err)
+
+	n.locked(func() {
+		switch {
+		case n.find(p.id, p.epoch) != p:
+		case p.daemon && n.serves == nil:
+			n.end(fmt.Errorf("messagedirector: node %s: %w: cannot decode a packet of %s: %w",
+				label(n.config.Name, n.id), ErrCut, p.name, err))
+		default:
+			n.bury(p, "it has sent a packet that cannot be decoded")
+		}
+	})
 }
 
 // maxStrangers is how many nodes are remembered that sent packets before the registry listed them.
 const maxStrangers = 1024
 
 // sender returns the peer that sent a packet, nil if the packet is refused. A node that is not known yet sends it again.
-func (n *Node) sender(packet wire.Packet) *peer {
-	src := packet.Origin()
+func (n *Node) sender(src *wire.Source) *peer {
 	d := n.director
 	d.mu.Lock()
 	defer d.mu.Unlock()

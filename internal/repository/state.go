@@ -450,7 +450,7 @@ func RequestsOf[T any](r *requests) (list []T) {
 type Shards struct {
 	Ask        func()          // sends AskShard
 	partitions []partitionInfo // by number
-	protocol   uint64          // of the last State that has answered. Daemons of different protocols form no cluster
+	protocol   uint64          // the world's level, by the last State that has answered. All daemons read what any says
 	answered   bool            // some State has. Daemons of the first protocol form no cluster with later ones
 	reasons    bool            // they know why zones are awake. With older ones, any handler wakes any zone
 	doubted    bool            // see Doubt

@@ -61,6 +61,7 @@ type AI struct {
 
 	warnedOfLeaveHook bool // that the daemon is too old for it
 	leftHandBackOrder bool // its director has the post-remove of announceHandBacks
+	asksLevel         bool // the timer of awaitLevel is set
 
 	earlyMessages []wire.Message // wait for the schema, or for Begin
 
@@ -164,6 +165,7 @@ func (a *AI) learnShard(b *wire.Shard) {
 	before := a.Program()
 	a.bus = b.Protocol
 	a.LearnShard(b)
+	a.awaitLevel(b)
 	if a.ac.Pool && b.Protocol < poolProtocol {
 		a.fail(errNoPools)
 	}

@@ -2,7 +2,6 @@ package compat
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -20,7 +19,7 @@ import (
 )
 
 // AI processes of the latest release join today's daemons. So what they send and receive only grows, and BusProtocol rises when it does.
-// What only daemons exchange may also change or go, and then DaemonProtocol rises.
+// It also rises with what only daemons exchange, for which frozen_test.go has the rules.
 func TestBusProtocolRisesWithItsMessages(t *testing.T) {
 	tier.Integration(t)
 	require.NoError(t, fits(protocolOf(t, must(t, latest().source)), protocolOf(t, "../../..")))
@@ -94,16 +93,16 @@ func fits(old, now string) error {
 		return fmt.Errorf("AI processes of the release would be misunderstood: keep their messages and numbers, and add members only at the end, "+
 			"as optional ones:\n%s", strings.Join(broken, "\n"))
 	}
-	return errors.Join(rises("BusProtocol", old, now, grown), rises("DaemonProtocol", old, now, internal))
+	return rises("BusProtocol", old, now, slices.Concat(grown, internal))
 }
 
 // rises checks that a version is one more than in the release if there are changes, and never more than that.
 func rises(protocol, old, now string, changes []string) error {
 	switch was, is := versionOf(protocol, old), versionOf(protocol, now); {
 	case is < was || is > was+1:
-		return fmt.Errorf("%s (wire/bus.go) is %d, and was %d in the release: it rises by one at most", protocol, is, was)
+		return fmt.Errorf("%s (wire/level.go) is %d, and was %d in the release: it rises by one at most", protocol, is, was)
 	case is == was && len(changes) > 0:
-		return fmt.Errorf("messages are not those of the release: set %s (wire/bus.go) to %d, and see that both releases understand "+
+		return fmt.Errorf("messages are not those of the release: set %s (wire/level.go) to %d, and see that both releases understand "+
 			"each other (FROM=%s make chaos):\n%s", protocol, was+1, latest(), strings.Join(changes, "\n"))
 	}
 	return nil
@@ -186,7 +185,7 @@ func TestChangedBusMessageIsNoticed(t *testing.T) {
 		{"ask bool, again bool]", "ask bool, again bool, more bool]", "7 BusBeat: was ", "BusProtocol"},
 		{"\n### 2044 GetLocation\n", "\n### 9999 New\n\n    [do id]\n\n### 2044 GetLocation\n", "9999 New: new", "BusProtocol"},
 		{"| 1 | NoObject |", "| 999 | New | new |\n| 1 | NoObject |", "999 | New: new", "BusProtocol"},
-		{"\n### 5016 Probe\n", "\n### 9999 Probe\n", "5016 Probe: was ", "DaemonProtocol"},
+		{"\n### 5016 Probe\n", "\n### 9999 Probe\n", "5016 Probe: was ", "BusProtocol"},
 		{"### 5 ClientHeartbeat", "### 6 ClientHeartbeat", "", ""},
 	} {
 		require.Contains(t, now, c.was)
