@@ -46,6 +46,10 @@ type Backend struct {
 	tables tables
 	clock  func() time.Time // see UseClock
 
+	levels       levels
+	level        atomic.Uint64 // the last result of FollowLevel; 0 before the first
+	schemasRaise bool          // see LetSchemasRaiseLevel
+
 	lost atomic.Pointer[time.Time] // see NoteLoss
 
 	hasAdminTables atomic.Bool
@@ -82,7 +86,7 @@ func openFor(ctx context.Context, address string, of use) (*Backend, error) {
 
 // newBackend checks the format of the database, and makes the tables in a new one.
 func newBackend(ctx context.Context, d dialect, e engine, of use) (*Backend, error) {
-	b := &Backend{d: d, engine: e, tables: tables{d: d}}
+	b := &Backend{d: d, engine: e, tables: tables{d: d}, levels: ownLevels()}
 	if of == bare {
 		return b, nil
 	}

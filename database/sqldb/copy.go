@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/wire"
 )
 
 // The errors of Copy.
@@ -189,6 +190,7 @@ type copier struct {
 	from, to *Backend
 	progress func(CopyProgress)
 
+	level  wire.Level // of the copy: that of the source, or the oldest if the source has an older format
 	tables []copyTable
 	at     CopyProgress
 	result Copied
@@ -196,6 +198,12 @@ type copier struct {
 
 // fill makes the tables of the target, and copies the rows.
 func (c *copier) fill(ctx context.Context, source, target transaction) error {
+	format, err := c.from.readFormat(ctx, source)
+	if err != nil {
+		return fmt.Errorf("source: %w", err)
+	}
+	c.level = max(wire.Level(format), c.to.levels.Oldest)
+
 	var schema *do.Schema
 	have, err := c.from.readCatalog(ctx, source)
 	if err == nil {
@@ -234,7 +242,7 @@ func (c *copier) prepare(ctx context.Context, target transaction, have *catalog,
 		}
 		return nil, fmt.Errorf("%w: it has the tables %s; copy into a new database", ErrNotEmpty, strings.Join(names, ", "))
 	}
-	if err := c.to.makeTables(ctx, target, 0); err != nil {
+	if err := c.to.makeTables(ctx, target, 0, c.level); err != nil {
 		return nil, err
 	}
 	more := []string{"DELETE FROM otpd_meta"} // its row is copied

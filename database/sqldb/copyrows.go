@@ -61,7 +61,7 @@ func (c *copier) newTable(name string, have, made *catalog, schema *do.Schema) c
 	}
 	t.from, t.to = describe(c.from), describe(c.to)
 	if name == "otpd_meta" { // the source may have an older format
-		t.from[slices.Index(t.names, "format")].read = fmt.Sprintf("CAST(%d AS integer)", format)
+		t.from[slices.Index(t.names, "format")].read = fmt.Sprintf("CAST(%d AS integer)", c.level)
 	}
 	return t
 }

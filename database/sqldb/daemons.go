@@ -48,7 +48,7 @@ const daemonTable = `CREATE TABLE IF NOT EXISTS otpd_daemon (id uuid PRIMARY KEY
 func (ds *Daemons) insertMe() statement {
 	return statement{
 		"INSERT INTO otpd_daemon (id, name, route, clients, seen) VALUES ($1, $2, $3, $4, statement_timestamp()) ON CONFLICT DO NOTHING",
-		[]any{ds.b.d.id(ds.me.ID), ds.me.Name, ds.me.Route, withKeywords(ds.me.Clients)},
+		[]any{ds.b.d.id(ds.me.ID), ds.me.Name, ds.me.Route, ds.b.withKeywords(ds.me.Clients)},
 	}
 }
 
@@ -101,7 +101,7 @@ func (b *Backend) Enter(ctx context.Context, me Daemon) (ds *Daemons, others []D
 			{sql: "SELECT format FROM otpd_meta"},
 		})
 		if err == nil {
-			err = checkNotUndone(answers[len(answers)-1])
+			err = b.checkNotUndone(answers[len(answers)-1])
 		}
 		if err == nil {
 			others, err = ds.others(ctx, tx)
@@ -395,7 +395,7 @@ func (b *Backend) Attend(ctx context.Context, daemon do.ID) {
 	if !b.isPostgres() {
 		return
 	}
-	attend := statement{attendText, []any{b.d.id(daemon), withKeywords("")}}
+	attend := statement{attendText, []any{b.d.id(daemon), b.withKeywords("")}}
 	write := func(ctx context.Context, limit time.Duration, s statement) {
 		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()

@@ -10,7 +10,11 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/wire"
 )
+
+// format is the one to which an older database is converted.
+const format = int(wire.OldestLevel)
 
 // olderFormat gives a database the tables of an older release: of a single daemon (3), a cluster (4), or both (5). internal/test/compat
 // has the same with the released programs.

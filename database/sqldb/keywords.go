@@ -3,19 +3,18 @@ package sqldb
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/otpd/otpd/fields"
 )
 
-// withKeywords returns the column clients of a row in otpd_daemon: the address, followed by the guarded keywords that
-// this daemon knows. A column of their own would need a new format, which earlier releases refuse.
-func withKeywords(address string) string {
-	return strings.TrimRight(address+" "+fields.KnownWords().Guarded().String(), " ")
+// withKeywords returns the column clients of a row in otpd_daemon: the address, followed by the guarded keywords and
+// the levels that this daemon knows. A column of their own would need a new format, which earlier releases refuse.
+func (b *Backend) withKeywords(address string) string {
+	return address + " " + fields.KnownWords().Guarded().String() + " " + b.levels.Words()
 }
 
-// runningText reads the column clients of the daemons that run, alone or in a cluster.
-const runningText = `SELECT clients FROM otpd_daemon
+// runningText reads the daemons that run, alone or in a cluster.
+const runningText = `SELECT id, name, route, clients FROM otpd_daemon
 	WHERE CASE route WHEN '' THEN asked ELSE seen END > statement_timestamp() - interval '%d ms'`
 
 // UnknownKeywords, for otpd's own packages, returns which of some guarded keywords a daemon that runs on a PostgreSQL
@@ -33,7 +32,7 @@ func (b *Backend) UnknownKeywords(ctx context.Context, k fields.Words) (fields.W
 
 		rows, err = tx.query(ctx, statement{sql: fmt.Sprintf(runningText, alive.Milliseconds())})
 		for _, row := range rows {
-			clients, _ := row[0].(string)
+			clients, _ := row[3].(string)
 			unknown |= k.Without(clients)
 		}
 		return unknown, err

@@ -12,6 +12,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/wire"
 )
 
 // lockSchema keeps others from changing tables until the transaction ends. It comes before all DDL, which then fails with
@@ -162,7 +163,7 @@ func (b *Backend) setSchema(ctx context.Context, expect uint64, s *do.Schema) (l
 		if left, err = b.migrateExcept(ctx, tx, s, b.holdsUp); err != nil {
 			return err
 		}
-		return b.writeSchema(ctx, tx, record, s.Text())
+		return b.writeSchema(ctx, tx, record, s)
 	})
 	if err != nil {
 		return false, fmt.Errorf("database: set schema: %w", err)
@@ -171,7 +172,10 @@ func (b *Backend) setSchema(ctx context.Context, expect uint64, s *do.Schema) (l
 }
 
 // writeSchema replaces the schema record, which goes into the history.
-func (b *Backend) writeSchema(ctx context.Context, tx transaction, before database.SchemaRecord, text []byte) error {
+func (b *Backend) writeSchema(ctx context.Context, tx transaction, before database.SchemaRecord, s *do.Schema) error {
+	if err := b.admit(ctx, tx, s); err != nil {
+		return err
+	}
 	if before.Version > 0 {
 		if err := b.remember(ctx, tx, before.Version, before.Text); err != nil {
 			return err
@@ -184,7 +188,7 @@ func (b *Backend) writeSchema(ctx context.Context, tx transaction, before databa
 		}
 		t.replaces(stored)
 	}
-	return b.storeRecord(ctx, tx, before.Version+1, slices.Concat(text, []byte(marksKept)))
+	return b.storeRecord(ctx, tx, before.Version+1, slices.Concat(s.Text(), []byte(marksKept)))
 }
 
 // storeRecord writes the row of otpd_schema.
@@ -243,11 +247,9 @@ func (b *Backend) carryOut(ctx context.Context, tx transaction, s *do.Schema, pl
 	return nil
 }
 
-// The format is the version of otpd's own tables. A release refuses a higher one than it knows.
-const (
-	firstFormat = 3 // 4 has the same tables, and says that a cluster has used them
-	format      = 6
-)
+// The format is the version of otpd's own tables. A release refuses a higher one than it knows. From 6 on, the formats are
+// levels: see level.go.
+const firstFormat = 3 // 4 has the same tables, and says that a cluster has used them
 
 // The statements that make otpd's own tables. {id} is the type of a DoID, {time} of a time, {bool} of a bool. A conversion only
 // creates tables: ALTER TABLE would wait for a running backup.
@@ -282,7 +284,7 @@ func (b *Backend) checkFormat(ctx context.Context, asIs bool) error {
 		got, err = b.readFormat(ctx, tx)
 		return err
 	})
-	if err != nil || got == format || got != 0 && asIs {
+	if err != nil || b.speaks(got) || got != 0 && asIs {
 		return err
 	}
 	return b.change(ctx, func(tx transaction) error {
@@ -293,14 +295,17 @@ func (b *Backend) checkFormat(ctx context.Context, asIs bool) error {
 	})
 }
 
-// upgrade gives the database the present format, unless it has that. The caller has called lockSchema.
+// speaks reports whether a format is one of the levels of this release, which need no conversion.
+func (b *Backend) speaks(format int) bool { return b.levels.Has(wire.Level(format)) }
+
+// upgrade gives the database a format that this release speaks, unless it has one. The caller has called lockSchema.
 func (b *Backend) upgrade(ctx context.Context, tx transaction) error {
 	got, err := b.readFormat(ctx, tx)
 	switch {
-	case err != nil || got == format:
+	case err != nil || b.speaks(got):
 		return err
 	case got == 0:
-		return b.makeTables(ctx, tx, 0)
+		return b.makeTables(ctx, tx, 0, b.levels.Newest)
 	}
 
 	err = b.convert(ctx, tx, got)
@@ -308,19 +313,19 @@ func (b *Backend) upgrade(ctx context.Context, tx transaction) error {
 		err = fmt.Errorf("run otpd migrate up as the owner of the tables: %w", err)
 	}
 	if err != nil {
-		return fmt.Errorf("convert from format %d to %d: %w", got, format, err)
+		return fmt.Errorf("convert from format %d to %d: %w", got, b.levels.Oldest, err)
 	}
 	return nil
 }
 
-// Convert gives a database that was opened by OpenAsIs the present format. SetSchema and Migrate do that themselves, in
+// Convert gives a database that was opened by OpenAsIs a format that this release speaks. SetSchema and Migrate do that themselves, in
 // their own transaction, so that the format stays as it is if they are refused.
 func (b *Backend) Convert(ctx context.Context) error {
 	return during("open", b.checkFormat(ctx, false))
 }
 
-// makeTables runs the statements that lead from a format to the present one. An empty database has the format 0.
-func (b *Backend) makeTables(ctx context.Context, tx transaction, from int) error {
+// makeTables runs the statements that lead from a format to a level. An empty database has the format 0.
+func (b *Backend) makeTables(ctx context.Context, tx transaction, from int, to wire.Level) error {
 	var all []string
 	if from < 3 {
 		all = append(all, format3...)
@@ -331,7 +336,13 @@ func (b *Backend) makeTables(ctx context.Context, tx transaction, from int) erro
 	if from < 5 && b.isPostgres() {
 		all = append(all, format5Cluster...)
 	}
-	return b.define(ctx, tx, append(all, format6...))
+	if from < 6 {
+		all = append(all, format6...)
+	}
+	for level := wire.Level(from + 1); level <= to; level++ {
+		all = append(all, b.levels.tables[level]...)
+	}
+	return b.define(ctx, tx, append(all, fmt.Sprint("UPDATE otpd_meta SET format = ", to)))
 }
 
 // ownTypes fills in the types in the statements that make otpd's own tables.
@@ -364,7 +375,7 @@ const grantsText = `SELECT format('GRANT %s ON %s TO %s', a.privilege_type, made
 	WHERE model.oid = 'otpd_partition'::regclass AND made.relnamespace = model.relnamespace AND made.relkind = 'r'
 		AND age(made.xmin) = 0 AND a.grantee <> made.relowner`
 
-// convert brings the tables of an older format up to date. The roles that could use the old tables can use the new ones.
+// convert brings the tables of an older format to the oldest level.
 func (b *Backend) convert(ctx context.Context, tx transaction, from int) error {
 	older, err := b.living(ctx, tx)
 	if err != nil {
@@ -373,7 +384,12 @@ func (b *Backend) convert(ctx context.Context, tx transaction, from int) error {
 	if len(older) > 0 {
 		return fmt.Errorf("%w %v: stop all of them first; one that was killed counts for %v", ErrOlderDaemons, older, alive)
 	}
-	if err := b.makeTables(ctx, tx, from); err != nil || !b.isPostgres() {
+	return b.addTables(ctx, tx, from, b.levels.Oldest)
+}
+
+// addTables is makeTables for a database that is in use. The roles that could use the old tables can use the new ones.
+func (b *Backend) addTables(ctx context.Context, tx transaction, from int, to wire.Level) error {
+	if err := b.makeTables(ctx, tx, from, to); err != nil || !b.isPostgres() {
 		return err
 	}
 	rows, err := tx.query(ctx, statement{sql: grantsText})
@@ -405,8 +421,8 @@ func (b *Backend) readFormat(ctx context.Context, tx transaction) (int, error) {
 	if !ok || got < firstFormat {
 		return 0, fmt.Errorf("%w: otpd_meta has the format %v", database.ErrSchema, rows[0][0])
 	}
-	if got > format {
-		return 0, fmt.Errorf("%w: %d, and this release knows up to %d: use a newer otpd", database.ErrNewer, got, format)
+	if newest := b.levels.Newest; wire.Level(got) > newest {
+		return 0, fmt.Errorf("%w: %d, and this release knows up to %d: use a newer otpd", database.ErrNewer, got, newest)
 	}
 	return int(got), nil
 }

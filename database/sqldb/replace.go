@@ -11,6 +11,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/stored/migration"
+	"github.com/otpd/otpd/wire"
 )
 
 // Replace makes the tables fit a schema that may contradict the old one (do.Replace), and stores it as the schema record. Values are
@@ -153,7 +154,7 @@ func (r *replacement) store(ctx context.Context, s *do.Schema) error {
 		return err
 	}
 	r.result.Version++
-	return r.writeSchema(ctx, r.tx, r.record, s.Text())
+	return r.writeSchema(ctx, r.tx, r.record, s)
 }
 
 // replace converts all tables and the world, and stores the schema.
@@ -306,7 +307,11 @@ func (r *replacement) loadWorld(ctx context.Context) (*migration.World, error) {
 	if err != nil {
 		return nil, err
 	}
-	stopped := migration.Stopped{Cluster: cluster.ID, Schema: r.before}
+	format, err := r.readFormat(ctx, r.tx)
+	if err != nil {
+		return nil, err
+	}
+	stopped := migration.Stopped{Cluster: cluster.ID, Schema: r.before, Level: wire.Level(format)}
 	for p := range cluster.Partitions + 1 {
 		stopped.Partitions = append(stopped.Partitions, do.Partition(p))
 	}

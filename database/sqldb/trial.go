@@ -60,7 +60,7 @@ func (b *Backend) convertOnTrial(ctx context.Context, t *trial) error {
 		got, err = b.readFormat(ctx, tx)
 		return err
 	})
-	if err != nil || got == format {
+	if err != nil || b.speaks(got) {
 		return err
 	}
 
@@ -70,7 +70,7 @@ func (b *Backend) convertOnTrial(ctx context.Context, t *trial) error {
 			return err
 		}
 		got, err := b.readFormat(ctx, tx)
-		if err != nil || got == format { // another process was faster
+		if err != nil || b.speaks(got) { // another process was faster
 			return err
 		}
 
@@ -199,9 +199,9 @@ func hasWordsAfter(format int, text []byte) bool {
 	return bytes.Contains(text, []byte("/*3 ")) || (format < 5 && bytes.Contains(text, []byte("/*2 ")))
 }
 
-// checkNotUndone takes the column format of otpd_meta, and returns an error if that is not the present one.
-func checkNotUndone(rows []sqlRow) error {
-	if got, _ := asInt(rows[0][0]); got != format {
+// checkNotUndone takes the column format of otpd_meta, and returns an error if that is no level of this release.
+func (b *Backend) checkNotUndone(rows []sqlRow) error {
+	if got, _ := asInt(rows[0][0]); !b.speaks(int(got)) {
 		return fmt.Errorf("%w: its format has changed to %d while this daemon started: start it again",
 			database.ErrSchema, got)
 	}

@@ -228,6 +228,9 @@ func checkDatabase(ctx context.Context, cfg Config, schema *do.Schema, warn func
 	if err != nil {
 		return err
 	}
+	if _, err := d.readLevel(ctx); err != nil {
+		return err
+	}
 	if schema == nil || cfg.forgives() {
 		return nil
 	}

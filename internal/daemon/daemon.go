@@ -289,6 +289,7 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 		d.serve(s, sctx, "backups", d.keepBackups)
 	}
 	d.serve(s, sctx, "clock", d.watchClock)
+	d.serve(s, sctx, "level", d.followLevel)
 	lookAtFile := d.watchDatabaseFile()
 	d.serve(s, sctx, "health", func(ctx context.Context) error { return d.logHealth(ctx, lookAtFile) })
 	d.serve(s, sctx, "load", d.load.Run)
@@ -365,8 +366,8 @@ func (d *Daemon) Wait() error {
 // nobody.
 func (d *Daemon) watch() {
 	reason := d.cause(<-d.failed)
-	if errors.Is(reason, ai.ErrHung) { // nothing is wrong with the rest, which can save or hand over what it has
-		d.log.Error("the daemon is stopping because its game hangs: restart it", "err", reason)
+	if why := orderlyFailure(reason); why != "" {
+		d.log.Error("the daemon is stopping because "+why, "err", reason)
 		if d.cluster != nil {
 			d.Drain(Drain{})
 		}
@@ -388,6 +389,19 @@ func (d *Daemon) watch() {
 	}
 	d.err = d.stop(reason)
 	close(d.ended)
+}
+
+// orderlyFailure describes a failure after which the daemon can still save or hand over what it has. It returns "" for
+// any other.
+func orderlyFailure(reason error) string {
+	switch {
+	case errors.Is(reason, ai.ErrHung):
+		return "its game hangs: restart it"
+	case errors.Is(reason, database.ErrNewer):
+		return "the upgrade was finished without it: start it with the new release"
+	default:
+		return ""
+	}
 }
 
 // cause returns why a part has failed. All parts fail with the daemon's node, and the first that notices it is not to blame.
@@ -549,6 +563,9 @@ func (d *Daemon) openDatabase(ctx context.Context, schema *do.Schema) (opening d
 	}
 	d.backend = backend
 	backend.UseClock(d.now)
+	if d.cfg.forgives() && d.guard != handsOff {
+		backend.LetSchemasRaiseLevel()
+	}
 	if !d.cfg.Cluster {
 		if err := d.alone(ctx); err != nil {
 			return opening, err
@@ -573,6 +590,11 @@ func (d *Daemon) openDatabase(ctx context.Context, schema *do.Schema) (opening d
 	if err := errors.Join(d.fits(ctx, schema), d.gameFits(ctx)); err != nil {
 		return opening, err
 	}
+	level, err := d.readLevel(ctx)
+	if err != nil {
+		return opening, err
+	}
+	d.setLevel(level)
 	if !d.cfg.Cluster {
 		opening.Epoch, err = backend.RaiseEpoch(ctx, opening.Partitions)
 		if err != nil {

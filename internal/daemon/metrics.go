@@ -69,6 +69,8 @@ func (m metrics) Collect(ch chan<- prometheus.Metric) {
 	}
 	m.d.collectClock(ch)
 	m.d.collectSums(count, gauge)
+	gauge("level", "The level of the world, which this daemon writes.", float64(m.d.level()), nil)
+	gauge("level_newest", "The newest level of this daemon's release.", float64(wire.NewestLevel), nil)
 	one := map[bool]float64{true: 1}
 	count("routed_total", "Messages routed, from this process and from others.", stats.Director.Routed, nil)
 	count("routed_copies_total", "Copies of routed messages that were delivered to inboxes, or queued for other processes.", stats.Director.Delivered, nil)

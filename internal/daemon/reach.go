@@ -31,10 +31,10 @@ type newcomer struct {
 	Clock  time.Time `json:"clock"`
 	Shards int       `json:"shards"`
 
-	// Protocol is its wire.DaemonProtocol. Daemons of version 2 leave it out. They would join those of version 3,
-	// because on the bus they accept the neighbours of their own version.
-	Protocol uint64 `json:"protocol"`
-	// Keywords are those that it knows. An agent that knew fewer than the database role would skip the others.
+	// Protocol is the level that it writes. Daemons of version 2 of the protocol leave it out. They would join later
+	// ones, because on the bus they accept the neighbours of their own version.
+	Protocol wire.Level `json:"protocol"`
+	// Keywords are those of that level. An agent that knew fewer than the database role would skip the others.
 	Keywords fields.Words `json:"keywords"`
 }
 
@@ -49,14 +49,14 @@ func (c *cluster) introduce(ctx context.Context, route string) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*reachTime+time.Second)
 	defer cancel()
 	daemons, _ := c.d.node.Daemons()
-	errs := make([]error, len(daemons))
+	errs, level := make([]error, len(daemons)), c.d.level()
 	var asked sync.WaitGroup
 	for i, d := range daemons {
 		asked.Go(func() {
 			var done result
 			me := &newcomer{
 				ID: c.d.node.ID(), Route: route, Pin: pinOf(c.cert), Clock: c.d.director.Now(), Shards: c.d.cfg.Shards,
-				Protocol: wire.DaemonProtocol, Keywords: fields.KnownWords(),
+				Protocol: level, Keywords: level.Keywords(),
 			}
 			err := c.d.node.Ask(ctx, d.ID, order{Newcomer: me}, &done)
 			if err == nil && done.Error != "" { // with an error it has ended meanwhile
@@ -73,7 +73,7 @@ var errOtherRelease = errors.New("they are of different releases, which cannot s
 
 // accept returns why this daemon cannot live with another one.
 func (c *cluster) accept(ctx context.Context, n *newcomer) error {
-	if n.Protocol != wire.DaemonProtocol || n.Keywords != fields.KnownWords() {
+	if !wire.Spoken().Has(n.Protocol) || n.Keywords != n.Protocol.Keywords() {
 		return errOtherRelease
 	}
 	if n.Shards != c.d.cfg.Shards { // it has taken the running daemons for dead, after an outage of the database

@@ -3,10 +3,12 @@ package daemon
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"math"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -26,7 +28,7 @@ func (c *cluster) save(ctx context.Context, row sqldb.ShardRow, last *wire.Repli
 	if !c.d.cfg.keepsWorld() {
 		return nil
 	}
-	data := worldfile.Encode(last)
+	data := worldfile.Encode(last, c.d.level())
 	ctx, cancel := c.untilStalled(ctx, orderTime)
 	defer cancel()
 	return c.daemons.SaveShard(ctx, last.Partitions, row, data)
@@ -102,11 +104,26 @@ func (c *cluster) claim(ctx context.Context, partitions []do.Partition, seen sql
 		return c.d.remains(ctx, schema).Outcome(tx)
 	}}
 	if world, err = load(remains, saved, schema); err != nil {
-		c.d.log.Warn(beginsAnew+": cannot read the saved objects", "shard", partitions[0], "lost", lostMemory, "err", err)
+		files, unwritten := c.setAside(partitions[0], saved)
+		c.d.log.Warn(beginsAnew+": cannot read the saved objects", "shard", partitions[0], "file", strings.Join(files, " "),
+			"lost", lostMemory, "err", errors.Join(err, unwritten))
 		return epoch, nil, nil
 	}
 	c.d.log.Info(goesOn, "shard", partitions[0], "objects", len(world.Images))
 	return epoch, world, nil
+}
+
+// setAside writes snapshots that cannot be loaded to the data directory, since the claim has removed them from the
+// database. No daemon reads these files: the world goes on without their objects, which would then be there twice.
+func (c *cluster) setAside(shard do.Partition, saved []sqldb.Saved) (files []string, err error) {
+	for i, s := range saved {
+		path := filepath.Join(c.d.cfg.Data, fmt.Sprintf("%s.shard-%d-%d.old", worldFile, shard, i+1))
+		if err := os.WriteFile(path, s.Data, 0o600); err != nil {
+			return files, err
+		}
+		files = append(files, path)
+	}
+	return files, nil
 }
 
 // load puts together what is valid of saved shards.
@@ -148,7 +165,7 @@ const (
 func (j *journal) open(w *world) {
 	j.w, j.renew = w, make(chan struct{}, 1)
 	j.limit.Store(journalLeast)
-	f, err := worldfile.Create(j.path(), w.epoch, w.header)
+	f, err := worldfile.Create(j.path(), w.epoch, w.headerNow())
 	if err == nil && w.left != nil { // until the new file is complete, both together have the world
 		err = worldfile.Restamp(w.path, w.epoch)
 	}
@@ -191,11 +208,16 @@ func (j *journal) keeper() func(*stateserver.Images) {
 			return
 		}
 		if j.size.Add(int64(n)) > j.limit.Load() {
-			select {
-			case j.renew <- struct{}{}:
-			default:
-			}
+			j.renewSoon()
 		}
+	}
+}
+
+// renewSoon has another file begun, if the world has a journal.
+func (j *journal) renewSoon() {
+	select {
+	case j.renew <- struct{}{}:
+	default:
 	}
 }
 
@@ -249,7 +271,7 @@ func (j *journal) complete(f *worldfile.File) {
 
 // startOver begins another file, and has all States write to it.
 func (j *journal) startOver(ctx context.Context) {
-	f, err := worldfile.Create(j.path(), j.w.epoch, j.w.header)
+	f, err := worldfile.Create(j.path(), j.w.epoch, j.w.headerNow())
 	if err != nil {
 		return // keep the current file; if writing to it has failed, that is already logged
 	}

@@ -48,6 +48,10 @@ type DaemonStatus struct {
 	CPU     float64  `json:"cpu"` // the part of its processors that it uses, from 0 to 1
 	Release string   `json:"release"`
 	Dev     bool     `json:"dev,omitempty"` // it runs in dev mode
+
+	Level  wire.Level  `json:"level,omitempty"` // of the world, which it writes
+	Speaks wire.Levels `json:"speaks,omitzero"`
+
 	// NotRenewed says until when the certificate of its domain is valid, and the last problem, if that should have been renewed by now.
 	NotRenewed string `json:"not_renewed,omitempty"`
 
@@ -135,9 +139,11 @@ func (d *Daemon) privateStatus(ctx context.Context) Status {
 // own describes this daemon.
 func (d *Daemon) own() DaemonStatus {
 	s := DaemonStatus{Name: d.cfg.name(), State: StateStarting, Reason: "it is not accepting players yet", Release: release(), Dev: d.cfg.Dev}
+	s.Speaks = wire.Spoken()
 	if !d.up.Load() {
 		return s
 	}
+	s.Level = d.level()
 	s.State, s.Reason, s.Bus, s.Agents, s.CPU = StateReady, "", d.BusAddr(), d.ownAgents(), d.load.Load()
 	s.NotRenewed = d.renewalOverdue()
 	s.Backup = d.backupStatus()

@@ -33,7 +33,7 @@ const (
 )
 
 // runningFile exists from the start of a daemon to its orderly end, so the next one can tell a crash.
-// It has the keywords that the daemon knows: see UnknownKeywords.
+// It has the keywords and the levels that the daemon knows: see UnknownKeywords and Speaks.
 const runningFile = "running"
 
 // Values of Config.World. Without one nothing is kept.
@@ -71,6 +71,13 @@ func (w *world) prepare(d *Daemon, opening database.Opening) {
 	w.header = worldfile.Header{Cluster: opening.Cluster.ID, Always: true, Boot: worldfile.BootID()}
 }
 
+// headerNow returns the header for a file that is begun now.
+func (w *world) headerNow() worldfile.Header {
+	h := w.header
+	h.Level = w.d.level()
+	return h
+}
+
 // open takes in what the daemon before this one has left, and begins to keep what the States of this one know.
 func (w *world) open(ctx context.Context) error {
 	if w.kept() {
@@ -101,7 +108,7 @@ func (d *Daemon) followsCrash() bool {
 	path := filepath.Join(d.cfg.Data, runningFile)
 	_, missing := os.Stat(path)
 	d.written = append(d.written, path)
-	if err := os.WriteFile(path, []byte(fields.KnownWords().String()), 0o600); err != nil {
+	if err := os.WriteFile(path, []byte(fields.KnownWords().String()+" "+wire.Spoken().Words()), 0o600); err != nil {
 		d.log.Warn("the next daemon will not be able to report a crash of this one", "err", err)
 	}
 	return missing == nil
@@ -290,7 +297,7 @@ func (w *world) write() error {
 		w.header.Schema = string(db.LastSchema().Text())
 	}
 	w.header.Always = false
-	f, err := worldfile.Create(filepath.Join(w.d.cfg.Data, endWorldFile), w.epoch, w.header)
+	f, err := worldfile.Create(filepath.Join(w.d.cfg.Data, endWorldFile), w.epoch, w.headerNow())
 	if err != nil {
 		return err
 	}
@@ -397,6 +404,14 @@ type WorldKeeper struct {
 // Load implements migration.Keeper.
 func (k *WorldKeeper) Load(s migration.Stopped) (*migration.World, error) {
 	k.stopped, k.written = s, false
+	var snapshots [][]byte
+	for _, snapshot := range s.Snapshots {
+		snapshots = append(snapshots, snapshot.Data)
+	}
+	if err := checkSavedLevel(k.Data, snapshots, s.Level); err != nil {
+		return nil, err
+	}
+
 	remains := &stateserver.Remains{Outcome: s.Committed}
 	var left *wire.Replica
 	var err error
@@ -443,9 +458,10 @@ func (k *WorldKeeper) loadFile(remains *stateserver.Remains) (*wire.Replica, err
 func (k *WorldKeeper) Save(epoch uint32, schema *do.Schema, world *migration.World) ([]byte, error) {
 	all := &wire.Replica{Partitions: k.stopped.Partitions, Epoch: epoch, Images: world.Images}
 	if len(k.stopped.Snapshots) > 0 {
-		return worldfile.Encode(all), nil
+		return worldfile.Encode(all, k.stopped.Level), nil
 	}
-	f, err := worldfile.Create(filepath.Join(k.Data, nextWorldFile), epoch, worldfile.Header{Cluster: k.stopped.Cluster, Schema: string(schema.Text())})
+	header := worldfile.Header{Cluster: k.stopped.Cluster, Schema: string(schema.Text()), Level: k.stopped.Level}
+	f, err := worldfile.Create(filepath.Join(k.Data, nextWorldFile), epoch, header)
 	if err != nil {
 		return nil, err
 	}

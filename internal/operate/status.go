@@ -107,6 +107,7 @@ func PrintStatus(out io.Writer, s *daemon.Status) error {
 	for _, line := range describeBackups(s.Daemons) {
 		fmt.Fprintln(out, printable.Line(line))
 	}
+	printUpgrade(out, s)
 	printReach(out, s)
 	printProcesses(out, s)
 	printFailedStarts(out, s)

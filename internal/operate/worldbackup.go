@@ -16,17 +16,22 @@ import (
 	"github.com/otpd/otpd/internal/sys/disk"
 )
 
-// storedWorld has the settings that say where a world and its backups are.
-type storedWorld struct {
+// whichWorld has the settings that say where a world is.
+type whichWorld struct {
 	ConfigFile string `name:"config" short:"c" placeholder:"FILE" help:"The daemon's YAML file, as for run."`
 	Data       string `default:"otpd-data" env:"OTPD_DATA" path:"" help:"The data directory."`
 	DB         string `placeholder:"URL" env:"OTPD_DB" help:"The postgres:// URL, if the world is not in SQLite."`
-	BackupDir  string `placeholder:"DIR" env:"OTPD_BACKUP_DIR" path:"" help:"The folder of the backups."`
 	JSON       bool   `help:"Print JSON."`
 }
 
+// storedWorld has the settings that say where a world and its backups are.
+type storedWorld struct {
+	whichWorld
+	BackupDir string `placeholder:"DIR" env:"OTPD_BACKUP_DIR" path:"" help:"The folder of the backups."`
+}
+
 // Validate is called by the parser. It does not quote what it refuses, which may have a password.
-func (w *storedWorld) Validate() error {
+func (w *whichWorld) Validate() error {
 	if w.DB != "" && !strings.HasPrefix(w.DB, "postgres://") && !strings.HasPrefix(w.DB, "postgresql://") {
 		return usageError("db: want a postgres:// URL, or nothing for SQLite")
 	}
@@ -37,8 +42,13 @@ func (w *storedWorld) config() daemon.Config {
 	return daemon.Config{Data: w.Data, DB: w.DB, BackupDir: w.BackupDir}
 }
 
-func (w *storedWorld) print(answer any, forPeople func(p *Printer)) error {
+func (w *whichWorld) print(answer any, forPeople func(p *Printer)) error {
 	return (&Flags{JSON: w.JSON}).Print(answer, forPeople)
+}
+
+func noWorld(cfg daemon.Config) error {
+	return fmt.Errorf("there is no world in %s: name the game's settings with -c, or its data with --data",
+		migrate.Shown(cfg.Database()))
 }
 
 // backupCmd is `otpd backup`.
@@ -89,8 +99,7 @@ func (c *backupCmd) Run(parsed daemon.Parsed) error {
 	made, err := job.Run(ctx)
 	switch {
 	case errors.Is(err, sqldb.ErrNoWorld):
-		return fmt.Errorf("there is no world in %s: name the game's settings with -c, or its data with --data",
-			migrate.Shown(cfg.Database()))
+		return noWorld(cfg)
 	case err != nil && ctx.Err() != nil:
 		return errors.New("interrupted: no backup was made")
 	case err != nil:

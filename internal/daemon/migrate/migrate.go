@@ -22,6 +22,7 @@ import (
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/stored/migration"
 	"github.com/otpd/otpd/internal/sys/disk"
+	"github.com/otpd/otpd/wire"
 )
 
 // Command is what the commands are given.
@@ -67,6 +68,9 @@ type state struct {
 	NewVersion    bool      `json:"new_version"` // the schema record lacks something of the schema
 	Additive      []string  `json:"additive"`
 	Destructive   []string  `json:"destructive"`
+
+	// RaisesLevel is the level to which the schema raises the world, or 0.
+	RaisesLevel wire.Level `json:"raises_level,omitempty"`
 
 	Tighter    []string          `json:"tighter_limits,omitempty"` // each with who enforces it
 	Conversion *migration.Result `json:"conversion,omitempty"`
@@ -120,6 +124,7 @@ func (c *Command) with(ctx context.Context, makes bool, f func(*session) error) 
 		return fmt.Errorf("migrate: %w", err)
 	}
 	defer func() { err = errors.Join(err, b.Close()) }()
+	b.LetSchemasRaiseLevel()
 	s := &session{Command: c, backend: b, state: state{Address: Shown(address)}}
 	if err := s.read(opening); err != nil {
 		return fmt.Errorf("migrate: %w", err)
@@ -170,6 +175,9 @@ func (s *session) read(ctx context.Context) (err error) {
 	if s.schema == nil {
 		return nil
 	}
+	if err := s.readLevel(ctx); err != nil {
+		return err
+	}
 	s.state.Classes, s.state.NewVersion = len(s.schema.Classes()), s.convert || string(s.schema.Text()) != string(s.record.Text)
 	if s.convert {
 		return nil
@@ -177,6 +185,21 @@ func (s *session) read(ctx context.Context) (err error) {
 	plan, err := s.backend.Plan(ctx, s.schema)
 	s.state.Additive, s.state.Destructive = plan.Additive, plan.Destructive
 	return err
+}
+
+// readLevel finds out whether the future schema needs a higher level, and says so.
+func (s *session) readLevel(ctx context.Context) error {
+	level, err := s.backend.Level(ctx)
+	if err != nil {
+		return err
+	}
+
+	if newer := max(level, wire.OldestLevel).Lacks(s.schema.Guarded()); newer != 0 {
+		s.state.RaisesLevel = wire.NewestLevel
+		s.log().Warn("this migration finishes the upgrade of otpd: the last release cannot run the world afterwards",
+			"keywords", newer.String(), "level", wire.NewestLevel)
+	}
+	return nil
 }
 
 // future returns the schema that the database is to get, and whether that takes a conversion.

@@ -41,6 +41,8 @@ var (
 	ErrFormat = errors.New("it is not a world file that this release can read")
 	// ErrDamaged says that a checksum is wrong, or that the end is missing.
 	ErrDamaged = errors.New("it is damaged")
+	// ErrLevel says that a file was written at a higher level. Nothing is wrong with it.
+	ErrLevel = errors.New("it was saved at a higher level")
 )
 
 // Header says what world a file has.
@@ -49,6 +51,32 @@ type Header struct {
 	Schema  string // by which its classes are numbered
 	Always  bool   // the daemon adds what changes, and may be killed
 	Boot    string // names the time since the machine was started: see BootID
+
+	Level wire.Level `json:",omitempty"` // at which it is written; 0: by a release without levels
+}
+
+// checkLevel returns ErrLevel if the file is above a level.
+func (h *Header) checkLevel(level wire.Level) error {
+	if h.Level > level {
+		return fmt.Errorf("%w (%d) than this world's (%d)", ErrLevel, h.Level, level)
+	}
+	return nil
+}
+
+// CheckLevel reads the beginning of a file, and returns ErrLevel if that is above a level. It leaves other faults to Read.
+func CheckLevel(r io.Reader, level wire.Level) error {
+	head := make([]byte, prefixSize+frameSize)
+	if _, err := io.ReadFull(r, head); err != nil {
+		return nil //nolint:nilerr // Read finds the damage
+	}
+
+	size := binary.BigEndian.Uint32(head[prefixSize:])
+	text, _ := io.ReadAll(io.LimitReader(r, int64(size))) // after an error, the checksum is wrong
+	c, _, err := decodeHeader(append(head, text...))
+	if err != nil {
+		return nil //nolint:nilerr // the same
+	}
+	return c.checkLevel(level)
 }
 
 // File is a file that is being written. Add may be called by several goroutines.
@@ -92,9 +120,10 @@ func (w *File) Add(r *wire.Replica) (size int, err error) {
 	return len(b), err
 }
 
-// Encode returns the bytes of a file that has one Replica, an empty header, and has ended in order.
-func Encode(r *wire.Replica) []byte {
-	return append(appendReplica(appendRecord(prefix(r.Epoch), []byte("{}")), r), make([]byte, frameSize)...)
+// Encode returns the bytes of a file that has one Replica, only the level in its header, and has ended in order.
+func Encode(r *wire.Replica, level wire.Level) []byte {
+	header := fmt.Appendf(nil, `{"Level":%d}`, level)
+	return append(appendReplica(appendRecord(prefix(r.Epoch), header), r), make([]byte, frameSize)...)
 }
 
 func appendReplica(b []byte, r *wire.Replica) []byte {
@@ -167,23 +196,35 @@ func Read(path string) (*Content, error) {
 	return Decode(b)
 }
 
-// Decode is Read for the bytes of a file.
-func Decode(b []byte) (*Content, error) {
+// decodeHeader decodes what comes before the replicas. It has the same form at every level.
+func decodeHeader(b []byte) (c *Content, rest []byte, err error) {
 	if len(b) < prefixSize || !bytes.HasPrefix(b, []byte(magic)) {
-		return nil, ErrFormat
+		return nil, nil, ErrFormat
 	}
-	c := &Content{Epoch: binary.BigEndian.Uint32(b[len(magic):])}
+	c = &Content{Epoch: binary.BigEndian.Uint32(b[len(magic):])}
 	if !bytes.Equal(b[:prefixSize], prefix(c.Epoch)) {
-		return nil, ErrDamaged
+		return nil, nil, ErrDamaged
 	}
-	b = b[prefixSize:]
-	text, b, err := next(b)
+	text, rest, err := next(b[prefixSize:])
 	if err != nil || text == nil {
-		return nil, ErrDamaged
+		return nil, nil, ErrDamaged
 	}
 	if err := json.Unmarshal(text, &c.Header); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrFormat, err)
+		return nil, nil, fmt.Errorf("%w: %w", ErrFormat, err)
 	}
+	return c, rest, nil
+}
+
+// Decode is Read for the bytes of a file.
+func Decode(b []byte) (*Content, error) {
+	c, b, err := decodeHeader(b)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.checkLevel(wire.NewestLevel); err != nil {
+		return nil, err
+	}
+
 	for {
 		record, rest, err := next(b)
 		switch {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/wire"
 )
 
 // Options are what a Change knows besides its two schemas. The zero value is valid.
@@ -341,6 +342,7 @@ type Stopped struct {
 	Cluster    do.ID
 	Partitions []do.Partition
 	Epoch      uint32 // the highest
+	Level      wire.Level
 	Schema     *do.Schema
 	Snapshots  []Snapshot
 	Committed  func(tx do.ID) (bool, error)
