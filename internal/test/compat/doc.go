@@ -15,11 +15,14 @@
 //   - After a start or a migration that is refused, the release goes on with its world (refused_test.go).
 //   - A game with a new keyword is served by no daemon that does not know it (keywords_test.go).
 //   - Recordings of a released daemon print.
-//   - The messages of AI processes are only extended, and BusProtocol rises when they are. DaemonProtocol rises when those among
-//     daemons change (bus_test.go).
+//   - The messages of AI processes are only extended, and BusProtocol rises when any message changes (bus_test.go).
+//   - Messages and keywords are those of their level, and a released level stays as it is (frozen_test.go).
 //   - A program that puts a cluster together from the packages of the roles still compiles and runs: package roles.
 //
 // The released client libraries play their own conformance suite on today's daemon: see cmd/otpd/internal/conform/released_test.go.
+//
+// The checkout is also upgraded to a made-up next release, testdata/next.patch: a single daemon in level_test.go, and a
+// cluster under play in rolling_test.go. The program of that cluster is package quarry.
 //
 // It also checks that HEAD could be released: it can be fetched as a module, and makes a game (install_test.go).
 //

@@ -60,6 +60,7 @@ var (
 	checkout func() (side, error)
 
 	withKeyword func() (side, error) // see buildWithKeyword
+	withLevel   func() (side, error) // see buildNextLevel
 )
 
 func TestMain(m *testing.M) {
@@ -76,6 +77,7 @@ func TestMain(m *testing.M) {
 	}
 	checkout = sync.OnceValues(func() (side, error) { return buildNow(temp) })
 	withKeyword = sync.OnceValues(func() (side, error) { return buildWithKeyword(temp) })
+	withLevel = sync.OnceValues(func() (side, error) { return buildNextLevel(temp) })
 	code := testpg.Main(m)
 	if err := os.RemoveAll(temp); err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -133,7 +135,7 @@ func buildNow(temp string) (side, error) {
 	}
 	_, err = run(s.src, "go", "build", "-buildvcs=false", quickLink, "-o", s.bin+"/", "./cmd/otpd",
 		"./internal/test/compat/game", "./internal/test/compat/places", "./internal/test/compat/manor",
-		"./internal/test/compat/post", "./internal/test/compat/roles")
+		"./internal/test/compat/post", "./internal/test/compat/roles", "./internal/test/compat/quarry")
 	if err != nil {
 		err = fmt.Errorf("a program for a release does not compile any more, or the checkout does not: %w", err)
 	}
