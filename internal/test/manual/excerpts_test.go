@@ -301,10 +301,16 @@ var _ = func(ctx context.Context, repo *ai.Repository, me *Trader, show func(any
 	show(top, err)
 	next, err := ai.Select[Trader](ctx, repo, richest, &top[9], 10)
 	show(next, err)
-	place, err := ai.Rank[Trader](ctx, repo, richest, me.ID())
+	previous, err := ai.SelectBefore[Trader](ctx, repo, richest, &next[0], 10)
+	show(previous, err)
+
+	poor := ai.Where("Gold", "<", 50)
+	page, err := ai.Select[Trader](ctx, repo, richest, nil, 10, poor)
+	show(page, err)
+	count, err := ai.Count[Trader](ctx, repo, ai.Where("Gold", ">=", 10), poor)
+	show(count, err)
+	place, err := ai.Rank[Trader](ctx, repo, richest, me.ID(), poor)
 	show(place, err)
-	poor, err := ai.Count[Trader](ctx, repo, ai.Where("Gold", ">=", 0), ai.Where("Gold", "<", 50))
-	show(poor, err)
 }
 
 // docs/operations
