@@ -12,6 +12,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/rig/testpg"
 	"github.com/otpd/otpd/internal/test/frozen"
 	"github.com/otpd/otpd/wire"
 )
@@ -139,6 +140,18 @@ func TestLevelWaitsForEveryDaemonThatMayBeRunning(t *testing.T) {
 	require.NoError(t, b.RaiseLevel(t.Context(), []do.ID{beta}))
 	_, _, err := old.Enter(t.Context(), Daemon{ID: do.NewID(0, 1, 4), Name: "late", Route: "late:7200"})
 	require.ErrorContains(t, err, "its format has changed")
+}
+
+func TestOwnerRaisesTheLevelForARoleThatOwnsNoTable(t *testing.T) {
+	address := newPostgres(t)
+	opened(t, address)
+	user := guarded(t, address, "")("right")
+	raw(t, address, "REVOKE CREATE ON SCHEMA public FROM PUBLIC",
+		"GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO "+testpg.Guarded)
+
+	require.ErrorIs(t, nextRelease(t, user).RaiseLevel(t.Context(), nil), database.ErrDenied)
+	require.NoError(t, nextRelease(t, address).RaiseLevel(t.Context(), nil))
+	raw(t, user, "INSERT INTO otpd_next VALUES (1)")
 }
 
 func TestKilledClusterDoesNotHoldTheLevel(t *testing.T) {

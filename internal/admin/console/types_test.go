@@ -86,6 +86,10 @@ func typeScript(t *testing.T, e ast.Expr) string {
 		return "boolean"
 	case "int", "int32", "int64", "uint8", "uint16", "uint32", "uint64", "float64", "do.Zone", "do.Partition":
 		return "number"
+	case "wire.Level":
+		return "number"
+	case "wire.Levels":
+		return "{ oldest: number; newest: number }"
 	case "json.RawMessage", "any":
 		return "unknown"
 	default:

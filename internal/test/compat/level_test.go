@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -145,6 +146,13 @@ func TestSingleDaemonGoesBackUntilTheUpgradeIsFinished(t *testing.T) {
 		_, err = u.finish(u.old)
 		require.ErrorContains(t, err, "this program is of an older release")
 
+		stored := func(command string, words ...string) {
+			_, err := run(".", u.now.program("otpd"), slices.Concat([]string{command, "--data=" + u.data}, args, words)...)
+			require.NoError(t, err)
+		}
+		backup := filepath.Join(t.TempDir(), "before.backup")
+		stored("backup", backup)
+
 		said, err = u.finish(u.now)
 		require.NoError(t, err)
 		require.Contains(t, said, fmt.Sprint("the world is now at level ", nextLevel))
@@ -157,6 +165,10 @@ func TestSingleDaemonGoesBackUntilTheUpgradeIsFinished(t *testing.T) {
 		places.end()
 		u.close()
 		require.Contains(t, u.refusedStart(u.old), fmt.Sprintf("database has a newer format: %d", nextLevel))
+
+		stored("restore", backup, "--yes")
+		u.start(u.old)
+		require.Equal(t, thisLevel, u.level())
 	})
 }
 

@@ -305,6 +305,8 @@ export type DaemonStatus = {
   cpu: number
   release: string
   dev?: boolean
+  level?: number
+  speaks?: { oldest: number; newest: number }
   not_renewed?: string
   shards?: ShardStatus[]
   standbys?: number[]
