@@ -19,7 +19,7 @@ type heading struct {
 var headings = []heading{
 	{"Making a game", []string{"new", "dev", "gen", "schema", "repl", "bots"}},
 	{"Running servers", []string{
-		"run", "config", "config check", "status", "maintenance", "drain", "partitions", "migrate", "db",
+		"run", "config", "config check", "status", "maintenance", "drain", "partitions", "migrate", "upgrade", "db",
 		"backup", "restore",
 	}},
 	{"Looking after players", []string{"sessions", "account", "say", "kick", "why", "top"}},

@@ -134,7 +134,7 @@ func TestLevelWaitsForEveryDaemonThatMayBeRunning(t *testing.T) {
 
 	require.NoError(t, gamma.Leave(t.Context()))
 	raw(t, address, "UPDATE otpd_daemon SET seen = now() - interval '1 minute' WHERE name = 'beta'")
-	require.ErrorContains(t, b.RaiseLevel(t.Context(), nil), "upgrade beta at beta:7200 first", "it may only be cut off")
+	require.ErrorContains(t, b.RaiseLevel(t.Context(), nil), "upgrade beta at beta:7200 first", "it may be cut off")
 	requireLevel(t, today, b)
 
 	require.NoError(t, b.RaiseLevel(t.Context(), []do.ID{beta}))

@@ -247,8 +247,8 @@ func (b *Backend) carryOut(ctx context.Context, tx transaction, s *do.Schema, pl
 	return nil
 }
 
-// The format is the version of otpd's own tables. A release refuses a higher one than it knows. From 6 on, the formats are
-// levels: see level.go.
+// The format is the version of otpd's own tables. A release refuses a higher one than it knows. From 6 on, the
+// formats are levels: see level.go.
 const firstFormat = 3 // 4 has the same tables, and says that a cluster has used them
 
 // The statements that make otpd's own tables. {id} is the type of a DoID, {time} of a time, {bool} of a bool. A conversion only
@@ -318,8 +318,8 @@ func (b *Backend) upgrade(ctx context.Context, tx transaction) error {
 	return nil
 }
 
-// Convert gives a database that was opened by OpenAsIs a format that this release speaks. SetSchema and Migrate do that themselves, in
-// their own transaction, so that the format stays as it is if they are refused.
+// Convert gives a database that was opened by OpenAsIs a format that this release speaks. SetSchema and Migrate do
+// that themselves, in their own transaction, so that the format stays as it is if they are refused.
 func (b *Backend) Convert(ctx context.Context) error {
 	return during("open", b.checkFormat(ctx, false))
 }
@@ -422,7 +422,8 @@ func (b *Backend) readFormat(ctx context.Context, tx transaction) (int, error) {
 		return 0, fmt.Errorf("%w: otpd_meta has the format %v", database.ErrSchema, rows[0][0])
 	}
 	if newest := b.levels.Newest; wire.Level(got) > newest {
-		return 0, fmt.Errorf("%w: %d, and this release knows up to %d: use a newer otpd", database.ErrNewer, got, newest)
+		return 0, fmt.Errorf("%w: %d, and this release knows up to %d: use a newer otpd",
+			database.ErrNewer, got, newest)
 	}
 	return int(got), nil
 }

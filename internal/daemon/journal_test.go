@@ -10,12 +10,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/internal/daemon/worldfile"
+	"github.com/otpd/otpd/messagedirector"
 )
 
 // While the disk is full there is no file, for half of the world is worse than none. Then it is written anew.
 func TestJournalOnAFullDisk(t *testing.T) {
 	var log bytes.Buffer
 	d := &Daemon{cfg: Config{Data: t.TempDir()}, log: slog.New(slog.NewTextHandler(&log, nil))}
+	d.director = new(messagedirector.Director)
 	w := &d.world
 	w.d, w.path = d, filepath.Join(d.cfg.Data, worldFile)
 	w.header.Always = true

@@ -54,7 +54,8 @@ func checkSavedLevel(data string, snapshots [][]byte, level wire.Level) error {
 
 	for _, snapshot := range snapshots {
 		if err := worldfile.CheckLevel(bytes.NewReader(snapshot), level); err != nil {
-			return fmt.Errorf("cannot load the cluster's saved world: %w: %s, delete the rows of otpd_saved", err, advice)
+			return fmt.Errorf("cannot load the cluster's saved world: %w: %s, delete the rows of otpd_saved",
+				err, advice)
 		}
 	}
 	if data == "" {
@@ -96,7 +97,8 @@ func (d *Daemon) followLevel(ctx context.Context) error {
 			return err
 		case errors.Is(err, database.ErrDenied) && !warned: // others report an outage
 			warned = true
-			d.log.Error("the database has lost its level: run otpd upgrade finish as the owner of the tables", "err", err)
+			d.log.Error("the database has lost its level: run otpd upgrade finish as the owner of the tables",
+				"err", err)
 		case level > d.level():
 			d.setLevel(level)
 			d.world.journal.renewSoon() // its header names the level

@@ -105,8 +105,8 @@ func (c *cluster) claim(ctx context.Context, partitions []do.Partition, seen sql
 	}}
 	if world, err = load(remains, saved, schema); err != nil {
 		files, unwritten := c.setAside(partitions[0], saved)
-		c.d.log.Warn(beginsAnew+": cannot read the saved objects", "shard", partitions[0], "file", strings.Join(files, " "),
-			"lost", lostMemory, "err", errors.Join(err, unwritten))
+		c.d.log.Warn(beginsAnew+": cannot read the saved objects", "shard", partitions[0],
+			"file", strings.Join(files, " "), "lost", lostMemory, "err", errors.Join(err, unwritten))
 		return epoch, nil, nil
 	}
 	c.d.log.Info(goesOn, "shard", partitions[0], "objects", len(world.Images))

@@ -22,7 +22,7 @@ type Commands struct {
 	Status     statusCmd       `cmd:"" help:"Show the status of a daemon, or of all daemons of its cluster."`
 	Partitions partitionsCmd   `cmd:"" help:"Show which daemon hosts which partition, or move one."`
 	Drain      drainCmd        `cmd:"" help:"Stop a daemon once its players have left."`
-	Upgrade    upgradeCmd      `cmd:"" help:"Finish an upgrade of otpd, once all daemons run the new release."`
+	Upgrade    upgradeCmd      `cmd:"" help:"Finish an upgrade of otpd, once all daemons have it."`
 	Backup     backupCmd       `cmd:"" help:"Make a checked copy of the world, also while people play."`
 	Restore    restoreWorldCmd `cmd:"" help:"Take a stopped world back to a backup."`
 	DB         dbCmd           `cmd:"" name:"db" help:"Copy a world to another database, or reconcile a restored one."`

@@ -77,7 +77,8 @@ func (c *finishCmd) finish(ctx context.Context) (done finished, err error) {
 
 	status := c.localStatus(ctx)
 	if newest := status.NewestLevel(); newest > done.Level {
-		return done, fmt.Errorf("a daemon speaks level %d, but this program is of an older release: use the new one", newest)
+		return done, fmt.Errorf("a daemon speaks level %d, but this program is of an older release: use the new one",
+			newest)
 	}
 	if done.Before == done.Level {
 		return done, nil
@@ -161,7 +162,7 @@ func printUpgrade(out io.Writer, s *daemon.Status) {
 		return
 	}
 
-	next := fmt.Sprintf(hintFormat("all daemons speak level %d: run otpd upgrade finish once you will not go back"), newest)
+	next := hint(fmt.Sprintf("all daemons speak level %d: run otpd upgrade finish once you will not go back", newest))
 	if behind := s.Behind(newest); len(behind) > 0 {
 		next = fmt.Sprintf("level %d is waiting for %s", newest, strings.Join(behind, ", "))
 	}

@@ -44,7 +44,8 @@ func TestSavedShardsAreCarriedOver(t *testing.T) {
 		require.NoError(t, err)
 		values := fields.MapOf(fields.Pair{Number: light.Number, Value: fields.AppendInt(nil, int64(p+3))})
 		shard.Images = []wire.Image{{Entry: wire.Entry{DO: id, Fields: values}, Is: wire.ImageAlive}}
-		_, err = conn.Exec(ctx, "INSERT INTO otpd_saved VALUES ($1, 1, $2)", shard.Epoch, worldfile.Encode(shard, wire.NewestLevel))
+		data := worldfile.Encode(shard, wire.NewestLevel)
+		_, err = conn.Exec(ctx, "INSERT INTO otpd_saved VALUES ($1, 1, $2)", shard.Epoch, data)
 		require.NoError(t, err)
 	}
 

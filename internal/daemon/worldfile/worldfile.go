@@ -63,7 +63,8 @@ func (h *Header) checkLevel(level wire.Level) error {
 	return nil
 }
 
-// CheckLevel reads the beginning of a file, and returns ErrLevel if that is above a level. It leaves other faults to Read.
+// CheckLevel reads the beginning of a file, and returns ErrLevel if that is above a level. Read finds any
+// other fault.
 func CheckLevel(r io.Reader, level wire.Level) error {
 	head := make([]byte, prefixSize+frameSize)
 	if _, err := io.ReadFull(r, head); err != nil {

@@ -6,7 +6,7 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// askLevelEvery is the time between two questions for the world's level, while that is below the newest of this release.
+// askLevelEvery is the time between two questions for the world's level, while that is below this release's.
 const askLevelEvery = 5 * time.Second
 
 // awaitLevel has the States asked again if one has answered with a lower level than this release speaks. Nobody tells

@@ -100,10 +100,12 @@ func fits(old, now string) error {
 func rises(protocol, old, now string, changes []string) error {
 	switch was, is := versionOf(protocol, old), versionOf(protocol, now); {
 	case is < was || is > was+1:
-		return fmt.Errorf("%s (wire/level.go) is %d, and was %d in the release: it rises by one at most", protocol, is, was)
+		return fmt.Errorf("%s (wire/level.go) is %d, and was %d in the release: it rises by one at most",
+			protocol, is, was)
 	case is == was && len(changes) > 0:
-		return fmt.Errorf("messages are not those of the release: set %s (wire/level.go) to %d, and see that both releases understand "+
-			"each other (FROM=%s make chaos):\n%s", protocol, was+1, latest(), strings.Join(changes, "\n"))
+		return fmt.Errorf("messages are not those of the release: set %s (wire/level.go) to %d, "+
+			"and see that both releases understand each other (FROM=%s make chaos):\n%s",
+			protocol, was+1, latest(), strings.Join(changes, "\n"))
 	}
 	return nil
 }

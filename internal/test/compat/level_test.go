@@ -64,7 +64,10 @@ func patchCopies(src, copies string) (string, error) {
 			return "", err
 		}
 	}
-	if _, err := runWith([]string{"GIT_CEILING_DIRECTORIES=" + filepath.Dir(copies)}, copies, "git", "apply", patch); err != nil {
+
+	// Inside another repository, git would skip the patch and succeed.
+	alone := []string{"GIT_CEILING_DIRECTORIES=" + filepath.Dir(copies)}
+	if _, err := runWith(alone, copies, "git", "apply", patch); err != nil {
 		return "", err
 	}
 
@@ -86,7 +89,7 @@ func (w *world) level() wire.Level {
 	return s.Level()
 }
 
-// bothLevels returns a world that today's daemon has written, and that still runs. old is today's, now the next release.
+// bothLevels returns a world that today's daemon runs. Its old side is today's, and now is the next release.
 func bothLevels(t *testing.T, args []string) *upgrade {
 	u := &upgrade{world: world{t: t}, old: must(t, checkout), now: must(t, withLevel), data: t.TempDir(), args: args}
 	u.start(u.old)
@@ -147,7 +150,8 @@ func TestSingleDaemonGoesBackUntilTheUpgradeIsFinished(t *testing.T) {
 		require.ErrorContains(t, err, "this program is of an older release")
 
 		stored := func(command string, words ...string) {
-			_, err := run(".", u.now.program("otpd"), slices.Concat([]string{command, "--data=" + u.data}, args, words)...)
+			all := slices.Concat([]string{command, "--data=" + u.data}, args, words)
+			_, err := run(".", u.now.program("otpd"), all...)
 			require.NoError(t, err)
 		}
 		backup := filepath.Join(t.TempDir(), "before.backup")

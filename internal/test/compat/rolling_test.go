@@ -242,7 +242,8 @@ func (c *rollingCluster) audit() {
 	dug := 0
 	for _, o := range c.objects {
 		if id, ok := strings.CutPrefix(o, "Site "); ok {
-			n, err := strconv.Atoi(strings.TrimSpace(c.otpd(c.all[0].side, 0, "object get "+strings.Trim(id, "#")+" Dug")))
+			value := c.otpd(c.all[0].side, 0, "object get "+strings.Trim(id, "#")+" Dug")
+			n, err := strconv.Atoi(strings.TrimSpace(value))
 			require.NoError(c.t, err)
 			require.Positive(c.t, n, "miners have been at each site")
 			dug += n

@@ -50,7 +50,7 @@ func check(folder string, levels wire.Levels, kind string, now Forms) error {
 			return err
 		}
 		if lost := changes(before, forms, extends); len(lost) > 0 {
-			return fmt.Errorf("level %d cannot read the %s of level %d: add members only at the end, and keep all forms:\n%s",
+			return fmt.Errorf("level %d cannot read the %s of level %d: keep all forms, and only add to them:\n%s",
 				level, kind, level-1, strings.Join(lost, "\n"))
 		}
 		before = forms
@@ -63,8 +63,9 @@ func check(folder string, levels wire.Levels, kind string, now Forms) error {
 		}
 	}
 	if len(changed) > 0 {
-		return fmt.Errorf("the %s differ from those of level %d: see \"Changing a message, a keyword or a stored form\" "+
-			"in CONTRIBUTING.md:\n%s", kind, levels.Newest, strings.Join(changed, "\n"))
+		return fmt.Errorf("the %s differ from those of level %d: "+
+			"see \"Changing a message, a keyword or a stored form\" in CONTRIBUTING.md:\n%s",
+			kind, levels.Newest, strings.Join(changed, "\n"))
 	}
 	return nil
 }
