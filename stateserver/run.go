@@ -63,6 +63,7 @@ func NewServer(cfg Config, p *messagedirector.Participant, options Options) (*Se
 		return nil, err
 	}
 	s := newServer(NewLog(state), p, options)
+	s.tellLevel()
 	s.log.Start()
 	if options.World == nil {
 		s.route()

@@ -182,10 +182,10 @@ func (s *Standby) promote(epoch uint32, options Options) (*Server, error) {
 		server.recordInput(wire.Message{To: []do.Channel{state.self}, Body: state.Images().All()})
 	}
 	s.participant.RouteStamped(p.Again, true)
+	server.tellLevel()
 	p.Log.Start()
 	server.route()
 	s.participant.Route([]wire.Message{p.Resign})
-	server.tellLevel()
 	server.stepAll(p.Inputs)
 	server.tick()
 	server.route()

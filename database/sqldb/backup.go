@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/wire"
 )
 
 // OpenBackup, for otpd's own packages, opens a database of any known format to read it, and returns its schema. It
@@ -44,6 +45,7 @@ func OpenBackup(ctx context.Context, address string) (b *Backend, schema *do.Sch
 type World struct {
 	ID    do.ID
 	Epoch uint32 // each start of a daemon raises it
+	Level wire.Level
 }
 
 // Identify, for otpd's own packages, returns the world of a database, and changes nothing. A missing file, and a
@@ -59,9 +61,11 @@ func Identify(ctx context.Context, address string) (w World, err error) {
 	defer func() { err = errors.Join(err, b.Close()) }()
 
 	w.Epoch, err = read(ctx, b, "open", func(tx transaction) (uint32, error) {
-		if got, err := b.readFormat(ctx, tx); err != nil || got == 0 {
+		got, err := b.readFormat(ctx, tx)
+		if err != nil || got == 0 {
 			return 0, err
 		}
+		w.Level = wire.Level(got)
 		return lastEpoch(ctx, tx)
 	})
 	if err != nil {

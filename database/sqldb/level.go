@@ -1,6 +1,7 @@
 package sqldb
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,7 +27,7 @@ func ownLevels() levels {
 }
 
 // ErrLowerLevel, for otpd's own packages, says that the level was not raised, because a daemon does not speak the next.
-var ErrLowerLevel = errors.New("not all daemons run the new release of otpd")
+var ErrLowerLevel = errors.New("a daemon may still be running the last release of otpd")
 
 // Level, for otpd's own packages, reads the level. The error wraps database.ErrNewer if this release does not speak it.
 func (b *Backend) Level(ctx context.Context) (wire.Level, error) {
@@ -112,29 +113,52 @@ func (b *Backend) checkDaemonsSpeak(ctx context.Context, tx transaction, level w
 		return err
 	}
 
+	if names := namesWithout(level, rows, dead); names != "" {
+		return fmt.Errorf("%w: upgrade %s first", ErrLowerLevel, names)
+	}
+	if names := namesWithout(level, silent, dead); names != "" {
+		return fmt.Errorf("%w: nothing is heard of %s. Start that with the new release, or run otpd upgrade finish "+
+			"on the machine of a running daemon, which knows whether it is dead", ErrLowerLevel, names)
+	}
+	return nil
+}
+
+// namesWithout names the daemons in some rows that do not speak a level, other than the dead.
+func namesWithout(level wire.Level, rows []sqlRow, dead []do.ID) string {
 	var names []string
-	for _, row := range slices.Concat(rows, silent) {
+	for _, row := range rows {
 		d := daemonOf(row)
 		words, _ := row[3].(string)
-		switch {
-		case slices.Contains(strings.Fields(words), level.Word()), slices.Contains(dead, d.ID):
-		case d.Route == "":
-			names = append(names, "the single daemon")
-		default:
-			names = append(names, d.String())
+		if !slices.Contains(strings.Fields(words), level.Word()) && !slices.Contains(dead, d.ID) {
+			names = append(names, cmp.Or(d.Name, "the single daemon"))
 		}
-	}
-	if len(names) == 0 {
-		return nil
 	}
 
 	slices.Sort(names)
-	return fmt.Errorf("%w: upgrade %s first", ErrLowerLevel, strings.Join(slices.Compact(names), ", "))
+	return strings.Join(names, ", ")
 }
 
 // LetSchemasRaiseLevel, for otpd's own packages, is called by a migration before it changes the schema. Without it, a
 // schema that needs a higher level is refused, so that no start of a daemon or a game closes the way back.
 func (b *Backend) LetSchemasRaiseLevel() { b.schemasRaise = true }
+
+// CheckLevelFor, for otpd's own packages, returns an error if a schema needs a higher level than the database has.
+func (b *Backend) CheckLevelFor(ctx context.Context, s *do.Schema) error {
+	level, err := b.Level(ctx)
+	if err != nil {
+		return err
+	}
+	return checkKeywords(level, s)
+}
+
+func checkKeywords(level wire.Level, s *do.Schema) error {
+	newer := level.Lacks(s.Guarded())
+	if newer == 0 {
+		return nil
+	}
+	return fmt.Errorf("%w: the keywords %s need level %d, and the world is at level %d: "+
+		"upgrade all daemons, and run otpd upgrade finish", database.ErrSchema, newer, wire.NewestLevel, level)
+}
 
 // admit makes sure that the database has the level which a schema needs. The caller has called lockSchema.
 func (b *Backend) admit(ctx context.Context, tx transaction, s *do.Schema) error {
@@ -142,17 +166,12 @@ func (b *Backend) admit(ctx context.Context, tx transaction, s *do.Schema) error
 	if err != nil {
 		return err
 	}
-
-	newer := wire.Level(got).Lacks(s.Guarded())
-	switch newest := b.levels.Newest; {
-	case newer == 0:
-		return nil
-	case b.schemasRaise:
-		return b.raise(ctx, tx, newest, func(tx transaction) error { return b.checkDaemonsSpeak(ctx, tx, newest, nil) })
-	default:
-		return fmt.Errorf("%w: the keywords %s need level %d, and the world is at level %d: "+
-			"upgrade all daemons, and run otpd upgrade finish", database.ErrSchema, newer, newest, got)
+	if err := checkKeywords(wire.Level(got), s); err == nil || !b.schemasRaise {
+		return err
 	}
+
+	newest := b.levels.Newest
+	return b.raise(ctx, tx, newest, func(tx transaction) error { return b.checkDaemonsSpeak(ctx, tx, newest, nil) })
 }
 
 // SavedHeads, for otpd's own packages, returns the first bytes of each snapshot that a ClaimShard would get.

@@ -130,16 +130,16 @@ func TestLevelWaitsForEveryDaemonThatMayBeRunning(t *testing.T) {
 	_, beta := enter(t, old, 2, "beta")
 	gamma, _ := enter(t, old, 3, "gamma")
 	raw(t, address, "UPDATE otpd_daemon SET seen = now() + interval '1 hour'")
-	require.ErrorContains(t, b.RaiseLevel(t.Context(), nil), "upgrade beta at beta:7200, gamma at gamma:7200 first")
+	require.ErrorContains(t, b.RaiseLevel(t.Context(), nil), "upgrade beta, gamma first")
 
 	require.NoError(t, gamma.Leave(t.Context()))
 	raw(t, address, "UPDATE otpd_daemon SET seen = now() - interval '1 minute' WHERE name = 'beta'")
-	require.ErrorContains(t, b.RaiseLevel(t.Context(), nil), "upgrade beta at beta:7200 first", "it may be cut off")
+	require.ErrorContains(t, b.RaiseLevel(t.Context(), nil), "nothing is heard of beta.", "it may only be cut off")
 	requireLevel(t, today, b)
 
 	require.NoError(t, b.RaiseLevel(t.Context(), []do.ID{beta}))
 	_, _, err := old.Enter(t.Context(), Daemon{ID: do.NewID(0, 1, 4), Name: "late", Route: "late:7200"})
-	require.ErrorContains(t, err, "its format has changed")
+	require.ErrorIs(t, err, database.ErrNewer)
 }
 
 func TestOwnerRaisesTheLevelForARoleThatOwnsNoTable(t *testing.T) {

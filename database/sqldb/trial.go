@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/wire"
 )
 
 // trial records what a starting daemon has changed that would keep the previous program from running again: the format,
@@ -201,7 +202,11 @@ func hasWordsAfter(format int, text []byte) bool {
 
 // checkNotUndone takes the column format of otpd_meta, and returns an error if that is no level of this release.
 func (b *Backend) checkNotUndone(rows []sqlRow) error {
-	if got, _ := asInt(rows[0][0]); !b.speaks(int(got)) {
+	got, _ := asInt(rows[0][0])
+	if wire.Level(got) > b.levels.Newest {
+		return fmt.Errorf("%w: an upgrade was finished while this daemon started: use a newer otpd", database.ErrNewer)
+	}
+	if !b.speaks(int(got)) {
 		return fmt.Errorf("%w: its format has changed to %d while this daemon started: start it again",
 			database.ErrSchema, got)
 	}

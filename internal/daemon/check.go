@@ -234,7 +234,7 @@ func checkDatabase(ctx context.Context, cfg Config, schema *do.Schema, warn func
 	if schema == nil || cfg.forgives() {
 		return nil
 	}
-	if err := database.Fits(ctx, b, schema, cfg.manual()); err != nil {
+	if err := d.checkSchema(ctx, schema); err != nil {
 		return fmt.Errorf("schema: %w", err)
 	}
 	return nil

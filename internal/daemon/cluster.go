@@ -272,6 +272,7 @@ type order struct {
 // result is the answer to an order.
 type result struct {
 	Error  string          `json:"error,omitempty"`
+	Unsure bool            `json:"unsure,omitempty"` // Error is errUnsure
 	Status *DaemonStatus   `json:"status,omitempty"`
 	Admin  json.RawMessage `json:"admin,omitempty"`
 
@@ -308,7 +309,7 @@ func (c *cluster) answer(request []byte) []byte {
 		err = placement.ErrNoLeader
 	}
 	if err != nil {
-		done.Error = err.Error()
+		done.Error, done.Unsure = err.Error(), errors.Is(err, errUnsure)
 	}
 	b, _ := json.Marshal(done) // cannot fail
 	return b

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/ai"
-	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon/placement"
 	"github.com/otpd/otpd/internal/repository/aicore"
@@ -121,7 +120,7 @@ func (d *Daemon) gameFits(ctx context.Context) error {
 	if have, err := do.ParseSchema(record.Text); err == nil {
 		schema = do.Grow(schema, have)
 	}
-	if err := database.Fits(ctx, d.backend, schema, d.cfg.manual()); err != nil {
+	if err := d.checkSchema(ctx, schema); err != nil {
 		return fmt.Errorf("game: %w", asRefusal(err))
 	}
 	return nil

@@ -80,6 +80,10 @@ func checkSavedLevel(data string, snapshots [][]byte, level wire.Level) error {
 
 // followLevel takes over each level to which the world is raised. It fails if this release does not speak one.
 func (d *Daemon) followLevel(ctx context.Context) error {
+	if level := d.level(); level < wire.NewestLevel {
+		d.log.Info("the upgrade of otpd is not finished: see otpd status", "level", level, "newest", wire.NewestLevel)
+	}
+
 	warned := false
 	for tick := time.Tick(levelEvery); ; {
 		select {
@@ -135,7 +139,7 @@ func (s *Status) Behind(level wire.Level) (names []string) {
 		switch {
 		case d.State == StateDead || d.Speaks.Has(level):
 		case d.Release == "": // it has said nothing
-			names = append(names, fmt.Sprintf("%s (%s)", d.title(), d.State))
+			names = append(names, fmt.Sprintf("%s (%s, so its release is unknown)", d.title(), d.State))
 		default:
 			names = append(names, d.title())
 		}

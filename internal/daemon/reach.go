@@ -44,12 +44,15 @@ const (
 	clocksMost = 10 * time.Second
 )
 
-// introduce tells the others that this daemon joins. The error names those who cannot live with it.
+// introduce tells the others that this daemon joins. The error names those who cannot live with it. Those that do not
+// reach the database count only if no other one has found this daemon there.
 func (c *cluster) introduce(ctx context.Context, route string) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*reachTime+time.Second)
 	defer cancel()
 	daemons, _ := c.d.node.Daemons()
 	errs, level := make([]error, len(daemons)), c.d.level()
+	unsure := make([]error, len(daemons))
+	var found atomic.Bool
 	var asked sync.WaitGroup
 	for i, d := range daemons {
 		asked.Go(func() {
@@ -59,14 +62,28 @@ func (c *cluster) introduce(ctx context.Context, route string) error {
 				Protocol: level, Keywords: level.Keywords(),
 			}
 			err := c.d.node.Ask(ctx, d.ID, order{Newcomer: me}, &done)
-			if err == nil && done.Error != "" { // with an error it has ended meanwhile
+			switch {
+			case err != nil: // it has ended meanwhile
+			case done.Error == "" && d.ID == me.ID:
+			case done.Error == "":
+				found.Store(true)
+			case done.Unsure && d.ID != me.ID:
+				unsure[i] = fmt.Errorf("cluster: daemon %s refuses this one: %s", d.Name, done.Error)
+			default:
 				errs[i] = fmt.Errorf("cluster: daemon %s refuses this one: %s", d.Name, done.Error)
 			}
 		})
 	}
 	asked.Wait()
+
+	if !found.Load() {
+		errs = append(errs, unsure...)
+	}
 	return errors.Join(errs...)
 }
+
+// errUnsure says that a daemon has nothing against a newcomer, but could not look for it in the database.
+var errUnsure = errors.New("it cannot check that both use the same database")
 
 var errOtherRelease = errors.New("they are of different releases, which cannot share a cluster: " +
 	"stop all daemons of one release before you start those of another")
@@ -84,8 +101,12 @@ func (c *cluster) accept(ctx context.Context, n *newcomer) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, reachTime)
 	defer cancel()
-	if entered, err := c.daemons.Entered(ctx, n.ID); err != nil || entered {
-		return err
+	entered, err := c.daemons.Entered(ctx, n.ID)
+	if err != nil {
+		return fmt.Errorf("%w: %w", errUnsure, err)
+	}
+	if entered {
+		return nil
 	}
 	return errors.New("they use different databases, one a copy of the other: give all daemons the same db")
 }

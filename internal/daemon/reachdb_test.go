@@ -261,3 +261,25 @@ func TestLogNamesWhoReachesTheDatabase(t *testing.T) {
 	}
 	require.Regexp(t, `WARN.*some daemons cannot.* unreachable_from=\[alpha\] reachable_from=\[beta\]\n.*WARN.*no daemon reaches.*"\[alpha beta\]".*\n.*INFO.*all daemons reach`, log.String())
 }
+
+// Only a daemon that reaches the database can tell that a newcomer does not use a copy of it. One is enough.
+func TestDaemonJoinsBesideOneThatHasLostTheDatabase(t *testing.T) {
+	t.Parallel()
+	w, routes := startRouted(t)
+	join := func() error {
+		cfg := w.daemons[0].given
+		cfg.Data, cfg.NodeName, cfg.DB = t.TempDir(), "delta", w.database
+		d, err := Start(t.Context(), cfg, slog.New(slog.DiscardHandler))
+		if err != nil {
+			return err
+		}
+		return d.Stop()
+	}
+
+	routes[2].set(routeRefused)
+	require.NoError(t, join())
+
+	routes[0].set(routeRefused)
+	routes[1].set(routeRefused)
+	require.ErrorContains(t, join(), "database is not available")
+}

@@ -89,10 +89,18 @@ func (d *Daemon) fits(ctx context.Context, schema *do.Schema) error {
 	if schema == nil || d.cfg.forgives() {
 		return nil
 	}
-	if err := database.Fits(ctx, d.backend, schema, d.cfg.manual()); err != nil {
+	if err := d.checkSchema(ctx, schema); err != nil {
 		return fmt.Errorf("schema: %s: %w", d.cfg.Schema, asRefusal(err))
 	}
 	return nil
+}
+
+// checkSchema returns why the world would refuse a schema.
+func (d *Daemon) checkSchema(ctx context.Context, schema *do.Schema) error {
+	if err := d.backend.CheckLevelFor(ctx, schema); err != nil {
+		return err
+	}
+	return database.Fits(ctx, d.backend, schema, d.cfg.manual())
 }
 
 // asRefusal gives an error of database.Fits the code with which the database role refuses the same schema.

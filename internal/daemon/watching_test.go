@@ -87,6 +87,7 @@ var realmID = do.WellKnown(1)
 
 // watched is a world with two Traders in different shards. Its AI has joined the first daemon by the bus, and requests go to the last.
 type watched struct {
+	database     string // of a cluster
 	t            *testing.T
 	daemons      []*Daemon
 	repo, caller *ai.Repository
@@ -99,6 +100,7 @@ func startWatched(t *testing.T, count int, change func(*Config)) *watched {
 	w, db := &watched{t: t}, ""
 	if count > 1 {
 		db = testpg.URL(t)
+		w.database = db
 	}
 	for range count {
 		cfg := Config{

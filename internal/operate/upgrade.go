@@ -13,6 +13,7 @@ import (
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/daemon/migrate"
 	"github.com/otpd/otpd/internal/daemon/printable"
 	"github.com/otpd/otpd/internal/sys/sleep"
 	"github.com/otpd/otpd/wire"
@@ -28,8 +29,9 @@ type finishCmd struct{ whichWorld }
 
 // finished is the result of the command. The levels are equal if there was nothing to do.
 type finished struct {
-	Before wire.Level `json:"before"`
-	Level  wire.Level `json:"level"`
+	Database string     `json:"database"` // without its password
+	Before   wire.Level `json:"before"`
+	Level    wire.Level `json:"level"`
 }
 
 const (
@@ -54,9 +56,9 @@ func (c *finishCmd) Run() error {
 
 	return c.print(done, func(p *Printer) {
 		if done.Before == done.Level {
-			p.Linef("nothing to finish: the world is at level %d, the newest of this release", done.Level)
+			p.Linef("nothing to finish: %s is at level %d, the newest of this release", done.Database, done.Level)
 		} else {
-			p.Linef("the upgrade is finished: the world is now at level %d", done.Level)
+			p.Linef("the upgrade is finished: %s is now at level %d", done.Database, done.Level)
 		}
 	})
 }
@@ -70,7 +72,7 @@ func (c *finishCmd) finish(ctx context.Context) (done finished, err error) {
 	}
 	defer func() { err = errors.Join(err, b.Close()) }()
 
-	done.Level = wire.NewestLevel
+	done.Database, done.Level = migrate.Shown(new(c.config()).Database()), wire.NewestLevel
 	if done.Before, err = b.Level(ctx); err != nil {
 		return done, err
 	}
@@ -128,7 +130,7 @@ func (c *finishCmd) checkDaemons(status *daemon.Status) error {
 	}
 
 	if len(behind) > 0 {
-		return fmt.Errorf("%w: upgrade %s first", sqldb.ErrLowerLevel, strings.Join(behind, ", "))
+		return fmt.Errorf("%w: waiting for %s", sqldb.ErrLowerLevel, strings.Join(behind, ", "))
 	}
 	return nil
 }
@@ -149,7 +151,11 @@ func (c *finishCmd) awaitLevel(ctx context.Context, level wire.Level) {
 
 	for {
 		s := c.localStatus(ctx)
-		if len(s.Daemons) == 0 || s.Level() >= level || !sleep.For(ctx, followTime/30) {
+		if ctx.Err() == nil && (len(s.Daemons) == 0 || s.Level() >= level) {
+			return
+		}
+		if !sleep.For(ctx, followTime/30) {
+			Notef("warning: the daemon that uses %s has not noticed the new level: does it use this database?", c.Data)
 			return
 		}
 	}
@@ -162,9 +168,14 @@ func printUpgrade(out io.Writer, s *daemon.Status) {
 		return
 	}
 
-	next := hint(fmt.Sprintf("all daemons speak level %d: run otpd upgrade finish once you will not go back", newest))
-	if behind := s.Behind(newest); len(behind) > 0 {
+	next := fmt.Sprintf("all running daemons speak level %d: ", newest)
+	switch behind := s.Behind(newest); {
+	case len(behind) > 0:
 		next = fmt.Sprintf("level %d is waiting for %s", newest, strings.Join(behind, ", "))
+	case newest > wire.NewestLevel:
+		next += "run upgrade finish with the new program, once you will not go back"
+	default:
+		next += hint("run otpd upgrade finish once you will not go back")
 	}
 	_, _ = fmt.Fprintln(out, printable.Line(fmt.Sprintf("upgrade: the world is at level %d; %s", level, next)))
 }

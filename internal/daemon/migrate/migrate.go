@@ -406,6 +406,8 @@ func explained(err error) error {
 	switch {
 	case errors.Is(err, sqldb.ErrInUse):
 		return fmt.Errorf("%w (%w)", ErrRunning, err)
+	case errors.Is(err, sqldb.ErrLowerLevel):
+		return fmt.Errorf("migrate: nothing was changed: %w", err)
 	case errors.Is(err, database.ErrLocked):
 		return fmt.Errorf("migrate: nothing was changed; run it again when the lock is released: %w", err)
 	case errors.Is(err, database.ErrSchemaVersion):

@@ -143,6 +143,11 @@ func (r *restorer) run(ctx context.Context) error {
 		return r.Source.blame(err)
 	}
 
+	if present.Level != 0 && restored.Level > present.Level {
+		r.result.warn("the backup is at level %d, and this world at level %d: it needs the newer release of otpd",
+			restored.Level, present.Level)
+	}
+
 	if err := r.compare(ctx, address, restored, present); err != nil {
 		return err
 	}
@@ -185,6 +190,8 @@ func (r *restorer) explainUnreadable(err error) error {
 		return err
 	case errors.Is(err, database.ErrSchema), errors.Is(err, database.ErrValue), r.AccountsFromBackup:
 		return fmt.Errorf("%w: %w", backup.ErrDamaged, err)
+	case errors.Is(err, database.ErrNewer):
+		return fmt.Errorf("%w for the restore, too", err)
 	}
 	return fmt.Errorf("%w; if that cannot be fixed, %s", err, flagAdvice)
 }

@@ -136,7 +136,11 @@ func TestSingleDaemonGoesBackUntilTheUpgradeIsFinished(t *testing.T) {
 		require.NoError(t, err)
 		require.Contains(t, said, "nothing to finish")
 		_, err = u.finish(u.now)
-		require.ErrorContains(t, err, "not all daemons run the new release")
+		require.ErrorContains(t, err, "may still be running the last release")
+
+		require.NoError(t, os.Remove(filepath.Join(u.data, "admin.addr"))) // as if it had no admin port
+		_, err = u.finish(u.now)
+		require.ErrorContains(t, err, "waiting for the daemon that uses")
 
 		u.restart(u.now)
 		require.Contains(t, u.play(u.old, "flippy"), "paid 3 has 13\n")
@@ -144,22 +148,24 @@ func TestSingleDaemonGoesBackUntilTheUpgradeIsFinished(t *testing.T) {
 		u.restart(u.now)
 		require.Equal(t, thisLevel, u.level())
 		require.Contains(t, u.otpd(u.now, "status"), "run otpd upgrade finish")
+		require.Contains(t, u.otpd(u.old, "status"), "with the new program")
 		require.Contains(t, refusal(t, u.now.program("places"), []string{useKeyword, "--join=" + u.join}),
 			"upgrade finish", "no game raises the level by joining")
 		_, err = u.finish(u.old)
 		require.ErrorContains(t, err, "this program is of an older release")
 
-		stored := func(command string, words ...string) {
+		stored := func(s side, command string, words ...string) string {
 			all := slices.Concat([]string{command, "--data=" + u.data}, args, words)
-			_, err := run(".", u.now.program("otpd"), all...)
-			require.NoError(t, err)
+			p := startTalking(t, s.program("otpd"), all...)
+			_ = p.Wait() // a preview fails, too. What follows shows the effect
+			return p.said()
 		}
-		backup := filepath.Join(t.TempDir(), "before.backup")
-		stored("backup", backup)
+		before, after := filepath.Join(t.TempDir(), "before.backup"), filepath.Join(t.TempDir(), "after.backup")
+		stored(u.now, "backup", before)
 
 		said, err = u.finish(u.now)
 		require.NoError(t, err)
-		require.Contains(t, said, fmt.Sprint("the world is now at level ", nextLevel))
+		require.Contains(t, said, fmt.Sprint(" is now at level ", nextLevel))
 		require.NotContains(t, u.otpd(u.now, "status"), "upgrade")
 		require.Contains(t, u.play(u.old, "flippy"), "paid 3 has 9\n")
 		u.restart(u.now)
@@ -170,7 +176,10 @@ func TestSingleDaemonGoesBackUntilTheUpgradeIsFinished(t *testing.T) {
 		u.close()
 		require.Contains(t, u.refusedStart(u.old), fmt.Sprintf("database has a newer format: %d", nextLevel))
 
-		stored("restore", backup, "--yes")
+		stored(u.now, "backup", after)
+		require.Contains(t, stored(u.old, "restore", before, "--yes"), "use a newer otpd for the restore, too")
+		stored(u.now, "restore", before, "--yes")
+		require.Contains(t, stored(u.now, "restore", after), "it needs the newer release")
 		u.start(u.old)
 		require.Equal(t, thisLevel, u.level())
 	})
@@ -320,4 +329,28 @@ func TestDamagedSavedWorldIsSetAside(t *testing.T) {
 		require.Equal(t, saved, []string{hex.EncodeToString(aside)})
 		u.daemon.end()
 	}
+}
+
+func TestOnlyARunningDaemonKnowsThatAnOlderOneIsDead(t *testing.T) {
+	tier.Integration(t)
+	t.Parallel()
+	db := "--db=" + testpg.URL(t)
+	u, older := bothLevels(t, []string{db, "--cluster", "--bus-token=secret"}), &world{t: t}
+	u.restart(u.now)
+	older.serve(u.old, t.TempDir(), append([]string{"--node-name=older"}, u.args...))
+
+	require.NoError(t, older.daemon.Process.Kill())
+	finish := func(data string) error {
+		_, err := run(".", u.now.program("otpd"), "upgrade", "finish", "--data="+data, db)
+		return err
+	}
+	elsewhere := t.TempDir()
+	u.daemon.until("the silence of the older daemon", func() bool {
+		err := finish(elsewhere)
+		require.Error(t, err)
+		return strings.Contains(err.Error(), "nothing is heard of older")
+	})
+
+	u.daemon.until("the end of the upgrade", func() bool { return finish(u.data) == nil })
+	require.Equal(t, nextLevel, u.level())
 }

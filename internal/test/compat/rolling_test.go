@@ -28,7 +28,7 @@ func TestClusterRollsToTheNextLevel(t *testing.T) {
 	c.roll(next, 0)
 	require.Contains(t, c.otpd(today, 1, "status"), fmt.Sprintf("level %d is waiting for daemon-1", nextLevel))
 	_, err := c.finish(next)
-	require.ErrorContains(t, err, "upgrade daemon-1")
+	require.ErrorContains(t, err, "waiting for daemon-1")
 
 	c.roll(next, 1)
 	c.killOwner(next, today)
