@@ -3,6 +3,7 @@ package stateserver
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
@@ -36,4 +37,18 @@ func TestStateAnswersWithTheLevelOfItsWorld(t *testing.T) {
 
 	cancel()
 	require.NoError(t, <-ended)
+}
+
+func TestPromotedStandbyKnowsTheLevelBeforeItsFirstInput(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, p, _ := newCompleteStandby(t, firstRecord(t))
+		messagedirector.SetLevel(p.Director(), wire.NewestLevel-1)
+
+		var levels []wire.Level
+		keep := func(im *Images) { levels = append(levels, im.state.level) } // which runs before each output
+		server, err := s.Promote(2, Options{Keep: keep})
+		require.NoError(t, err)
+		server.Leave()
+		require.Equal(t, wire.NewestLevel-1, levels[0])
+	})
 }

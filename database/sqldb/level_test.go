@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -182,4 +183,29 @@ func TestLevelThatAFailoverHasLostIsRestored(t *testing.T) {
 	got, err := b.Level(t.Context())
 	require.NoError(t, err)
 	require.Zero(t, got, "a database that has lost its tables gets no new ones")
+}
+
+// An older daemon is in the middle of Enter, and has seen the old level.
+func TestLevelWaitsForADaemonThatIsEntering(t *testing.T) {
+	address := newPostgres(t)
+	old, b := opened(t, address), nextRelease(t, address)
+	entering, _ := begin(t, address)
+	row := (&Daemons{b: old, me: Daemon{ID: do.NewID(0, 1, 1), Name: "late", Route: "late:7200"}}).insertMe()
+	for _, s := range []statement{lockDaemons, row, {sql: "UPDATE otpd_daemon SET seen = now() + interval '1 hour'"}} {
+		_, err := entering.Exec(t.Context(), s.sql, s.args...)
+		require.NoError(t, err)
+	}
+
+	raised := make(chan error, 1)
+	go func() { raised <- b.RaiseLevel(t.Context(), nil) }()
+	const waiting = `SELECT 1 FROM pg_locks WHERE NOT granted
+		AND database = (SELECT oid FROM pg_database WHERE datname = current_database())`
+	require.Eventually(t, func() bool {
+		rows, _ := old.readRows(t.Context(), "locks", waiting)
+		return len(rows)+len(raised) > 0
+	}, time.Minute, time.Millisecond)
+
+	require.NoError(t, entering.Commit(t.Context()))
+	require.Error(t, <-raised)
+	requireLevel(t, today, b)
 }

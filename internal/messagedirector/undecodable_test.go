@@ -120,3 +120,24 @@ func TestBytesWithoutASourceEndNoLink(t *testing.T) {
 	require.NoError(t, n1.conn.Publish(n1.subject(n1.id), []byte("noise")))
 	works(t, p1, p2)
 }
+
+// A packet in parts is acknowledged before it is decoded. The next one may come before the game's node has ended.
+func TestNoPacketIsTakenAfterAnUndecodableOne(t *testing.T) {
+	daemon, game, _, _ := pair(t)
+	require.NoError(t, game.inbound.Unsubscribe())
+	<-game.deaf // the test is the reader now
+
+	var p *peer
+	game.locked(func() { p = game.named(daemon.id) })
+	next := func() wire.Source {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		return wire.Source{Node: daemon.id, Epoch: daemon.epoch, Seq: p.line.taken + 1}
+	}
+
+	in := &sending{router: router{table: game.director.table, local: true}, stamped: true}
+	game.receive(wire.AppendPacket(nil, &wire.BusPart{Source: next(), Last: true, Bytes: []byte("noise")}), in)
+	later := &wire.BusBatch{Source: next(), Messages: []wire.Message{digest(7, zone20)}}
+	game.receive(wire.AppendPacket(nil, later), in)
+	require.Equal(t, later.Source, next())
+}
