@@ -29,6 +29,9 @@ func ownLevels() levels {
 // ErrLowerLevel, for otpd's own packages, says that the level was not raised, because a daemon does not speak the next.
 var ErrLowerLevel = errors.New("a daemon may still be running the last release of otpd")
 
+// ErrLevelLost, for otpd's own packages, says that the database has gone back to a lower level, and is still there.
+var ErrLevelLost = errors.New("cannot restore level")
+
 // Level, for otpd's own packages, reads the level. The error wraps database.ErrNewer if this release does not speak it.
 func (b *Backend) Level(ctx context.Context) (wire.Level, error) {
 	got, err := read(ctx, b, "read the level", func(tx transaction) (int, error) { return b.readFormat(ctx, tx) })
@@ -50,9 +53,12 @@ func (b *Backend) FollowLevel(ctx context.Context) (wire.Level, error) {
 		return got, nil
 	case !b.levels.Has(got): // its tables are gone, which the database role reports
 		return known, nil
-	default:
-		return known, during(fmt.Sprint("restore level ", known), b.raiseAlone(ctx, known, nil))
 	}
+
+	if err := b.raiseAlone(ctx, known, nil); err != nil {
+		return known, fmt.Errorf("%w %d: %w", ErrLevelLost, known, err)
+	}
+	return known, nil
 }
 
 // RaiseLevel, for otpd's own packages, gives the database the newest level, unless a daemon may be running that does

@@ -153,6 +153,25 @@ func TestOwnerRaisesTheLevelForARoleThatOwnsNoTable(t *testing.T) {
 	require.ErrorIs(t, nextRelease(t, user).RaiseLevel(t.Context(), nil), database.ErrDenied)
 	require.NoError(t, nextRelease(t, address).RaiseLevel(t.Context(), nil))
 	raw(t, user, "INSERT INTO otpd_next VALUES (1)")
+
+	daemon := nextRelease(t, user)
+	requireLevel(t, next, daemon)
+	raw(t, address, "DROP TABLE otpd_next", fmt.Sprint("UPDATE otpd_meta SET format = ", today))
+	level, err := daemon.FollowLevel(t.Context())
+	require.ErrorIs(t, err, ErrLevelLost)
+	require.Equal(t, next, level)
+}
+
+func TestRefusedStartDoesNotTakeBackARaisedLevel(t *testing.T) {
+	both(t, func(t *testing.T, address string) {
+		lampsOfFormat(t, address, 5)
+		b, other := onTrial(t, address), nextRelease(t, address)
+		b.levels = other.levels
+		require.NoError(t, other.RaiseLevel(t.Context(), nil))
+
+		require.NoError(t, b.Undo(t.Context(), always))
+		requireLevel(t, next, other)
+	})
 }
 
 func TestKilledClusterDoesNotHoldTheLevel(t *testing.T) {

@@ -173,6 +173,11 @@ func (b *Backend) undoFormat(ctx context.Context, tx transaction, t *trial) erro
 		return nil
 	}
 
+	got, err := b.readFormat(ctx, tx)
+	if err != nil || wire.Level(got) > b.levels.Oldest { // the level has been raised since
+		return err
+	}
+
 	record, err := b.readSchema(ctx, tx)
 	if err != nil || hasWordsAfter(t.format, record.Text) {
 		return err

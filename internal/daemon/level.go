@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/database"
+	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/internal/daemon/worldfile"
 	"github.com/otpd/otpd/internal/messagedirector"
 	"github.com/otpd/otpd/wire"
@@ -99,9 +100,9 @@ func (d *Daemon) followLevel(ctx context.Context) error {
 		switch {
 		case errors.Is(err, database.ErrNewer):
 			return err
-		case errors.Is(err, database.ErrDenied) && !warned: // others report an outage
+		case errors.Is(err, sqldb.ErrLevelLost) && !warned: // others report an outage
 			warned = true
-			d.log.Error("the database has lost its level: run otpd upgrade finish as the owner of the tables",
+			d.log.Error("the database has lost its level: run otpd upgrade finish again",
 				"err", err)
 		case level > d.level():
 			d.setLevel(level)
