@@ -69,6 +69,7 @@
 //
 //	reveals.go       what was revealed a moment ago
 //	listeners.go     for whom agents keep an event
+//	grants.go        an event follows the writes that have made its listeners
 //	eventorder.go    events among the changes that hide or reveal
 //	secrecy.go       events that a later reveal must not overtake
 //

@@ -15,7 +15,8 @@ import (
 //
 //   - those that change an object that it used;
 //   - those whose handlers read an object that it changes;
-//   - those that move or delete an object above one that it changes, and those below an object that it moves or deletes.
+//   - those that move or delete an object above one that it changes, and those below an object that it moves or deletes;
+//   - those that have made a player a listener of one of its events.
 //
 // Within a shard the write is sent at once and names them (wire.Bundle.After), and the State keeps the order. Otherwise it is queued here
 // until they are answered. So writes wait, not handlers, and what a write waits for is fixed when it is made: none starves.
@@ -58,6 +59,7 @@ type order struct {
 	waits     int            // for how many earlier writes it waits, even after it was refused
 	Send      func()         // sends it, if it is queued
 	followers []follower
+	grants    []grant       // the unanswered writes on which its listeners' rights rested when it was made
 	listed    []*[]*Write   // the lists of openWrites that have it
 	bookedIn  []*openWrites // those whose bookedBelow has it
 	doomed    bool          // it is being refused with an earlier one
@@ -68,6 +70,7 @@ type earlier struct {
 	*Write
 	depends bool // the later one is refused if this one is
 	behind  bool // both are addressed to one object, which keeps them in order
+	grants  bool // it has made somebody a listener of the later one
 }
 
 // follower is a write that follows another one.
@@ -187,6 +190,7 @@ func (ps *predecessors) distinct() []earlier {
 	for _, e := range ps.list {
 		if n := len(out) - 1; n >= 0 && out[n].Write == e.Write {
 			out[n].depends, out[n].behind = out[n].depends || e.depends, out[n].behind || e.behind
+			out[n].grants = out[n].grants || e.grants
 		} else {
 			out = append(out, e)
 		}
@@ -235,6 +239,11 @@ func (ws *writes) predecessorsOf(w *Write) []earlier {
 		for _, x := range ws.eventsRevealedBy(&w.Ops[i]) {
 			ps.list = append(ps.list, earlier{Write: x})
 		}
+	}
+	w.grants = ws.grantsOf(w)
+	for _, g := range w.grants {
+		ps.add(g.Write, true)
+		ps.list[len(ps.list)-1].grants = true
 	}
 	if w.about != nil {
 		ps.writers(w.about, false)
@@ -318,6 +327,8 @@ func (ws *writes) follow(w *Write, list []earlier) {
 	for _, e := range list {
 		f := follower{Write: w, depends: e.depends}
 		switch {
+		case e.grants && !e.depends && !e.fleeting(): // the answer decides who listens
+			f.waits, f.answer = true, true
 		case ws.sameShard(w, e.Write) && !(inDoubt && w.by != nil) && !(e.depends && ws.s.Shards.awaited(lead.ID)) &&
 			!(w.by != nil && ws.locked(e.Lead()) && w.usesSeveral()): // what waits in the State cannot be withdrawn
 			if f.named = ws.s.Shards.Known(lead.ID) && (e.depends || !e.behind); f.named {

@@ -405,7 +405,7 @@ func (ws *writes) Settle(w *Write, err error) {
 		w.followers = nil
 	}
 	clear(w.listed)
-	w.listed, w.Send = w.listed[:0], nil
+	w.listed, w.Send, w.grants = w.listed[:0], nil, nil
 }
 
 // tell lets the messages and handlers go on that wait for a write which is settled.

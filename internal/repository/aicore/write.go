@@ -110,7 +110,12 @@ func (a *AI) post(w *repository.Write, to do.Channel, b wire.Body) {
 		a.send(to, b)
 		return
 	}
-	w.Send = func() { a.send(to, b) }
+	w.Send = func() {
+		if bundle, ok := b.(*wire.Bundle); ok {
+			w.DropRefusedListeners(bundle)
+		}
+		a.send(to, b)
+	}
 }
 
 // had sums up what a set replaces, so that the State refuses it if somebody else was faster. Of an object that another AI

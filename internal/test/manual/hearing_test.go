@@ -272,6 +272,62 @@ func TestNoEventFromBeforeAReveal(t *testing.T) {
 	}
 }
 
+func (s *ambush) use(l *LurkerAI) *LurkerAI { return ai.Find[LurkerAI](s.repo, l.ID()) }
+
+// joinAndShout lets the guard join the party of the hidden rogue. Before that is answered, another handler or a tick
+// lets the rogue shout and stop hiding. If refused is set, the guard's handler also takes an id that another AI has.
+func (s *ambush) joinAndShout(refused, inTick bool) {
+	taken := ai.Place{ID: do.WellKnown(2)}
+	s.AI("other", func(ctx context.Context, repo *ai.Repository) error {
+		return repo.CreateWait(ctx, &Moor{Cells: moorCells}, taken)
+	})
+	s.inHandler(ambushScript("hide found"))
+	s.Advance(2 * time.Second)
+
+	const period = 100 * time.Millisecond
+	s.repo.After(period, func(context.Context) error {
+		s.use(s.guard).Team = 1
+		if refused {
+			s.Expect("object already exists")
+			return s.repo.CreateAs(&Moor{Cells: moorCells}, taken)
+		}
+		return nil
+	})
+
+	shout := func(context.Context) error {
+		if rogue := s.use(s.rogue); rogue.Hidden {
+			s.must(rogue.Shout.Send("psst"))
+			rogue.Hidden = false
+		}
+		return nil
+	}
+	if inTick {
+		s.repo.Tick(period, func(ctx context.Context, _ time.Duration) error { return shout(ctx) })
+	} else {
+		s.repo.After(period, shout)
+	}
+	s.Advance(time.Second)
+}
+
+func TestAnEventDependsOnTheRightOfAnEarlierHandler(t *testing.T) {
+	for _, c := range []struct {
+		refused, inTick bool
+		heard           string
+	}{{false, false, "psst"}, {false, true, "psst"}, {true, false, ""}, {true, true, ""}} {
+		for seed := range uint64(6) {
+			t.Run(fmt.Sprintf("%+v/%d", c, seed+1), func(t *testing.T) {
+				s := newAmbush(t, otpdtest.Shards(1+int(seed)%3*2), otpdtest.Seed(seed+1))
+				s.joinAndShout(c.refused, c.inTick)
+
+				require.Equal(t, c.refused, s.guard.Team == 0)
+				require.NotNil(t, client.Find[Lurker](s.guardClient, s.rogue.ID()))
+				require.Equal(t, c.heard, strings.Join(s.heard, " "))
+				require.Empty(t, s.overheard)
+			})
+		}
+	}
+}
+
 func TestAnEventFollowsARevealByTransact(t *testing.T) {
 	for _, shards := range []int{1, 3} {
 		s := newAmbush(t, otpdtest.Shards(shards))

@@ -36,3 +36,12 @@ func TestFormerOwnerGetsNoHeldEvent(t *testing.T) {
 	_, err := Run(855322422110, Options{Secrets: true, Calm: true, Crowds: true, Steps: 5000})
 	require.NoError(t, err)
 }
+
+// In this world, a failover holds up the write that puts a player into a party, and a spy of that party coughs and
+// stops hiding in another shard.
+func TestHeldEventWaitsForItsListenersRight(t *testing.T) {
+	tier.Integration(t)
+
+	_, err := Run(638518991785, Options{Secrets: true, Steps: 5000})
+	require.NoError(t, err)
+}
