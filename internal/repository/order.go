@@ -15,7 +15,7 @@ import (
 //
 //   - those that change an object that it used;
 //   - those whose handlers read an object that it changes;
-//   - those that move or delete an object above one that it changes, and those below an object that it moves or deletes;
+//   - those that move or delete an object above one that it changes, and those below one that it moves or deletes;
 //   - those that have made a player a listener of one of its events.
 //
 // Within a shard the write is sent at once and names them (wire.Bundle.After), and the State keeps the order. Otherwise it is queued here
