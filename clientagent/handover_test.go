@@ -46,6 +46,7 @@ func TestHandoverScenarios(t *testing.T) {
 //	ejectall                 the present agent ends its sessions as at a shutdown
 //	readdress                the present agent has the address of agent1
 //	synced                   all agents get the end of their waits, until they have none
+//	syncedhere               only the present agent gets the end of the waits that it has now
 func (s *stage) handoverCommand(cmd *scenario.Command) bool {
 	switch cmd.Name {
 	case "hosts":
@@ -75,13 +76,18 @@ func (s *stage) handoverCommand(cmd *scenario.Command) bool {
 	case "synced":
 		for range 3 {
 			for _, name := range slices.Sorted(maps.Keys(s.agents)) {
-				a := s.agents[name]
-				synced := &wire.AgentSynced{Waits: uint32(len(a.handovers.waits))}
-				s.net.Send(wire.Message{To: []do.Channel{a.self}, Body: synced})
+				s.endWaits(s.agents[name].State)
 			}
 		}
+	case "syncedhere":
+		s.endWaits(s.agent.State)
 	default:
 		return false
 	}
 	return true
+}
+
+func (s *stage) endWaits(a *State) {
+	synced := &wire.AgentSynced{Waits: uint32(len(a.handovers.waits))}
+	s.net.Send(wire.Message{To: []do.Channel{a.self}, Body: synced})
 }
