@@ -31,6 +31,7 @@ type hearing struct {
 	above     do.ID     // the parent of the last of them
 	secret    bool      // the event is watched, or one of them hides
 	listeners []wire.Listener
+	grants    []grant // until its write takes them over
 
 	covers        []wire.Cover // of lineage, if the event may be secret
 	later         []wire.Right // that the handler grants afterwards
@@ -71,6 +72,7 @@ func (s *State) hearingOf(o *Object, event *do.Field) *hearing {
 	}
 	s.reveals.age(s.now)
 	h.findListeners(&s.reveals)
+	h.findGrants(s)
 
 	if s.Config.Dev && (h.savedOnly || len(h.listeners) > 0) && h.secret {
 		h.site = atGameLine()

@@ -59,7 +59,7 @@ type order struct {
 	waits     int            // for how many earlier writes it waits, even after it was refused
 	Send      func()         // sends it, if it is queued
 	followers []follower
-	grants    []grant       // the unanswered writes on which its listeners' rights rested when it was made
+	grants    []grant       // the writes on which its listeners' rights rest
 	listed    []*[]*Write   // the lists of openWrites that have it
 	bookedIn  []*openWrites // those whose bookedBelow has it
 	doomed    bool          // it is being refused with an earlier one
@@ -240,11 +240,7 @@ func (ws *writes) predecessorsOf(w *Write) []earlier {
 			ps.list = append(ps.list, earlier{Write: x})
 		}
 	}
-	w.grants = ws.grantsOf(w)
-	for _, g := range w.grants {
-		ps.add(g.Write, true)
-		ps.list[len(ps.list)-1].grants = true
-	}
+	ps.followGrants()
 	if w.about != nil {
 		ps.writers(w.about, false)
 		ps.below(w.about)
@@ -327,7 +323,7 @@ func (ws *writes) follow(w *Write, list []earlier) {
 	for _, e := range list {
 		f := follower{Write: w, depends: e.depends}
 		switch {
-		case e.grants && !e.depends && !e.fleeting(): // the answer decides who listens
+		case e.grants && !e.depends: // the answer decides who listens
 			f.waits, f.answer = true, true
 		case ws.sameShard(w, e.Write) && !(inDoubt && w.by != nil) && !(e.depends && ws.s.Shards.awaited(lead.ID)) &&
 			!(w.by != nil && ws.locked(e.Lead()) && w.usesSeveral()): // what waits in the State cannot be withdrawn

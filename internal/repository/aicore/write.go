@@ -93,6 +93,7 @@ func (a *AI) SendWrite(w *repository.Write) {
 			Final: w.Call.Acted && a.Shards.Since(4) && meansNotHere(w.Reply.Code),
 		})
 	}
+	w.DropRefusedListeners(b) // a tick's write may have been held
 	a.post(w, do.ObjectChannel(b.DO), b)
 	a.creations.sent(w)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -274,55 +275,93 @@ func TestNoEventFromBeforeAReveal(t *testing.T) {
 
 func (s *ambush) use(l *LurkerAI) *LurkerAI { return ai.Find[LurkerAI](s.repo, l.ID()) }
 
-// joinAndShout lets the guard join the party of the hidden rogue. Before that is answered, another handler or a tick
-// lets the rogue shout and stop hiding. If refused is set, the guard's handler also takes an id that another AI has.
-func (s *ambush) joinAndShout(refused, inTick bool) {
+// play runs a script, and uses no other objects than those that it changes.
+func (s *ambush) play(script string) {
+	objects := map[string]*LurkerAI{
+		"join": s.guard, "list": s.guard, "show": s.rogue, "shout": s.rogue, "clink": s.dagger,
+	}
+	for word := range strings.FieldsSeq(script) {
+		s.use(objects[word])
+	}
+	ambushScript(script)(s)
+}
+
+// race is a handler that gives the guard a right, and an event that is sent before that handler is answered.
+type race struct {
+	before, grant, event string // scripts
+
+	refused bool // the handler also takes an id that another AI has
+	inTick  bool // the event is sent by a tick
+	held    bool // that tick's write has to wait, since the rogue is in a transaction
+}
+
+func (r race) shows() bool { return strings.Contains(r.grant, "show") }
+
+func (s *ambush) run(r race) {
 	taken := ai.Place{ID: do.WellKnown(2)}
 	s.AI("other", func(ctx context.Context, repo *ai.Repository) error {
 		return repo.CreateWait(ctx, &Moor{Cells: moorCells}, taken)
 	})
-	s.inHandler(ambushScript("hide found"))
+	s.inHandler((*ambush).replaceDagger)
+	s.inHandler(ambushScript(r.before))
 	s.Advance(2 * time.Second)
 
 	const period = 100 * time.Millisecond
+	if r.held {
+		s.SetDatabaseLink(otpdtest.Link{RoundTrip: period})
+		s.repo.After(period/2, func(ctx context.Context) error {
+			rogue := s.use(s.rogue)
+			return s.repo.Transact(ctx, func() error { rogue.Marked = rogue.ID(); return nil }, &rogue.Object)
+		})
+	}
 	s.repo.After(period, func(context.Context) error {
-		s.use(s.guard).Team = 1
-		if refused {
+		s.play(r.grant)
+		if r.refused {
 			s.Expect("object already exists")
 			return s.repo.CreateAs(&Moor{Cells: moorCells}, taken)
 		}
 		return nil
 	})
 
-	shout := func(context.Context) error {
-		if rogue := s.use(s.rogue); rogue.Hidden {
-			s.must(rogue.Shout.Send("psst"))
-			rogue.Hidden = false
-		}
-		return nil
-	}
-	if inTick {
-		s.repo.Tick(period, func(ctx context.Context, _ time.Duration) error { return shout(ctx) })
+	if r.inTick {
+		once := sync.OnceFunc(func() { s.play(r.event) })
+		s.repo.Tick(period, func(context.Context, time.Duration) error { once(); return nil })
 	} else {
-		s.repo.After(period, shout)
+		s.repo.After(period, func(context.Context) error { s.play(r.event); return nil })
 	}
 	s.Advance(time.Second)
 }
 
 func TestAnEventDependsOnTheRightOfAnEarlierHandler(t *testing.T) {
-	for _, c := range []struct {
-		refused, inTick bool
-		heard           string
-	}{{false, false, "psst"}, {false, true, "psst"}, {true, false, ""}, {true, true, ""}} {
-		for seed := range uint64(6) {
-			t.Run(fmt.Sprintf("%+v/%d", c, seed+1), func(t *testing.T) {
-				s := newAmbush(t, otpdtest.Shards(1+int(seed)%3*2), otpdtest.Seed(seed+1))
-				s.joinAndShout(c.refused, c.inTick)
+	var races []race
+	for _, r := range []race{
+		{before: "hide found", grant: "join", event: "shout"},
+		{before: "hide", grant: "list", event: "shout"},
+		{before: "hide", grant: "list", event: "clink"},
+		{before: "hide", grant: "show", event: "shout"},
+		{before: "hide", grant: "show", event: "clink"},
+		{before: "hide", grant: "list show", event: "shout"},
+	} {
+		for _, r.refused = range []bool{false, true} {
+			ofTick := r
+			ofTick.inTick = true
+			races = append(races, r, ofTick)
+			if ofTick.held = true; r.event == "shout" && !r.shows() {
+				races = append(races, ofTick)
+			}
+		}
+	}
 
-				require.Equal(t, c.refused, s.guard.Team == 0)
-				require.NotNil(t, client.Find[Lurker](s.guardClient, s.rogue.ID()))
-				require.Equal(t, c.heard, strings.Join(s.heard, " "))
-				require.Empty(t, s.overheard)
+	for _, r := range races {
+		for seed := range uint64(3) {
+			t.Run(fmt.Sprintf("%+v/%d", r, seed+1), func(t *testing.T) {
+				s := newAmbush(t, otpdtest.Shards(1+2*int(seed)), otpdtest.Seed(seed+1))
+				s.run(r)
+				s.inHandler(ambushScript("show"))
+
+				require.NotNil(t, client.Find[Lurker](s.guardClient, s.dagger.ID()))
+				require.Equal(t, !r.refused, len(s.heard) == 1, "the guard has heard %q", s.heard)
+				require.Equal(t, !r.refused && r.shows(), len(s.overheard) == 1)
 			})
 		}
 	}
