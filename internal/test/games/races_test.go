@@ -18,15 +18,19 @@ func withEachGap(t *testing.T, game func(gap Millis) Game) {
 // The first Give waits for the database when its process ends. A tank has no conflicts, so nothing else would keep the
 // next process from overwriting it.
 func TestTheNextProcessWaitsForOpenWrites(t *testing.T) {
-	withEachGap(t, func(gap Millis) Game {
-		return Game{MoreShards: 2, DatabaseLag: 30, Steps: []Step{
-			Call{Player: 2, Do: Script{Give{From: Me, To: First, ToTank: true}}},
-			Wait{For: gap},
-			Stall{},
-			Call{Player: 2, Do: Script{Give{From: First, To: Me, FromTank: true}}},
-			Update{},
-		}}
-	})
+	for _, end := range []Step{Update{}, Kill{}} {
+		withEachGap(t, func(gap Millis) Game {
+			return Game{MoreShards: 2, DatabaseLag: 30, Steps: []Step{
+				Call{Player: 2},
+				Call{Player: 2, Do: Script{Give{From: Me, To: First, ToTank: true}}},
+				Wait{For: gap},
+				Stall{},
+				Call{Player: 2, Do: Script{Give{From: First, To: Me, FromTank: true}}},
+				end,
+				Call{Player: 2, Do: Script{Give{From: Me, To: First, ToTank: true}}},
+			}}
+		})
+	}
 }
 
 // The handler pays, and fails with a code that also means "ask the new AI", before it has heard that there is one.
