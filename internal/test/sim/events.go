@@ -109,12 +109,8 @@ func (a *agent) passesOn(m wire.Message) (judge func()) {
 			case missed > 0:
 				missed--
 				c.written.heard(b.DO, string(said))
-			default: // The object may be out of view already: a leave waits for the last part of a spread tick, for up to 75 ms. A dead agent never writes it.
-				a.w.after(100*ms, func() {
-					if c.written.since[b.DO] == since && !c.over && !a.gone {
-						a.w.problem("%s sees %s, and was not told by %s that it said %s", c.who.name, a.w.nameOf(b.DO), a.name, text(a.w.say(), said))
-					}
-				})
+			default:
+				a.awaitLeave(c, b.DO, since, said)
 			}
 		}
 		for _, c := range waits {
@@ -123,6 +119,21 @@ func (a *agent) passesOn(m wire.Message) (judge func()) {
 			}
 		}
 	}
+}
+
+// awaitLeave checks that a session which was not told an event had lost sight of its object. A leave waits for the last
+// part of a spread tick, for up to 75 ms, and then for a client that is away. A dead agent never writes it.
+func (a *agent) awaitLeave(c *conn, id do.ID, since int64, said []byte) {
+	a.w.after(100*ms, func() {
+		switch {
+		case c.written.since[id] != since || c.over || a.gone:
+		case c.away:
+			a.awaitLeave(c, id, since, said)
+		default:
+			a.w.problem("%s sees %s, and was not told by %s that it said %s",
+				c.who.name, a.w.nameOf(id), a.name, text(a.w.say(), said))
+		}
+	})
 }
 
 // tells notes that a session is told something of an object.

@@ -33,3 +33,11 @@ func TestHandovers(t *testing.T) {
 	require.Greater(t, sum.HandedOver, 24)
 	require.Greater(t, sum.Recorded, sum.HandedOver)
 }
+
+// In this world, an avatar leaves a player's view and speaks, and the session moves before the leave is written.
+func TestALeaveFollowsItsSession(t *testing.T) {
+	tier.Integration(t)
+
+	_, err := Run(188252016832, Options{Handovers: true, Calm: true})
+	require.NoError(t, err)
+}
