@@ -68,7 +68,7 @@ func (w *world) saidTo(from *participant, m wire.Message, b *wire.Update) {
 			if c.conn == nil || c.conn.agent != a || m.From == do.Session(c.conn.session) || a.gone || w.tied[tie{do.Session(c.conn.session), b.DO}] {
 				continue
 			}
-			astray := a.disturbed(w.now) || (!w.opts.Handovers && a.astray(w.now))
+			astray := a.disturbed(w.now) || (!w.opts.Handovers && a.astray(w.now)) || c.conn.written.walkedOff(m.To)
 			if since, seen := c.conn.written.since[b.DO]; seen && since < w.now-arriving && !astray {
 				c.conn.written.due = append(c.conn.written.due, due{b.DO, string(said), w.now, from})
 			}

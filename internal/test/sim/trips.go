@@ -127,6 +127,26 @@ type trip struct {
 	from, to *agent
 }
 
+// walkedOff reports whether a session on a trip no longer sees the location of a message, because what it follows has
+// moved. No frame says so, and none will if the object comes into view again before the client is back.
+func (v *written) walkedOff(to []do.Channel) bool {
+	i := slices.IndexFunc(to, func(c do.Channel) bool { return c.Kind == do.KindLocation })
+	if v.trip == nil || i < 0 {
+		return false
+	}
+
+	w, at := v.c.w, to[i].Location()
+	covers := func(a *added) bool {
+		ok, _ := a.covers(w, at)
+		return ok
+	}
+	hasMoved := func(a *added) bool {
+		_, moved := a.covers(w, at)
+		return moved >= v.trip.began-heard
+	}
+	return v.covered(hasMoved) && !v.covered(covers)
+}
+
 // endTrip is called when the client returns. If an agent of its handover has ended, it may have missed events.
 func (v *written) endTrip() {
 	switch t, w := v.trip, v.c.w; {

@@ -41,3 +41,11 @@ func TestALeaveFollowsItsSession(t *testing.T) {
 	_, err := Run(188252016832, Options{Handovers: true, Calm: true})
 	require.NoError(t, err)
 }
+
+// In this world, an avatar walks away from another during a handover. That one speaks, and comes into view again.
+func TestAViewChangesDuringAHandover(t *testing.T) {
+	tier.Integration(t)
+
+	_, err := Run(188252016949, Options{Handovers: true, Secrets: true, Calm: true})
+	require.NoError(t, err)
+}
