@@ -224,7 +224,8 @@ func TestDevSurvivesMistakes(t *testing.T) {
 	stillPlays("panic: at the start")
 	const every = "repo.Every(time.Second, g.scatter)"
 	const panics = `; repo.Every(time.Second/30, func(context.Context) error { panic("at each step") })`
-	p.editUntil("An error above repeats", "main.go", `; if repo != nil { panic("at the start") }`, "", every, every+panics)
+	p.editUntil("like it since the last report", "main.go",
+		`; if repo != nil { panic("at the start") }`, "", every, every+panics)
 	stillPlays("A handler panicked: at each step, in main.")
 	p.editUntil(isLive, "main.go", panics, "")
 	page.Until(overlay + ".hidden && me.here")
