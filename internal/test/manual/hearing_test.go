@@ -62,6 +62,7 @@ type ambush struct {
 	repo *ai.Repository
 
 	rogue, dagger, guard *LurkerAI
+	gem                  *LurkerAI // in the dagger, after the step "inlay"
 	rogueClient          *client.Repository
 	guardClient          *client.Repository
 	heard, overheard     []string // by the guard, and by the bystander
@@ -163,6 +164,16 @@ var ambushSteps = map[string]func(s *ambush, text string){
 	"draw":   func(s *ambush, _ string) { s.dagger.Hidden = false },
 	"stow":   func(s *ambush, _ string) { s.rogue.Gear = nil },
 	"wear":   func(s *ambush, _ string) { s.rogue.Gear = []do.Zone{1} },
+	"inlay":  func(s *ambush, _ string) { s.inlay() },
+	"glint":  func(s *ambush, text string) { s.must(s.gem.Shout.Send(text)) },
+	"eye":    func(s *ambush, _ string) { s.guard.Opened = s.dagger.ID() },
+	"drop":   func(s *ambush, _ string) { s.must(s.dagger.Move(onMoor(1, Tile{}))) },
+}
+
+func (s *ambush) inlay() {
+	s.dagger.Gear = []do.Zone{1}
+	s.gem = &LurkerAI{scene: s}
+	s.must(s.repo.Create(s.gem, do.Location{Parent: s.dagger.ID(), Zone: 1}))
 }
 
 func ambushScript(words string) func(*ambush) {
@@ -278,7 +289,8 @@ func (s *ambush) use(l *LurkerAI) *LurkerAI { return ai.Find[LurkerAI](s.repo, l
 // play runs a script, and uses no other objects than those that it changes.
 func (s *ambush) play(script string) {
 	objects := map[string]*LurkerAI{
-		"join": s.guard, "list": s.guard, "show": s.rogue, "shout": s.rogue, "clink": s.dagger,
+		"join": s.guard, "list": s.guard, "show": s.rogue, "found": s.rogue, "shout": s.rogue,
+		"clink": s.dagger, "drop": s.dagger, "glint": s.gem,
 	}
 	for word := range strings.FieldsSeq(script) {
 		s.use(objects[word])
@@ -288,7 +300,7 @@ func (s *ambush) play(script string) {
 
 // race is a handler that gives the guard a right, and an event that is sent before that handler is answered.
 type race struct {
-	before, grant, event string // scripts
+	before, lately, grant, event string // scripts
 
 	refused bool // the handler also takes an id that another AI has
 	inTick  bool // the event is sent by a tick
@@ -305,6 +317,7 @@ func (s *ambush) run(r race) {
 	s.inHandler((*ambush).replaceDagger)
 	s.inHandler(ambushScript(r.before))
 	s.Advance(2 * time.Second)
+	s.inHandler(ambushScript(r.lately))
 
 	const period = 100 * time.Millisecond
 	if r.held {
@@ -341,6 +354,8 @@ func TestAnEventDependsOnTheRightOfAnEarlierHandler(t *testing.T) {
 		{before: "hide", grant: "show", event: "shout"},
 		{before: "hide", grant: "show", event: "clink"},
 		{before: "hide", grant: "list show", event: "shout"},
+		{before: "hide", lately: "join", grant: "found", event: "clink"},
+		{before: "hide inlay", lately: "eye", grant: "drop", event: "glint"},
 	} {
 		for _, r.refused = range []bool{false, true} {
 			ofTick := r
@@ -361,7 +376,9 @@ func TestAnEventDependsOnTheRightOfAnEarlierHandler(t *testing.T) {
 
 				require.NotNil(t, client.Find[Lurker](s.guardClient, s.dagger.ID()))
 				require.Equal(t, !r.refused, len(s.heard) == 1, "the guard has heard %q", s.heard)
-				require.Equal(t, !r.refused && r.shows(), len(s.overheard) == 1)
+				if r.refused || r.grant != "drop" { // all see what was dropped, but an event may precede its entry
+					require.Equal(t, !r.refused && r.shows(), len(s.overheard) == 1)
+				}
 			})
 		}
 	}
