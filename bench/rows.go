@@ -186,11 +186,11 @@ func allRows(commits ...string) (rows []row) {
 	for _, r := range []row{
 		grid.on(colyseus, 300, 0), grid.on(otpd, 300, 0),
 		unrewarded.on(colyseus, 300, 3), unrewarded.on(otpd, 300, 3),
-		grid.on(alsoQUIC, 300, 1), grid.on(floor, 300, 1),
+		grid.on(alsoQUIC, 300, 3), grid.on(floor, 300, 1),
 		grid.on(colyseus, 400, 1), grid.on(colyseus, 500, 1), grid.on(otpd, 500, 1), grid.on(otpd, 700, 1),
 
 		groups.on(colyseus, 500, 0), groups.on(otpd, 500, 0), tick.on(otpdTick, 500, 1),
-		groups.on(otpdApart, 500, 1), groups.on(otpdPair, 500, 1), groups.on(floor, 500, 1),
+		groups.on(otpdApart, 500, 3), groups.on(otpdPair, 500, 1), groups.on(floor, 500, 1),
 		groups.on(colyseus, 1000, 1), groups.on(otpd, 1000, 1), groups.on(colyseus, 1400, 1), groups.on(otpd, 1400, 1),
 
 		quic.on(otpdQUIC, 300, 1), quic.on(floorQUIC, 300, 1),
