@@ -375,9 +375,16 @@ func TestAnEventDependsOnTheRightOfAnEarlierHandler(t *testing.T) {
 				s.inHandler(ambushScript("show"))
 
 				require.NotNil(t, client.Find[Lurker](s.guardClient, s.dagger.ID()))
-				require.Equal(t, !r.refused, len(s.heard) == 1, "the guard has heard %q", s.heard)
-				if r.refused || r.grant != "drop" { // all see what was dropped, but an event may precede its entry
-					require.Equal(t, !r.refused && r.shows(), len(s.overheard) == 1)
+				if r.refused {
+					require.Empty(t, append(s.heard, s.overheard...))
+					return
+				}
+
+				require.Len(t, s.heard, 1)
+				if r.shows() {
+					require.Len(t, s.overheard, 1)
+				} else if r.grant != "drop" { // all see what was dropped, but an event may precede its entry
+					require.Empty(t, s.overheard)
 				}
 			})
 		}
