@@ -27,6 +27,7 @@ import (
 	"go.uber.org/goleak"
 	"golang.org/x/net/nettest"
 
+	core "github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/rig/linktest"
 )
 
@@ -363,6 +364,28 @@ func TestServeEndsInOrder(t *testing.T) {
 		require.NoError(t, again.Close())
 		require.ErrorIs(t, again.Serve(t.Context(), echo), net.ErrClosed)
 	})
+}
+
+// endsInAccept is a listener whose connections arrive just as the context of Serve ends.
+type endsInAccept struct {
+	core.Listener
+	end context.CancelFunc
+}
+
+func (l endsInAccept) Accept(ctx context.Context) (core.Conn, error) {
+	defer l.end()
+	return l.Listener.Accept(ctx)
+}
+
+func TestServeRefusesAConnectionThatComesAsItEnds(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	s := listen(t, Config{})
+	s.below = endsInAccept{s.below, cancel}
+
+	ended := make(chan error, 1)
+	go func() { ended <- s.Serve(ctx, func(context.Context, *Conn) { t.Error("a handler has run") }) }()
+	endsWith(t, s.dial("quic"), 155)
+	require.NoError(t, <-ended)
 }
 
 func TestGraceEndsAHandlerThatIsStuck(t *testing.T) {

@@ -132,12 +132,14 @@ func (l *Listener) Serve(ctx context.Context, handle func(ctx context.Context, c
 	var failed error
 	for serving.Err() == nil {
 		below, err := l.below.Accept(serving)
-		if err != nil && serving.Err() == nil {
+		switch ended := serving.Err() != nil; {
+		case err == nil && ended: // Accept may choose a connection although its context has ended
+			handlers.Go(func() { turnAway(below) })
+		case err == nil:
+			handlers.Go(func() { l.serve(serving, below, handle) })
+		case !ended:
 			failed = fmt.Errorf("link: serve: %w", err)
 			stop()
-		}
-		if err == nil {
-			handlers.Go(func() { l.serve(serving, below, handle) })
 		}
 	}
 	refusing.Go(l.refuse)
@@ -177,9 +179,11 @@ func (l *Listener) refuse() {
 		if err != nil {
 			return
 		}
-		_ = c.Close(wire.ReasonShutdown, "shutting down")
+		turnAway(c)
 	}
 }
+
+func turnAway(c core.Conn) { _ = c.Close(wire.ReasonShutdown, "shutting down") }
 
 // DropPrivileges makes the whole process run as another user, for good, with that user's groups. Sockets and files that are open stay open. A
 // server that starts as root calls it after Listen, to use a port below 1024 or a key that only root can read.
