@@ -112,6 +112,15 @@ func layoutOf(m coded) *layout {
 	return l
 }
 
+// String returns the members with their types, in brackets.
+func (l *layout) String() string {
+	var list []string
+	for i := range l.names {
+		list = append(list, l.names[i]+" "+l.types[i])
+	}
+	return "[" + strings.Join(list, ", ") + "]"
+}
+
 func (l *layout) add(name, typ string) {
 	l.names, l.types = append(l.names, name), append(l.types, typ)
 }
@@ -197,11 +206,7 @@ func (p *page) entry(name string, m coded) {
 	l := layoutOf(m)
 	maps.Copy(p.parts, l.parts)
 	require.Len(p.t, s.comments, len(l.names), "%s: its code method has as many members as the struct", name)
-	var list []string
-	for i := range l.names {
-		list = append(list, l.names[i]+" "+l.types[i])
-	}
-	p.printf("    [%s]\n\n", strings.Join(list, ", "))
+	p.printf("    %s\n\n", l)
 	written := false
 	for i, c := range s.comments {
 		if c != "" {

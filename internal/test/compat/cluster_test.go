@@ -3,6 +3,7 @@ package compat
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -32,7 +33,7 @@ func (r *release) refusals(t *testing.T) (ofToday, ofRelease string) {
 	}
 
 	const speaks = "speaks version %d of the daemon protocol, this process version %d"
-	released := versionOf("DaemonProtocol", protocolOf(t, must(t, r.source)))
+	released := slices.Index(releases, r) - 1
 	ofToday = fmt.Sprintf(speaks+": stop all daemons", released, wire.DaemonProtocol)
 	return ofToday, fmt.Sprintf(speaks, wire.DaemonProtocol, released)
 }

@@ -15,7 +15,6 @@
 //   - After a start or a migration that is refused, the release goes on with its world (refused_test.go).
 //   - A game with a new keyword is served by no daemon that does not know it (keywords_test.go).
 //   - Recordings of a released daemon print.
-//   - The messages of AI processes are only extended, and BusProtocol rises when any message changes (bus_test.go).
 //   - Messages and keywords are those of their level, and a released level stays as it is (frozen_test.go).
 //   - A program that puts a cluster together from the packages of the roles still compiles and runs: package roles.
 //
