@@ -14,6 +14,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/messagedirector"
+	"github.com/otpd/otpd/messagedirector/natsserver"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -37,7 +38,7 @@ func TestConnectWaitsForADaemon(t *testing.T) {
 	case <-time.After(300 * time.Millisecond): // it has tried, and tries again
 	}
 	c := newCluster(t, accept)
-	n, err := c.director.Serve(t.Context(), messagedirector.BusConfig{})
+	n, err := c.director.Serve(t.Context(), messagedirector.BusConfig{StartServer: natsserver.Start})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, n.Close(context.Background())) }()
 	require.NoError(t, os.WriteFile(path, []byte(n.URL()+"\n"), 0o600))
@@ -51,7 +52,7 @@ func TestConnectWaitsForADaemon(t *testing.T) {
 func TestConnectDoesNotWaitForWhatIsWrong(t *testing.T) {
 	d, err := messagedirector.New(messagedirector.Config{})
 	require.NoError(t, err)
-	n, err := d.Serve(t.Context(), messagedirector.BusConfig{Token: "right"})
+	n, err := d.Serve(t.Context(), messagedirector.BusConfig{StartServer: natsserver.Start, Token: "right"})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, n.Close(context.Background())) }()
 	quiet := slog.New(slog.DiscardHandler)

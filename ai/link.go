@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/messagedirector"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/sys/backoff"
 	"github.com/otpd/otpd/internal/sys/textfile"
 	"github.com/otpd/otpd/internal/sys/throttle"
+	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -305,7 +305,7 @@ func (r *Repository) join() {
 		r.member = r.host.Join(r.loop, r.Close)
 	} else {
 		p := r.director.Join(r.name)
-		messagedirector.ReadSteps(p)
+		p.ReadSteps()
 		r.member, channels = participant{p}, append(channels, wire.StartingChannel(), wire.HealthChannel())
 		r.watchdog.seat.Store(&seat{p, r.link.node})
 	}

@@ -14,11 +14,11 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/messagedirector"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/internal/repository/courier"
 	"github.com/otpd/otpd/internal/web/routes"
+	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -248,8 +248,8 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 		core.Borrowing = repository.UsualBorrowing()
 		began := time.Now()
 		core.Stopwatch = func() time.Duration { return time.Since(began) }
-		core.OnMachine = func(deadline int64) time.Time { return messagedirector.OnMachine(r.director, deadline) }
-		core.Writing = func() bool { return messagedirector.AgentsGoFirst(r.director) && runtime.GOMAXPROCS(0) == 1 }
+		core.OnMachine = func(deadline int64) time.Time { return r.director.OnMachine(deadline) }
+		core.Writing = func() bool { return r.director.AgentsGoFirst() && runtime.GOMAXPROCS(0) == 1 }
 		shell.Held = func() bool { return r.director.Held(r.core.Channel()) }
 		shell.Credit = func() <-chan struct{} { return r.director.CreditFor(r.core.Channel()) }
 		shell.Dev, shell.Warn = cfg.Dev, func(text string) { r.log.Log(context.Background(), r.wrong(), "ai: "+text, "name", r.name) }

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/otpd/otpd/internal/messagedirector"
+	"github.com/otpd/otpd/messagedirector"
 )
 
 const (
@@ -63,7 +63,7 @@ func (w *watchdog) run(r *Repository, polls bool) {
 		if !r.loop.Stuck(polls) {
 			if stuck >= stuckTime {
 				r.log.Info("ai: the loop runs again", "name", r.name, "blocked", stuck.String())
-				messagedirector.ReportBlocked(w.seat.Load().participant, 0)
+				w.seat.Load().participant.ReportBlocked(0)
 			}
 			stuck = 0
 			continue
@@ -78,7 +78,7 @@ func (w *watchdog) run(r *Repository, polls bool) {
 				"name", r.name, "blocked", stuck.String(), "stack", r.loop.Stack())
 		}
 		if stuck >= stuckTime {
-			messagedirector.ReportBlocked(w.seat.Load().participant, stuck)
+			w.seat.Load().participant.ReportBlocked(stuck)
 		}
 	}
 }

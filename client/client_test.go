@@ -15,7 +15,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -44,7 +44,7 @@ func registry(t *testing.T) *do.Registry {
 // agent is the far end of a link, that a test scripts.
 type agent struct {
 	t    *testing.T
-	conn link.Conn
+	conn transport.Conn
 	buf  []byte
 
 	mu    sync.Mutex
@@ -147,7 +147,7 @@ func TestCloseInHandlers(t *testing.T) {
 
 // connect opens a client to a scripted agent, which is given the connection after the welcome.
 func connect(t *testing.T, script func(a *agent)) *Repository {
-	here, there := link.Pipe(link.PipeConfig{NoDatagrams: true})
+	here, there := transport.Pipe(transport.PipeConfig{NoDatagrams: true})
 	done, opened := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(done)
@@ -230,7 +230,7 @@ func TestRule97EjectEndsRun(t *testing.T) {
 }
 
 func TestEjectBeforeWelcome(t *testing.T) {
-	here, there := link.Pipe(link.PipeConfig{})
+	here, there := transport.Pipe(transport.PipeConfig{})
 	go func() {
 		a := &agent{t: t, conn: there}
 		a.next()
@@ -244,13 +244,13 @@ func TestEjectBeforeWelcome(t *testing.T) {
 
 // TestDialWaitsForAnAgentThatIsNotReady: one that has just started has no schema yet. Any other eject is final.
 func TestDialWaitsForAnAgentThatIsNotReady(t *testing.T) {
-	cert, err := link.DevCertificate(time.Now(), "127.0.0.1")
+	cert, err := transport.DevCertificate(time.Now(), "127.0.0.1")
 	require.NoError(t, err)
-	l, err := link.Listen(link.ListenConfig{Addr: "127.0.0.1:0", TLS: link.Serving(cert)})
+	l, err := transport.Listen(transport.ListenConfig{Addr: "127.0.0.1:0", TLS: transport.Serving(cert)})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, l.Close()) }()
 	cfg := config(t)
-	cfg.TLS = Pinned(link.Pin(cert))
+	cfg.TLS = Pinned(transport.Pin(cert))
 
 	// answer lets one connection after the other hear a reason; 0 is a welcome.
 	answer := func(reasons ...wire.Reason) (served func() int) {
@@ -307,10 +307,10 @@ func TestDialWaitsForAnAgentThatIsNotReady(t *testing.T) {
 
 // A server that is about to end lets nobody in, and says where players go on.
 func TestDialGoesWhereTheServerSends(t *testing.T) {
-	cert, err := link.DevCertificate(time.Now(), "127.0.0.1")
+	cert, err := transport.DevCertificate(time.Now(), "127.0.0.1")
 	require.NoError(t, err)
 	listen := func(script func(a *agent)) (addr string) {
-		l, err := link.Listen(link.ListenConfig{Addr: "127.0.0.1:0", TLS: link.Serving(cert)})
+		l, err := transport.Listen(transport.ListenConfig{Addr: "127.0.0.1:0", TLS: transport.Serving(cert)})
 		require.NoError(t, err)
 		done := make(chan struct{})
 		go func() {
@@ -331,7 +331,7 @@ func TestDialGoesWhereTheServerSends(t *testing.T) {
 		a.send(&wire.ClientDraining{Until: 1, To: next}, &wire.ClientEject{Reason: wire.ReasonShutdown})
 	})
 	cfg := config(t)
-	cfg.TLS = Pinned(link.Pin(cert))
+	cfg.TLS = Pinned(transport.Pin(cert))
 	r, err := Dial(t.Context(), ends, cfg)
 	require.NoError(t, err)
 	require.Equal(t, next, r.at)
@@ -339,12 +339,12 @@ func TestDialGoesWhereTheServerSends(t *testing.T) {
 }
 
 func TestOpenGivesUp(t *testing.T) {
-	here, _ := link.Pipe(link.PipeConfig{})
+	here, _ := transport.Pipe(transport.PipeConfig{})
 	ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 	defer cancel()
 	_, err := Open(ctx, here, config(t))
 	require.ErrorIs(t, err, context.DeadlineExceeded)
-	here, _ = link.Pipe(link.PipeConfig{})
+	here, _ = transport.Pipe(transport.PipeConfig{})
 	_, err = Open(t.Context(), here, Config{})
 	require.ErrorIs(t, err, ErrConfig)
 }

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -37,11 +37,11 @@ const (
 
 var errBehind = errors.New("the agent does not read")
 
-// connection carries a session's frames over a link.Conn, on goroutines of its own, so that the loop never waits for the network. It
+// connection carries a session's frames over a transport.Conn, on goroutines of its own, so that the loop never waits for the network. It
 // knows nothing of the session beyond the functions that it is made with.
 type connection struct {
 	// Set by newConnection, then read-only.
-	conn    link.Conn
+	conn    transport.Conn
 	loop    *repository.Loop
 	receive func(b []byte, datagram bool, at int64) // called on the loop
 	lost    func(err error)                         // called on any goroutine when the connection has ended
@@ -64,7 +64,7 @@ type connection struct {
 var _ repository.Line = (*connection)(nil)
 
 // newConnection starts the goroutines of a connection. They end with it, or by Close.
-func newConnection(conn link.Conn, loop *repository.Loop, receive func(b []byte, datagram bool, at int64), lost func(err error)) *connection {
+func newConnection(conn transport.Conn, loop *repository.Loop, receive func(b []byte, datagram bool, at int64), lost func(err error)) *connection {
 	c := &connection{conn: conn, loop: loop, receive: receive, lost: lost, wake: make(chan struct{}, 1), written: make(chan struct{}), read: make(chan struct{})}
 	ctx, cancel := context.WithCancel(context.Background())
 	c.cancel = cancel
@@ -181,7 +181,7 @@ func (c *connection) Close() {
 	case <-c.written:
 	case <-time.After(goodbyeTime):
 	}
-	c.end(link.Goodbye)
+	c.end(transport.Goodbye)
 }
 
 // awaitAgent waits until the agent has closed the connection after a goodbye, and has therefore read everything before it. QUIC drops
@@ -290,26 +290,26 @@ const (
 )
 
 // dial returns how connections are made.
-func (c Carrier) dial(d *Dialer) (func(context.Context, string, link.DialConfig) (link.Conn, error), error) {
+func (c Carrier) dial(d *Dialer) (func(context.Context, string, transport.DialConfig) (transport.Conn, error), error) {
 	switch c {
 	case "":
-		return func(ctx context.Context, addr string, cfg link.DialConfig) (link.Conn, error) {
-			return link.DialAny(ctx, d, addr, cfg)
+		return func(ctx context.Context, addr string, cfg transport.DialConfig) (transport.Conn, error) {
+			return transport.DialAny(ctx, d, addr, cfg)
 		}, nil
 	case QUIC:
 		return d.Dial, nil
 	case WebSocket:
-		return link.DialTLS, nil
+		return transport.DialTLS, nil
 	}
 	return nil, fmt.Errorf("client: dial: %w: carrier %q", ErrConfig, c)
 }
 
 // reaches returns an error if an address is a URL that is invalid, or cannot be dialed by this carrier.
 func (c Carrier) reaches(addr string) error {
-	if !link.IsURL(addr) {
+	if !transport.IsURL(addr) {
 		return nil
 	}
-	if _, err := link.ParseURL(addr); err != nil {
+	if _, err := transport.ParseURL(addr); err != nil {
 		return fmt.Errorf("client: dial: %w: %w", ErrConfig, err)
 	}
 	if c == QUIC {
@@ -321,8 +321,8 @@ func (c Carrier) reaches(addr string) error {
 // beside returns how to dial an address that a server has named. If the game has dialed a URL, a host:port keeps its scheme and path, as in
 // the browser client: the other server is behind a proxy, too.
 func beside(dialed []string, addr string) string {
-	u, err := link.ParseURL(dialed[0])
-	if err != nil || link.IsURL(addr) || slices.Contains(dialed, addr) {
+	u, err := transport.ParseURL(dialed[0])
+	if err != nil || transport.IsURL(addr) || slices.Contains(dialed, addr) {
 		return addr
 	}
 	u.Host = addr
@@ -334,4 +334,4 @@ func (r *Repository) Carrier() Carrier { return r.carrier }
 
 // Pinned returns the TLS configuration for a server with a certificate of its own. It trusts only the one with this SHA-256, and those that
 // it has signed: one pin holds for all daemons of a cluster. A daemon writes the pin to its data directory, in hex.
-func Pinned(pin [32]byte) *tls.Config { return link.Pinned(pin) }
+func Pinned(pin [32]byte) *tls.Config { return transport.Pinned(pin) }

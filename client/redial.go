@@ -14,9 +14,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/sys/backoff"
 	"github.com/otpd/otpd/internal/sys/sleep"
+	"github.com/otpd/otpd/internal/transport"
 )
 
 // A client dials again when its connection is lost, and beside it when the agent does not answer. For dialHard it begins to dial
@@ -37,15 +37,15 @@ const (
 var dialPauses = backoff.Doubling{First: dialEvery, Max: dialRarely}
 
 // dialFunc connects to the agent at addr.
-type dialFunc func(ctx context.Context, addr string) (link.Conn, error)
+type dialFunc func(ctx context.Context, addr string) (transport.Conn, error)
 
 // errSilent says why a connection was given up that had not ended.
 var errSilent = errors.New("the agent does not answer on this connection")
 
 // connect puts the session onto a connection.
-func (r *Repository) connect(conn link.Conn) {
+func (r *Repository) connect(conn transport.Conn) {
 	r.lines++
-	r.carrier = Carrier(link.Carrier(conn))
+	r.carrier = Carrier(transport.Carrier(conn))
 	line := r.lines
 	r.line = newConnection(conn, r.loop, func(b []byte, datagram bool, at int64) {
 		if line == r.lines {
@@ -89,9 +89,9 @@ func (r *Repository) stayConnected() {
 // not pass by itself.
 func reportingPin(dial dialFunc, log *slog.Logger) dialFunc {
 	var once sync.Once
-	return func(ctx context.Context, addr string) (link.Conn, error) {
+	return func(ctx context.Context, addr string) (transport.Conn, error) {
 		conn, err := dial(ctx, addr)
-		if errors.Is(err, link.ErrPin) {
+		if errors.Is(err, transport.ErrPin) {
 			once.Do(func() {
 				log.Warn("client: cannot reconnect, because the server's certificate has changed; dial again with its new pin", "addr", addr, "err", err)
 			})
@@ -128,7 +128,7 @@ func afterRefusals(n int) time.Duration {
 }
 
 // connected moves the session to another connection, if it still needs one.
-func (r *Repository) connected(ctx context.Context, conn link.Conn, addr string) {
+func (r *Repository) connected(ctx context.Context, conn transport.Conn, addr string) {
 	if ctx.Err() != nil || !r.core.Away() && !r.core.Doubtful() {
 		r.work.Go(func() { _ = conn.Close(0, "") })
 		return
@@ -153,7 +153,7 @@ func (r *Repository) connected(ctx context.Context, conn link.Conn, addr string)
 }
 
 // dialAny makes the first connection: to the only address, or to any of several, beginning with a random one.
-func dialAny(ctx context.Context, dial dialFunc, all []string) (conn link.Conn, at string, err error) {
+func dialAny(ctx context.Context, dial dialFunc, all []string) (conn transport.Conn, at string, err error) {
 	if len(all) == 1 {
 		conn, err = dial(ctx, all[0])
 		return conn, all[0], err
@@ -172,7 +172,7 @@ func dialAny(ctx context.Context, dial dialFunc, all []string) (conn link.Conn, 
 
 // attempt is a dial that has neither ended nor been given up.
 type attempt struct {
-	link.Attempt
+	transport.Attempt
 	addr   string
 	began  time.Time
 	cancel context.CancelFunc
@@ -195,10 +195,10 @@ func expendable(open []*attempt) int {
 }
 
 // dialAgain dials the addresses in turn until a connection is made, or ctx ends: then it is nil. second is about when the second attempt begins.
-func dialAgain(ctx context.Context, dial dialFunc, addresses *atomic.Pointer[[]string], second time.Duration) (link.Conn, string) {
+func dialAgain(ctx context.Context, dial dialFunc, addresses *atomic.Pointer[[]string], second time.Duration) (transport.Conn, string) {
 	type result struct {
 		*attempt
-		conn link.Conn
+		conn transport.Conn
 	}
 	all, cancel := context.WithCancel(ctx)
 	made := make(chan result)

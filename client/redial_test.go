@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -22,8 +22,8 @@ func TestClientThatIsRefusedKeepsItsPace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var agents sync.WaitGroup
 		plays := make(chan struct{})
-		serve := func(first wire.Reason) link.Conn {
-			here, there := link.Pipe(link.PipeConfig{})
+		serve := func(first wire.Reason) transport.Conn {
+			here, there := transport.Pipe(transport.PipeConfig{})
 			agents.Go(func() {
 				a := &agent{t: t, conn: there}
 				if first == 0 {
@@ -39,7 +39,7 @@ func TestClientThatIsRefusedKeepsItsPace(t *testing.T) {
 			return here
 		}
 		var asked []time.Time
-		again := func(context.Context, string) (link.Conn, error) {
+		again := func(context.Context, string) (transport.Conn, error) {
 			asked = append(asked, time.Now())
 			return serve(wire.ReasonFull), nil
 		}
@@ -66,8 +66,8 @@ func TestClientThatIsRefusedKeepsItsPace(t *testing.T) {
 func TestClientGoesOnWhereTheServerSends(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var agents sync.WaitGroup
-		serve := func(script func(a *agent)) link.Conn {
-			here, there := link.Pipe(link.PipeConfig{})
+		serve := func(script func(a *agent)) transport.Conn {
+			here, there := transport.Pipe(transport.PipeConfig{})
 			agents.Go(func() {
 				script(&agent{t: t, conn: there})
 				_ = there.Close(0, "")
@@ -106,7 +106,7 @@ func TestClientGoesOnWhereTheServerSends(t *testing.T) {
 			},
 			func(a *agent) { require.IsType(t, &wire.ClientReturn{}, a.next()) },
 		}
-		again := func(ctx context.Context, addr string) (link.Conn, error) {
+		again := func(ctx context.Context, addr string) (transport.Conn, error) {
 			if len(asked) == len(agentsOf) {
 				<-ctx.Done()
 				return nil, ctx.Err()
@@ -134,8 +134,8 @@ func TestClientGoesOnWhereTheServerSends(t *testing.T) {
 func TestClosedConnectionIsNoAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var agents sync.WaitGroup
-		serve := func(script func(a *agent)) link.Conn {
-			here, there := link.Pipe(link.PipeConfig{})
+		serve := func(script func(a *agent)) transport.Conn {
+			here, there := transport.Pipe(transport.PipeConfig{})
 			agents.Go(func() { script(&agent{t: t, conn: there}) })
 			return here
 		}
@@ -147,7 +147,7 @@ func TestClosedConnectionIsNoAnswer(t *testing.T) {
 		})
 		attempts := 0
 		back := make(chan struct{})
-		again := func(context.Context, string) (link.Conn, error) {
+		again := func(context.Context, string) (transport.Conn, error) {
 			attempts++
 			if attempts < 3 {
 				return serve(func(a *agent) {
@@ -177,8 +177,8 @@ func TestClientWhoseConnectionsAreClosedKeepsItsPace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var agents sync.WaitGroup
 		defer agents.Wait()
-		serve := func(script func(a *agent)) link.Conn {
-			here, there := link.Pipe(link.PipeConfig{})
+		serve := func(script func(a *agent)) transport.Conn {
+			here, there := transport.Pipe(transport.PipeConfig{})
 			agents.Go(func() {
 				script(&agent{t: t, conn: there})
 				time.Sleep(10 * time.Millisecond) // of this bubble
@@ -190,7 +190,7 @@ func TestClientWhoseConnectionsAreClosedKeepsItsPace(t *testing.T) {
 		r, err := open(t.Context(), serve(func(a *agent) {
 			a.welcome()
 			a.send(&wire.ClientToken{Token: []byte("one"), Linger: 30_000})
-		}), func(context.Context, string) (link.Conn, error) {
+		}), func(context.Context, string) (transport.Conn, error) {
 			attempts.Add(1)
 			return serve(func(a *agent) { a.next() }), nil
 		}, nil, config(t))
@@ -219,7 +219,7 @@ func TestFewAttemptsFindTheServer(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				began := time.Now()
 				var open atomic.Int32
-				dial := func(ctx context.Context, addr string) (link.Conn, error) {
+				dial := func(ctx context.Context, addr string) (transport.Conn, error) {
 					var done <-chan time.Time
 					if addr == "up" && time.Since(began) >= c.silence {
 						done = time.After(c.handshake)
@@ -228,7 +228,7 @@ func TestFewAttemptsFindTheServer(t *testing.T) {
 					defer open.Add(-1)
 					select {
 					case <-done:
-						here, _ := link.Pipe(link.PipeConfig{})
+						here, _ := transport.Pipe(transport.PipeConfig{})
 						return here, nil
 					case <-ctx.Done():
 						return nil, ctx.Err()
@@ -238,7 +238,7 @@ func TestFewAttemptsFindTheServer(t *testing.T) {
 				defer stop()
 				var addresses atomic.Pointer[[]string]
 				addresses.Store(&c.addresses)
-				var found link.Conn
+				var found transport.Conn
 				go func() {
 					found, _ = dialAgain(ctx, dial, &addresses, dialEvery)
 					stop()
@@ -257,7 +257,7 @@ func TestFewAttemptsFindTheServer(t *testing.T) {
 
 func TestChangedPinIsLoggedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		here, there := link.Pipe(link.PipeConfig{})
+		here, there := transport.Pipe(transport.PipeConfig{})
 		go func() {
 			a := &agent{t: t, conn: there}
 			a.welcome()
@@ -265,8 +265,8 @@ func TestChangedPinIsLoggedOnce(t *testing.T) {
 			time.Sleep(time.Second) // of this bubble
 			_ = there.Close(0, "")
 		}()
-		again := func(context.Context, string) (link.Conn, error) {
-			return nil, fmt.Errorf("link: dial: %w", link.ErrPin)
+		again := func(context.Context, string) (transport.Conn, error) {
+			return nil, fmt.Errorf("link: dial: %w", transport.ErrPin)
 		}
 		var log strings.Builder
 		cfg := config(t)
@@ -284,15 +284,15 @@ func TestChangedPinIsLoggedOnce(t *testing.T) {
 func TestBusyServerIsDialedRarely(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dials := map[string]*atomic.Int32{"busy": {}, "dead": {}, "closing": {}}
-		dial := func(ctx context.Context, addr string) (link.Conn, error) {
+		dial := func(ctx context.Context, addr string) (transport.Conn, error) {
 			dials[addr].Add(1)
 			if addr != "dead" {
-				link.NoteAccepted(ctx)
+				transport.NoteAccepted(ctx)
 			}
 			if addr != "closing" {
 				<-ctx.Done()
 			}
-			return nil, link.ErrRefused
+			return nil, transport.ErrRefused
 		}
 
 		ctx, stop := context.WithTimeout(t.Context(), 3900*time.Millisecond)

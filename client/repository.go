@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/clientcore"
 	"github.com/otpd/otpd/internal/sys/sleep"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -60,10 +60,10 @@ type Timer = repository.Timer
 
 // Dialer is for processes with many sessions, such as bots. Sessions with the same Dialer in their Config share UDP sockets
 // and the work of reading them. The zero value is ready. Its Dial(ctx, "host:port", DialConfig{}) returns a [Conn] over QUIC.
-type Dialer = link.Dialer
+type Dialer = transport.Dialer
 
 // DialConfig configures Dialer.Dial. TLS and NoDatagrams are as in [Config]. Leave IdleTimeout, Protocol and Tickets zero.
-type DialConfig = link.DialConfig
+type DialConfig = transport.DialConfig
 
 // Conn is a connection for [Open]. Get one from a [Dialer], and embed it to watch or delay its traffic. Read, Write, LocalAddr and RemoteAddr
 // are those of a net.Conn.
@@ -73,7 +73,7 @@ type DialConfig = link.DialConfig
 //	SendDatagram(p []byte) error                         // may lose p, and does not keep it
 //	ReceiveDatagram(ctx context.Context) ([]byte, error) // waits for the next one
 //	Close(reason wire.Reason, text string) error         // 0 is a goodbye; only the first call counts
-type Conn = link.Conn
+type Conn = transport.Conn
 
 // Config configures a client. Only Registry is needed.
 type Config struct {
@@ -189,7 +189,7 @@ func passing(err error, others bool) bool {
 	if eject, ok := errors.AsType[*EjectError](err); ok {
 		return eject.Reason == wire.ReasonNotReady || others && eject.Reason == wire.ReasonFull
 	}
-	return errors.Is(err, link.ErrRefused) || others && (errors.Is(err, context.DeadlineExceeded) || errors.Is(err, CodeLinkLost))
+	return errors.Is(err, transport.ErrRefused) || others && (errors.Is(err, context.DeadlineExceeded) || errors.Is(err, CodeLinkLost))
 }
 
 // dial makes one attempt. If there are several addresses, the agent that it reaches has only so long for its welcome.
@@ -200,7 +200,7 @@ func dial(ctx context.Context, addr string, cfg Config, patience time.Duration) 
 	}
 	ctx, cancel := context.WithTimeout(ctx, welcomeMost)
 	defer cancel()
-	var tickets sync.Map // *link.Tickets by address
+	var tickets sync.Map // *transport.Tickets by address
 	all := strings.Split(addr, ",")
 	for i := range all {
 		all[i] = strings.TrimSpace(all[i])
@@ -213,13 +213,13 @@ func dial(ctx context.Context, addr string, cfg Config, patience time.Duration) 
 		return nil, err
 	}
 	untyped := clientcore.UntypedOf(ctx)
-	again := func(ctx context.Context, addr string) (link.Conn, error) {
-		kept, _ := tickets.LoadOrStore(addr, link.NewTickets())
+	again := func(ctx context.Context, addr string) (transport.Conn, error) {
+		kept, _ := tickets.LoadOrStore(addr, transport.NewTickets())
 		to, trust := beside(all, addr), cfg.TLS
 		if untyped != nil {
 			to, trust = untyped.Secure(to)
 		}
-		return by(ctx, to, link.DialConfig{TLS: trust, NoDatagrams: cfg.NoDatagrams, Tickets: kept.(*link.Tickets)})
+		return by(ctx, to, transport.DialConfig{TLS: trust, NoDatagrams: cfg.NoDatagrams, Tickets: kept.(*transport.Tickets)})
 	}
 	conn, at, err := dialAny(ctx, again, all)
 	if err != nil {
@@ -257,7 +257,7 @@ func Open(ctx context.Context, conn Conn, cfg Config) (*Repository, error) {
 }
 
 // open connects over a connection, which dial can replace, or in the world of a host.
-func open(ctx context.Context, conn link.Conn, dial dialFunc, host repository.Host, cfg Config) (*Repository, error) {
+func open(ctx context.Context, conn transport.Conn, dial dialFunc, host repository.Host, cfg Config) (*Repository, error) {
 	if cfg.Registry == nil {
 		if conn != nil {
 			_ = conn.Close(0, "")
@@ -385,7 +385,7 @@ func (r *Repository) receive(b []byte, datagram bool, at int64) {
 func (r *Repository) lost(err error, line int) {
 	now := r.loop.Now()
 	// This client always begins with a hello or a return. If the agent has had neither, the network is at fault.
-	if closed, ok := errors.AsType[*link.ClosedError](err); ok && closed.Remote && closed.Reason != 0 && closed.Reason != wire.ReasonNoHello {
+	if closed, ok := errors.AsType[*transport.ClosedError](err); ok && closed.Remote && closed.Reason != 0 && closed.Reason != wire.ReasonNoHello {
 		err = &clientcore.EjectError{Reason: closed.Reason, Text: closed.Text}
 	}
 	r.loop.Post(func() {

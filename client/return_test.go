@@ -10,10 +10,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/client"
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/rig/linktest"
 	"github.com/otpd/otpd/internal/rig/tier"
 	"github.com/otpd/otpd/internal/test/testcluster"
+	"github.com/otpd/otpd/internal/transport"
 )
 
 // A player's network is gone for a while. What both sides did meanwhile arrives once, in order, at the same Go values.
@@ -103,9 +103,9 @@ func TestClientComesBackWhenTheServerHasForgottenIt(t *testing.T) {
 	c.Run(repo.Run)
 
 	// To the client, a server that knows no connection at all is one that has forgotten its own. Nobody can come back there.
-	cert, err := link.DevCertificate(time.Now(), "127.0.0.1")
+	cert, err := transport.DevCertificate(time.Now(), "127.0.0.1")
 	require.NoError(t, err)
-	forgetful, err := link.Listen(link.ListenConfig{Addr: "127.0.0.1:0", TLS: link.Serving(cert), ResetKey: make([]byte, link.ResetKeyLen)})
+	forgetful, err := transport.Listen(transport.ListenConfig{Addr: "127.0.0.1:0", TLS: transport.Serving(cert), ResetKey: make([]byte, transport.ResetKeyLen)})
 	require.NoError(t, err)
 	defer forgetful.Close()
 	path.Lead(forgetful.Addr().String())

@@ -7,10 +7,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/clientcore"
 	"github.com/otpd/otpd/internal/rig/linktest"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -90,17 +90,17 @@ func TestQuestionFindsOutThatTheAgentDied(t *testing.T) {
 	question := core.TakeOutput().Stream
 	require.NotEmpty(t, question)
 
-	cert, err := link.DevCertificate(time.Now(), "127.0.0.1")
+	cert, err := transport.DevCertificate(time.Now(), "127.0.0.1")
 	require.NoError(t, err)
-	serve := func() link.Listener {
-		l, err := link.Listen(link.ListenConfig{Addr: "127.0.0.1:0", TLS: link.Serving(cert), ResetKey: make([]byte, link.ResetKeyLen)})
+	serve := func() transport.Listener {
+		l, err := transport.Listen(transport.ListenConfig{Addr: "127.0.0.1:0", TLS: transport.Serving(cert), ResetKey: make([]byte, transport.ResetKeyLen)})
 		require.NoError(t, err)
 		t.Cleanup(func() { _ = l.Close() })
 		return l
 	}
 	first := serve()
 	path := linktest.NewRelay(t, first.Addr(), 0)
-	conn, err := link.Dial(t.Context(), path.Addr(), link.DialConfig{TLS: link.Pinned(link.Pin(cert))})
+	conn, err := transport.Dial(t.Context(), path.Addr(), transport.DialConfig{TLS: transport.Pinned(transport.Pin(cert))})
 	require.NoError(t, err)
 	defer conn.Close(0, "")
 	_, err = conn.Write(wire.AppendFrame(nil, &wire.ClientHeartbeat{}))

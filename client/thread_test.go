@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 )
 
 // onLockedThread runs fn as the main function of a game engine runs.
@@ -30,7 +30,7 @@ func onLockedThread(fn func()) {
 
 // openInEngine opens a client on a locked thread. Its agent answers only pings.
 func openInEngine(t *testing.T, login func(context.Context, *Repository) error) (r *Repository) {
-	here, there := link.Pipe(link.PipeConfig{NoDatagrams: true})
+	here, there := transport.Pipe(transport.PipeConfig{NoDatagrams: true})
 	served := make(chan struct{})
 	go func() {
 		defer close(served)

@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/rig/tier"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -47,7 +47,7 @@ func closesWith(reason wire.Reason) func(*agent) {
 // A connection can fail between its handshake and the welcome. With several addresses, Dial then makes another one.
 func TestDialLeavesAnAgentThatDoesNotWelcome(t *testing.T) {
 	t.Parallel()
-	cert, err := link.DevCertificate(time.Now(), "127.0.0.1")
+	cert, err := transport.DevCertificate(time.Now(), "127.0.0.1")
 	require.NoError(t, err)
 	for name, c := range map[string]struct {
 		addresses    int
@@ -68,7 +68,7 @@ func TestDialLeavesAnAgentThatDoesNotWelcome(t *testing.T) {
 			var addrs []string
 			var accepted atomic.Int32
 			for range c.addresses {
-				l, err := link.Listen(link.ListenConfig{Addr: "127.0.0.1:0", TLS: link.Serving(cert)})
+				l, err := transport.Listen(transport.ListenConfig{Addr: "127.0.0.1:0", TLS: transport.Serving(cert)})
 				require.NoError(t, err)
 				defer func() { require.NoError(t, l.Close()) }()
 				addrs = append(addrs, l.Addr().String())
@@ -83,7 +83,7 @@ func TestDialLeavesAnAgentThatDoesNotWelcome(t *testing.T) {
 				})
 			}
 			cfg := config(t)
-			cfg.TLS, cfg.Carrier = Pinned(link.Pin(cert)), QUIC
+			cfg.TLS, cfg.Carrier = Pinned(transport.Pin(cert)), QUIC
 			r, err := Dial(ctx, strings.Join(addrs, ","), cfg)
 			require.NoError(t, err)
 			r.Close()
@@ -108,13 +108,13 @@ func TestNextSessionLeavesAnAgentThatDoesNotWelcome(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var agents sync.WaitGroup
 				defer agents.Wait()
-				serve := func(script func(*agent)) link.Conn {
-					here, there := link.Pipe(link.PipeConfig{})
+				serve := func(script func(*agent)) transport.Conn {
+					here, there := transport.Pipe(transport.PipeConfig{})
 					agents.Go(func() { script(&agent{t: t, conn: there}) })
 					return here
 				}
 				var made atomic.Int32
-				again := func(ctx context.Context, _ string) (link.Conn, error) {
+				again := func(ctx context.Context, _ string) (transport.Conn, error) {
 					select {
 					case <-ctx.Done():
 						return nil, ctx.Err()

@@ -18,7 +18,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
@@ -55,9 +55,9 @@ func newWorld(t *testing.T, change func(*AgentConfig)) *world {
 		change(&cfg)
 	}
 	if cfg.Listener == nil {
-		w.cert, err = link.DevCertificate(time.Now(), "127.0.0.1")
+		w.cert, err = transport.DevCertificate(time.Now(), "127.0.0.1")
 		require.NoError(t, err)
-		cfg.Listener, err = link.Listen(link.ListenConfig{Addr: "127.0.0.1:0", TLS: link.Serving(w.cert), Web: &link.WebConfig{Plain: true}})
+		cfg.Listener, err = transport.Listen(transport.ListenConfig{Addr: "127.0.0.1:0", TLS: transport.Serving(w.cert), Web: &transport.WebConfig{Plain: true}})
 		require.NoError(t, err)
 	}
 	w.agent, err = NewAgent(cfg)
@@ -139,17 +139,17 @@ func (w *world) until(to do.Channel, b wire.Body) {
 }
 
 // dial connects to the agent.
-func (w *world) dial() link.Conn {
+func (w *world) dial() transport.Conn {
 	w.t.Helper()
 	addr := w.agent.Addr().String()
-	dial := func() (link.Conn, error) {
-		return link.Dial(w.t.Context(), addr, link.DialConfig{TLS: link.Pinned(link.Pin(w.cert))})
+	dial := func() (transport.Conn, error) {
+		return transport.Dial(w.t.Context(), addr, transport.DialConfig{TLS: transport.Pinned(transport.Pin(w.cert))})
 	}
 	if w.web {
-		dial = func() (link.Conn, error) { return link.DialWebSocket(w.t.Context(), "ws://"+addr, nil) }
+		dial = func() (transport.Conn, error) { return transport.DialWebSocket(w.t.Context(), "ws://"+addr, nil) }
 	}
-	if memory, ok := w.agent.cfg.Listener.(*link.Memory); ok {
-		dial = func() (link.Conn, error) { return memory.Dial(w.t.Context()) }
+	if memory, ok := w.agent.cfg.Listener.(*transport.Memory); ok {
+		dial = func() (transport.Conn, error) { return memory.Dial(w.t.Context()) }
 	}
 	c, err := dial()
 	require.NoError(w.t, err)
@@ -160,14 +160,14 @@ func (w *world) dial() link.Conn {
 // player is a client that is logged in and has an interest in the street.
 type player struct {
 	w       *world
-	conn    link.Conn
-	r       *link.Reader
+	conn    transport.Conn
+	r       *transport.Reader
 	session do.ID
 	alias   uint32
 	rest    []byte // bytes that were read, but not decoded
 }
 
-func (w *world) write(c link.Conn, fs ...wire.Frame) {
+func (w *world) write(c transport.Conn, fs ...wire.Frame) {
 	var b []byte
 	for _, f := range fs {
 		b = wire.AppendFrame(b, f)
@@ -184,7 +184,7 @@ func (w *world) hello() *wire.ClientHello {
 func (w *world) join() *player {
 	w.t.Helper()
 	p := &player{w: w, conn: w.dial()}
-	p.r = link.NewReader(p.conn, wire.MaxFrame)
+	p.r = transport.NewReader(p.conn, wire.MaxFrame)
 	w.write(p.conn, w.hello())
 	p.session = wait[*wire.ClientWelcome](p).Session
 	done := w.say(do.Session(p.session), &wire.SetState{Context: 1, State: wire.StateEstablished})
@@ -214,12 +214,12 @@ func wait[F wire.Frame](p *player) F {
 }
 
 // ejected reads until the connection ends, and returns the reason.
-func ejected(t *testing.T, c link.Conn) wire.Reason {
+func ejected(t *testing.T, c transport.Conn) wire.Reason {
 	t.Helper()
 	buf := make([]byte, 64<<10)
 	for {
 		if _, err := c.Read(buf); err != nil {
-			var closed *link.ClosedError
+			var closed *transport.ClosedError
 			require.ErrorAs(t, err, &closed)
 			require.True(t, closed.Remote)
 			return closed.Reason
@@ -366,7 +366,7 @@ func TestShutdownEjectsWithItsReason(t *testing.T) {
 func TestAgentEndsWithItsListener(t *testing.T) {
 	d, err := messagedirector.New(messagedirector.Config{})
 	require.NoError(t, err)
-	l := link.NewMemory(link.PipeConfig{})
+	l := transport.NewMemory(transport.PipeConfig{})
 	a, err := NewAgent(AgentConfig{Config: Config{Instance: do.NewID(0, 9, 9)}, Director: d, Listener: l})
 	require.NoError(t, err)
 	ended := make(chan error)

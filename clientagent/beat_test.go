@@ -10,7 +10,6 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/messagedirector"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -136,18 +135,18 @@ func TestTickWaitsOnlyForABeatThatIsLate(t *testing.T) {
 		w.setBeat(MaxBeat)
 
 		time.Sleep(step)
-		require.False(t, messagedirector.AgentsGoFirst(d))
+		require.False(t, d.AgentsGoFirst())
 
 		go w.agent.carryOut(func() { time.Sleep(step + step/4) })
 		time.Sleep(step)
-		require.True(t, messagedirector.AgentsGoFirst(d), "the agent is busy")
+		require.True(t, d.AgentsGoFirst(), "the agent is busy")
 
 		time.Sleep(step / 2)
-		require.False(t, messagedirector.AgentsGoFirst(d))
+		require.False(t, d.AgentsGoFirst())
 
 		w.setBeat(0)
 		time.Sleep(2 * step)
-		require.False(t, messagedirector.AgentsGoFirst(d), "the beat has ended")
+		require.False(t, d.AgentsGoFirst(), "the beat has ended")
 	})
 }
 

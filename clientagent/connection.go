@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/rules/resend"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -70,12 +70,12 @@ type carrier struct {
 	id            do.ID  // as the shell calls it; zero: there is none
 	token         []byte // random bytes for a client that comes back
 	remote, local string
-	kind          string // see link.Carrier
+	kind          string // see transport.Carrier
 	datagrams     bool
 	lossy         bool // it has datagrams, or one before had: the newest of the latest values may have been lost
 }
 
-func (c *carrier) byTCP() bool { return link.OverTCP(c.kind) }
+func (c *carrier) byTCP() bool { return transport.OverTCP(c.kind) }
 
 // open starts a connection on a carrier that the shell has accepted.
 func (c *connection) open(b *wire.SessionOpened) {

@@ -3,7 +3,7 @@
 // A [State] has the sessions of some clients. It decides what each client may do, shows it the objects that its interests
 // cover, and forwards what it sends. Like every role it is a pure core: messages in, messages out. Output to clients is
 // gathered for each connection until [State.Flush] hands it over. The shell, [Agent], owns one State. It accepts
-// connections (package internal/link), and reads and writes them. A [Pool] puts several of these behind one port,
+// connections (package internal/transport), and reads and writes them. A [Pool] puts several of these behind one port,
 // as the workers of one agent.
 //
 // # Files

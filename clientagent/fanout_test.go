@@ -9,7 +9,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -138,7 +138,7 @@ func TestLatestValuesThatFillPacketsGoOnTheStream(t *testing.T) {
 			default:
 				require.Equal(t, []int{n, 0}, []int{grams, stream})
 			}
-			require.LessOrEqual(t, len(o.Datagrams), link.MaxDatagram)
+			require.LessOrEqual(t, len(o.Datagrams), transport.MaxDatagram)
 		})
 		for _, u := range s.sessions.order {
 			u.conn.pending = 0

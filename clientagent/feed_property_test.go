@@ -10,8 +10,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/rules/serials"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
 )
@@ -233,7 +233,7 @@ func (p *latestPlay) flushPart(slot, slots, turn, turns int) {
 		due[i] = !w.behind
 		p.read(w, o.Stream, heard)
 		require.LessOrEqual(p.t, len(o.Ends), 1)
-		require.LessOrEqual(p.t, len(o.Datagrams), link.MaxDatagram)
+		require.LessOrEqual(p.t, len(o.Datagrams), transport.MaxDatagram)
 		require.True(p.t, w.grams || len(o.Datagrams) == 0)
 		p.read(w, o.Datagrams, heard)
 	})

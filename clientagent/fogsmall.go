@@ -3,7 +3,7 @@ package clientagent
 import (
 	"slices"
 
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -155,7 +155,7 @@ func (hs *hiddenValues) send(c *connection) {
 		lf, bases := v.field, v.field.basesOf(v.k)
 		r := wire.SmallRecord{Alias: uint32(key >> 32), Field: lf.number, Serial: lf.serial, Value: lf.frame[lf.head:]}
 
-		if datagrams && !v.sure && bases.period == period && len(c.out.Datagrams) < maxDatagrams*link.MaxDatagram {
+		if datagrams && !v.sure && bases.period == period && len(c.out.Datagrams) < maxDatagrams*transport.MaxDatagram {
 			r.Diff = lf.hidden.difference(bases.inDatagram(arrived), &r)
 			c.openDatagram(&r, frameNumbers{arrived, arrived + 1})
 			c.out.Datagrams = c.small.datagram.add(c.out.Datagrams, &r, &lastInDatagram)

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -120,7 +120,7 @@ type SessionInfo struct {
 
 	Ration RationInfo
 
-	conn link.Conn // until RoundTrip is read
+	conn transport.Conn // until RoundTrip is read
 }
 
 // ObjectInfo is an object as the agent knows it.
@@ -175,7 +175,7 @@ func (a *Agent) Sessions(ctx context.Context, of do.ID) ([]SessionInfo, error) {
 		all = append(all, i)
 	})
 	for i := range all {
-		all[i].RoundTrip, all[i].conn = link.RoundTrip(all[i].conn), nil
+		all[i].RoundTrip, all[i].conn = transport.RoundTrip(all[i].conn), nil
 	}
 	slices.SortFunc(all, func(a, b SessionInfo) int { return a.ID.Compare(b.ID) })
 	return slices.CompactFunc(all, func(a, b SessionInfo) bool { return a.ID == b.ID }), err

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/messagedirector"
 	"github.com/otpd/otpd/internal/rules/interval"
 	"github.com/otpd/otpd/wire"
 )
@@ -221,7 +220,7 @@ func (a *Agent) findOlderAIs() {
 	}
 
 	a.sought = time.Now()
-	present := messagedirector.HasOlderPeer(a.cfg.Director, interval.Protocol)
+	present := a.cfg.Director.HasOlderPeer(interval.Protocol)
 	if present != a.state.intervals.olderAIs {
 		a.step(wire.Message{Body: &wire.OlderAIs{Present: present}})
 	}

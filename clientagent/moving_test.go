@@ -9,14 +9,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
 )
 
 // noted is a Listener that tells when it is closed. A real one ends all connections then.
 type noted struct {
-	*link.Memory
+	*transport.Memory
 	closed chan struct{}
 }
 
@@ -30,7 +30,7 @@ func TestAgentWaitsForClientsToFollow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, err := messagedirector.New(messagedirector.Config{})
 		require.NoError(t, err)
-		listener := noted{link.NewMemory(link.PipeConfig{}), make(chan struct{})}
+		listener := noted{transport.NewMemory(transport.PipeConfig{}), make(chan struct{})}
 		self, next := do.NewID(0, 9, 9), do.NewID(0, 9, 10)
 		a, err := NewAgent(AgentConfig{Config: Config{Instance: self}, Director: d, Listener: listener})
 		require.NoError(t, err)
@@ -81,7 +81,7 @@ func TestAgentWaitsForClientsToFollow(t *testing.T) {
 		default:
 		}
 
-		r := link.NewReader(conn, wire.MaxFrame)
+		r := transport.NewReader(conn, wire.MaxFrame)
 		frames, err := r.Next()
 		require.NoError(t, err)
 		last := wire.AppendFrame(nil, &wire.ClientMoving{To: "next:1"})

@@ -11,7 +11,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
 )
@@ -117,7 +117,7 @@ func TestRule108EntriesGoOutAsTheyCome(t *testing.T) {
 	require.NoError(t, err)
 	var inputs []wire.Body
 	a, err := NewAgent(AgentConfig{
-		Config: Config{Instance: do.NewID(0, 1, 1)}, Director: d, Listener: link.NewMemory(link.PipeConfig{}),
+		Config: Config{Instance: do.NewID(0, 1, 1)}, Director: d, Listener: transport.NewMemory(transport.PipeConfig{}),
 		Record: func(m wire.Message) { inputs = append(inputs, m.Body) },
 	})
 	require.NoError(t, err)
@@ -127,7 +127,7 @@ func TestRule108EntriesGoOutAsTheyCome(t *testing.T) {
 	a.route()
 	session := fan(t, a.state, 1, 1)[0]
 	a.state.Flush(func(*Out) {})
-	_, conn := link.Pipe(link.PipeConfig{})
+	_, conn := transport.Pipe(transport.PipeConfig{})
 	p := newPeer(a, conn, session)
 	defer p.closed()
 	p.writes = true // nobody does, so that the output can be looked at

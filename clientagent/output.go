@@ -17,7 +17,7 @@ type Out struct {
 	Session do.ID // of the SessionOpened message for this connection
 	Of      do.ID // the session, if its client came back on this connection
 	// Datagrams contains consecutive datagrams, and Ends the offset at which each of them ends. Each has whole frames
-	// and at most link.MaxDatagram bytes. Datagrams may get lost.
+	// and at most transport.MaxDatagram bytes. Datagrams may get lost.
 	Datagrams []byte
 	Ends      []int
 	// Close says that the connection has to be closed, with Reason and Text, after Stream is written. Reason 0 is no

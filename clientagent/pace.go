@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -204,7 +204,7 @@ type polledInputs struct {
 
 // polling reads the connections that need no goroutine of their own.
 type polling struct {
-	poller *link.Poller // nil until the first WebSocket
+	poller *transport.Poller // nil until the first WebSocket
 	inputs chan polledInputs
 	beats  atomic.Bool   // the poller parks when it has read everything
 	resume chan struct{} // has room for one
@@ -221,9 +221,9 @@ func (a *Agent) poll() {
 	q := &a.polling
 	inBeat := false // the agent may be waiting for what is read, even if that is nothing
 	for pace := (inputPace{workers: a.cfg.Workers}); ; {
-		poll := (*link.Poller).Poll
+		poll := (*transport.Poller).Poll
 		if inBeat {
-			poll = (*link.Poller).PollNow
+			poll = (*transport.Poller).PollNow
 		}
 		more, err := poll(q.poller)
 		if err != nil {
@@ -275,13 +275,13 @@ func (q *polling) addFrames(session do.ID, frames []byte) {
 }
 
 // polls reports whether there is a poller for a connection, and starts that if necessary.
-func (a *Agent) polls(c link.Conn) bool {
-	if link.Carrier(c) != "websocket" {
+func (a *Agent) polls(c transport.Conn) bool {
+	if transport.Carrier(c) != "websocket" {
 		return false
 	}
 	if a.polling.poller == nil {
 		var err error
-		if a.polling.poller, err = link.NewPoller(); err != nil {
+		if a.polling.poller, err = transport.NewPoller(); err != nil {
 			return false
 		}
 		a.wg.Go(a.poll)
@@ -295,8 +295,8 @@ func (p *peer) startReading() {
 		p.a.wg.Go(p.read)
 		return
 	}
-	ready := make(chan *link.Polled, 1) // the poller may read before Add returns
-	var polled *link.Polled
+	ready := make(chan *transport.Polled, 1) // the poller may read before Add returns
+	var polled *transport.Polled
 	x := p.a.polling.poller.Add(p.conn, p.a.cfg.maxFrame(), func(frames []byte, err error) {
 		if polled == nil {
 			polled = <-ready
@@ -309,7 +309,7 @@ func (p *peer) startReading() {
 }
 
 // takePolled is one round of read, on the poller's goroutine. That cannot wait for credit, so what it has read is passed on.
-func (p *peer) takePolled(polled *link.Polled, frames []byte, err error) {
+func (p *peer) takePolled(polled *transport.Polled, frames []byte, err error) {
 	q := &p.a.polling
 	if len(frames) > 0 {
 		p.framed = true

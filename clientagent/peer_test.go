@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
 )
@@ -17,7 +17,7 @@ import (
 // Small output is written directly. But it never overtakes output that the writer has, and the writer, whose Write
 // waits for the client, soon has its turn.
 func TestLittleOutputIsWrittenAtOnce(t *testing.T) {
-	_, server := link.Pipe(link.PipeConfig{Window: 3 * directMost})
+	_, server := transport.Pipe(transport.PipeConfig{Window: 3 * directMost})
 	var w writer
 	little := func() *Out { return &Out{Stream: make([]byte, directMost/8)} }
 	for range 8 {
@@ -62,7 +62,7 @@ func TestRule99WhoWaitsForCreditIsAlive(t *testing.T) {
 	require.True(t, d.Held(do.Session(id)))
 
 	a := &Agent{cfg: AgentConfig{Config: Config{Heartbeat: 40 * time.Millisecond}, Director: d}, input: make(chan timed)}
-	_, server := link.Pipe(link.PipeConfig{})
+	_, server := transport.Pipe(transport.PipeConfig{})
 	p := newPeer(a, server, id)
 	posted := make(chan bool, 1)
 	go func() { posted <- p.post(&wire.SessionFrames{Session: p.id, Bytes: []byte{1}}) }()
@@ -132,7 +132,7 @@ func TestWhatOpeningsBroughtIsBookedOnce(t *testing.T) {
 // A large opening is written in pieces, so that the State sees the progress before all of it is written.
 func TestRule100WhoReadsSlowlyMakesProgress(t *testing.T) {
 	const much = 16 * writeOnce
-	client, server := link.Pipe(link.PipeConfig{Window: 4 << 10})
+	client, server := transport.Pipe(transport.PipeConfig{Window: 4 << 10})
 	p := newPeer(nil, server, do.NewID(0, 1, 1))
 	ended := make(chan struct{})
 	go func() { defer close(ended); p.write() }()
@@ -165,7 +165,7 @@ func TestRule100WhoReadsSlowlyMakesProgress(t *testing.T) {
 // are reused.
 func TestWrittenOutputLeavesNoMemory(t *testing.T) {
 	const much = 32 << 20
-	client, server := link.Pipe(link.PipeConfig{})
+	client, server := transport.Pipe(transport.PipeConfig{})
 	p := newPeer(nil, server, do.NewID(0, 1, 1))
 	ended := make(chan struct{})
 	go func() { defer close(ended); p.write() }()

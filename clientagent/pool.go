@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -92,11 +92,11 @@ func (a *Agent) publishSchema() {
 // sharedListener stays open until all workers have closed it. Closing ends all connections, and other workers may still
 // be writing their last frames.
 type sharedListener struct {
-	link.Listener
+	transport.Listener
 	users atomic.Int32
 }
 
-// Close implements link.Listener.
+// Close implements transport.Listener.
 func (l *sharedListener) Close() error {
 	if l.users.Add(-1) > 0 {
 		return nil
@@ -130,14 +130,14 @@ func (p *Pool) leastLoaded() *Agent {
 
 // place gives a new connection to the worker with the fewest sessions. That applies limits and timeouts at once,
 // although only the first frame shows whether the connection stays there.
-func (p *Pool) place(conn link.Conn) {
+func (p *Pool) place(conn transport.Conn) {
 	p.placing.Lock()
 	defer p.placing.Unlock()
 	p.leastLoaded().admit(conn, nil)
 }
 
 // admit opens a connection at this worker. stream is nil unless another worker has read the first frame.
-func (a *Agent) admit(conn link.Conn, stream io.Reader) {
+func (a *Agent) admit(conn transport.Conn, stream io.Reader) {
 	p := newPeer(a, conn, a.newSessionID())
 	p.stream = stream
 	p.direct = writesDirectly(conn, a.cfg.Workers)
@@ -165,8 +165,8 @@ func (a *Agent) newSessionID() do.ID {
 // findWorker reads the first frame of a connection and puts it back. Then the right worker begins to read the stream.
 func (p *peer) findWorker() {
 	var read bytes.Buffer
-	frames, _ := link.NewReader(io.TeeReader(p.conn, &read), p.a.cfg.maxFrame()).Next() // an error will come again
-	p.stream = link.Unread(p.conn, read.Bytes())
+	frames, _ := transport.NewReader(io.TeeReader(p.conn, &read), p.a.cfg.maxFrame()).Next() // an error will come again
+	p.stream = transport.Unread(p.conn, read.Bytes())
 
 	a, open := p.a, false
 	to := a.workerAfter(frames)

@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/link"
-	"github.com/otpd/otpd/internal/messagedirector"
+	"github.com/otpd/otpd/internal/transport"
+	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -25,8 +25,8 @@ type pooled struct {
 // withPool adds an agent to a world, as if it were in a daemon of its own. change may be nil.
 func withPool(base *world, workers int, change func(*AgentConfig)) *pooled {
 	t := base.t
-	l, err := link.Listen(link.ListenConfig{
-		Addr: "127.0.0.1:0", TLS: link.Serving(base.cert), Web: &link.WebConfig{Plain: true},
+	l, err := transport.Listen(transport.ListenConfig{
+		Addr: "127.0.0.1:0", TLS: transport.Serving(base.cert), Web: &transport.WebConfig{Plain: true},
 	})
 	require.NoError(t, err)
 
@@ -83,8 +83,8 @@ type regular struct {
 
 func (w *pooled) connect() *player {
 	conn := w.dial()
-	require.NoError(w.t, conn.(link.Stream).SetReadDeadline(time.Now().Add(time.Minute)))
-	return &player{w: &w.world, conn: conn, r: link.NewReader(conn, wire.MaxFrame)}
+	require.NoError(w.t, conn.(transport.Stream).SetReadDeadline(time.Now().Add(time.Minute)))
+	return &player{w: &w.world, conn: conn, r: transport.NewReader(conn, wire.MaxFrame)}
 }
 
 // regulars connects n players, who watch the street.

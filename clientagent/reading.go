@@ -4,8 +4,6 @@ import (
 	"net"
 	"runtime"
 	"time"
-
-	"github.com/otpd/otpd/internal/messagedirector"
 )
 
 // This is the shell's part of working in beats (beat.go). Between two beats, what clients send waits in the sockets of
@@ -22,7 +20,7 @@ const (
 	releaseYields = 3
 )
 
-// heldPackets is a link.Beat, except in tests.
+// heldPackets is a transport.Beat, except in tests.
 type heldPackets interface {
 	Set(on bool)
 	Release() int
@@ -50,7 +48,7 @@ func (a *Agent) followBeat() {
 		a.polling.beats.Store(beats)
 		a.packets.Set(beats)
 
-		messagedirector.AnnounceBeat(a.cfg.Director, 0)
+		a.cfg.Director.AnnounceBeat(0)
 		r.next = 0
 		if beats {
 			r.next = a.state.now
@@ -94,7 +92,7 @@ func (a *Agent) announceBeat() {
 		runtime.Gosched() // with only one processor, the State has yet to pass the inputs on
 		next = a.reading.next
 	}
-	messagedirector.AnnounceBeat(a.cfg.Director, next)
+	a.cfg.Director.AnnounceBeat(next)
 }
 
 // plan sets the time of the beat after one that began at now.

@@ -39,7 +39,7 @@ func TestRule98EveryReasonHasItsScenario(t *testing.T) {
 	for _, r := range wire.Reasons() {
 		switch {
 		case r.Reason == wire.ReasonSlow || r.Reason == wire.ReasonInternal || r.Fault == wire.FaultNobody:
-		case r.Reason == wire.ReasonOrigin: // by the link, before there is a session: internal/link
+		case r.Reason == wire.ReasonOrigin: // by the link, before there is a session: internal/transport
 		default:
 			require.Contains(t, all.String(), fmt.Sprintf("closed: %d\n", r.Reason), "no scenario ends with %s", r.Name)
 		}

@@ -16,8 +16,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/link"
-	"github.com/otpd/otpd/internal/messagedirector"
+	"github.com/otpd/otpd/internal/transport"
+	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -38,7 +38,7 @@ func inBubble(t *testing.T, change func(*AgentConfig), test func(t *testing.T, w
 	synctest.Test(t, func(t *testing.T) {
 		w := &bubble{classes: map[do.ID]*do.Class{}}
 		world := newWorld(t, func(c *AgentConfig) {
-			c.Listener, c.Record, c.Observer = link.NewMemory(link.PipeConfig{Window: 4 << 10}), w.record, w
+			c.Listener, c.Record, c.Observer = transport.NewMemory(transport.PipeConfig{Window: 4 << 10}), w.record, w
 			c.Log = slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{Level: slog.LevelDebug}))
 			if change != nil {
 				change(c)
@@ -118,7 +118,7 @@ func (w *bubble) event(n int) *wire.SendFields {
 // greet connects a client that reads these frames, and does not log in.
 func (w *bubble) greet(reads wire.Reads) *player {
 	p := &player{w: w.world, conn: w.dial()}
-	p.r = link.NewReader(p.conn, wire.MaxFrame)
+	p.r = transport.NewReader(p.conn, wire.MaxFrame)
 	hello := w.hello()
 	hello.Reads = reads
 	w.write(p.conn, hello)
@@ -142,7 +142,7 @@ func inACluster(c *AgentConfig) { c.Daemon, c.Address = c.Instance, "192.0.2.1:7
 func TestIncompleteAgentIsRefused(t *testing.T) {
 	d, err := messagedirector.New(messagedirector.Config{})
 	require.NoError(t, err)
-	l, named := link.NewMemory(link.PipeConfig{}), Config{Instance: do.NewID(0, 9, 9)}
+	l, named := transport.NewMemory(transport.PipeConfig{}), Config{Instance: do.NewID(0, 9, 9)}
 	for want, cfg := range map[string]AgentConfig{
 		"clientagent: config: no director":    {Config: named, Listener: l},
 		"clientagent: config: no listener":    {Config: named, Director: d},
@@ -364,7 +364,7 @@ func TestOutputIsGatheredUnderLoad(t *testing.T) {
 func TestPartsOfAFrameAreAnswered(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *bubble) {
 		p := &player{w: w.world, conn: w.dial()}
-		p.r = link.NewReader(p.conn, wire.MaxFrame)
+		p.r = transport.NewReader(p.conn, wire.MaxFrame)
 		trickle := func(f wire.Frame, every time.Duration) {
 			for part := range slices.Chunk(wire.AppendFrame(nil, f), 4) {
 				time.Sleep(every)

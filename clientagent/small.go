@@ -5,7 +5,7 @@ import (
 	"math"
 	"sort"
 
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -107,7 +107,7 @@ func (q *output) tellSmall(w *placeWatch) {
 		}
 
 		e := q.encodings.small(&w.place.feed, encodingKey{from: w.told, base: base, datagram: true}, b.since)
-		if len(c.out.Datagrams)+len(e.bytes) <= maxDatagrams*link.MaxDatagram {
+		if len(c.out.Datagrams)+len(e.bytes) <= maxDatagrams*transport.MaxDatagram {
 			q.sendSmall(w, e, numbers)
 			return
 		}
@@ -301,5 +301,5 @@ func (o *Out) datagramRoom() int {
 	if n := len(o.Ends); n > 1 {
 		size -= o.Ends[n-2]
 	}
-	return link.MaxDatagram - size
+	return transport.MaxDatagram - size
 }

@@ -12,8 +12,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/rules/serials"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -330,7 +330,7 @@ func (g *throng) deliver(o *Out) {
 	send(o.Stream, false)
 	begin := 0
 	for _, end := range o.Ends {
-		require.LessOrEqual(g.t, end-begin, link.MaxDatagram)
+		require.LessOrEqual(g.t, end-begin, transport.MaxDatagram)
 		send(o.Datagrams[begin:end], true)
 		begin = end
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/messagedirector"
+	"github.com/otpd/otpd/messagedirector/natsserver"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -90,7 +91,9 @@ func TestNoRequestVanishesWhenTheRoleMoves(t *testing.T) {
 		return d
 	}
 	d := director()
-	bus, err := d.Serve(t.Context(), messagedirector.BusConfig{NodeConfig: messagedirector.NodeConfig{Name: "asker", Lease: lease}})
+	bus, err := d.Serve(t.Context(), messagedirector.BusConfig{
+		StartServer: natsserver.Start, NodeConfig: messagedirector.NodeConfig{Name: "asker", Lease: lease},
+	})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, bus.Close(t.Context())) }()
 	p := d.Join("asker")

@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/messagedirector"
+	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
 )
 

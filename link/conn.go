@@ -14,18 +14,18 @@ import (
 	"syscall"
 	"time"
 
-	core "github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
 // MaxDatagram is the most bytes in a datagram. Any network path carries that.
-const MaxDatagram = core.MaxDatagram
+const MaxDatagram = transport.MaxDatagram
 
 var (
 	// ErrShutdown is returned by Read after the context of Serve has ended.
 	ErrShutdown = errors.New("link: the server is shutting down")
 	// ErrNoDatagrams is wrapped by errors of carriers that have no datagrams: all but QUIC and WebTransport.
-	ErrNoDatagrams = core.ErrNoDatagrams
+	ErrNoDatagrams = transport.ErrNoDatagrams
 )
 
 // ClosedError says that the peer has closed the connection with a code. It matches net.ErrClosed.
@@ -52,7 +52,7 @@ var longAgo = time.Unix(1, 0)
 
 // Conn is a connection over any carrier, and a net.Conn. Its methods can be called on any goroutine, and each Write stays in one piece.
 type Conn struct {
-	below     core.Stream
+	below     transport.Stream
 	closeTime time.Duration
 	reading   sync.Mutex
 	writing   sync.Mutex
@@ -65,7 +65,9 @@ type Conn struct {
 
 var _ net.Conn = (*Conn)(nil)
 
-func newConn(below core.Conn) *Conn { return &Conn{below: below.(core.Stream), closeTime: closeTime} }
+func newConn(below transport.Conn) *Conn {
+	return &Conn{below: below.(transport.Stream), closeTime: closeTime}
+}
 
 // Read reads from the peer's stream. It returns io.EOF after the peer's Close, a *ClosedError after its CloseWithError, and
 // os.ErrDeadlineExceeded after the deadline, which leaves the connection usable.
@@ -76,7 +78,7 @@ func (c *Conn) Read(p []byte) (int, error) {
 		return 0, err
 	}
 	n, err := c.below.Read(p)
-	if closed, ok := errors.AsType[*core.ClosedError](err); ok && closed.Remote && closed.Reason == 0 && c.Carrier() == "websocket" {
+	if closed, ok := errors.AsType[*transport.ClosedError](err); ok && closed.Remote && closed.Reason == 0 && c.Carrier() == "websocket" {
 		err = io.EOF // its close frame comes behind all data
 	}
 	return n, c.explain(err, &c.readErr)
@@ -111,7 +113,7 @@ func (c *Conn) explain(err error, ended *error) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	closed, isClosed := errors.AsType[*core.ClosedError](err)
+	closed, isClosed := errors.AsType[*transport.ClosedError](err)
 	switch {
 	case *ended != nil:
 		return *ended
@@ -216,12 +218,12 @@ func (c *Conn) RemoteAddr() net.Addr { return c.below.RemoteAddr() }
 func (c *Conn) LocalAddr() net.Addr { return c.below.LocalAddr() }
 
 // Carrier returns "tcp", "tls", "websocket", "quic" or "webtransport".
-func (c *Conn) Carrier() string { return core.Carrier(c.below) }
+func (c *Conn) Carrier() string { return transport.Carrier(c.below) }
 
 // SyscallConn returns the socket, to get and set its options. Over QUIC and WebTransport, whose connections share a socket, the error wraps
 // errors.ErrUnsupported: see Config.Control.
 func (c *Conn) SyscallConn() (syscall.RawConn, error) {
-	if socket := core.Socket(c.below); socket != nil {
+	if socket := transport.Socket(c.below); socket != nil {
 		return socket.SyscallConn()
 	}
 	return nil, fmt.Errorf("link: a connection over %s has no socket of its own: %w", c.Carrier(), errors.ErrUnsupported)
@@ -244,18 +246,18 @@ func (c *Conn) ReceiveDatagram(ctx context.Context) ([]byte, error) {
 //	quic://host:port                     QUIC only
 //	wss://host:port, ws://host:port      WebSocket only, with or without TLS
 func Dial(ctx context.Context, addr string, conf *tls.Config) (*Conn, error) {
-	cfg := core.DialConfig{TLS: conf, Protocol: protocolOf(conf)}
-	var below core.Conn
+	cfg := transport.DialConfig{TLS: conf, Protocol: protocolOf(conf)}
+	var below transport.Conn
 	var err error
 	switch scheme, at, ok := strings.Cut(addr, "://"); {
 	case !ok, scheme == "ws", scheme == "wss":
-		below, err = core.DialAny(ctx, new(core.Dialer), addr, cfg)
+		below, err = transport.DialAny(ctx, new(transport.Dialer), addr, cfg)
 	case scheme == "quic":
-		below, err = core.Dial(ctx, at, cfg)
+		below, err = transport.Dial(ctx, at, cfg)
 	case scheme == "tcp":
-		below, err = core.DialBare(ctx, at, nil)
+		below, err = transport.DialBare(ctx, at, nil)
 	case scheme == "tls":
-		below, err = core.DialBare(ctx, at, cmp.Or(conf, &tls.Config{MinVersion: tls.VersionTLS12}))
+		below, err = transport.DialBare(ctx, at, cmp.Or(conf, &tls.Config{MinVersion: tls.VersionTLS12}))
 	default:
 		err = fmt.Errorf("link: dial %s: want host:port, or tcp, tls, quic, ws or wss before ://", addr)
 	}
@@ -268,12 +270,12 @@ func Dial(ctx context.Context, addr string, conf *tls.Config) (*Conn, error) {
 // DevCertificate returns a server's configuration with a new self-signed certificate for this machine and the given hosts, and its SHA-256,
 // by which [Pinned] and a browser's serverCertificateHashes recognize it. It is valid for about 12 days, since browsers accept no more than 14.
 func DevCertificate(hosts ...string) (conf *tls.Config, pin [32]byte, err error) {
-	cert, err := core.DevCertificate(time.Now(), append([]string{"localhost", "127.0.0.1", "::1"}, hosts...)...)
+	cert, err := transport.DevCertificate(time.Now(), append([]string{"localhost", "127.0.0.1", "::1"}, hosts...)...)
 	if err != nil {
 		return nil, pin, fmt.Errorf("link: make a certificate: %w", err)
 	}
-	return &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{cert}}, core.Pin(cert), nil
+	return &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{cert}}, transport.Pin(cert), nil
 }
 
 // Pinned returns a client's configuration that accepts the certificate with that SHA-256 while it is valid, regardless of its names.
-func Pinned(pin [32]byte) *tls.Config { return core.Pinned(pin) }
+func Pinned(pin [32]byte) *tls.Config { return transport.Pinned(pin) }

@@ -27,8 +27,8 @@ import (
 	"go.uber.org/goleak"
 	"golang.org/x/net/nettest"
 
-	core "github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/rig/linktest"
+	"github.com/otpd/otpd/internal/transport"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -263,9 +263,9 @@ func TestBrowsersAreServed(t *testing.T) {
 
 	conf := s.pinned.Clone()
 	conf.NextProtos = []string{"h3"}
-	transport := &webtransport.Transport{TLSClientConfig: conf, QUICConfig: &quic.Config{EnableDatagrams: true, EnableStreamResetPartialDelivery: true}}
-	defer transport.Close()
-	_, session, err := transport.Dial(t.Context(), "https://"+s.Addrs()[2]+"/", nil)
+	dialer := &webtransport.Transport{TLSClientConfig: conf, QUICConfig: &quic.Config{EnableDatagrams: true, EnableStreamResetPartialDelivery: true}}
+	defer dialer.Close()
+	_, session, err := dialer.Dial(t.Context(), "https://"+s.Addrs()[2]+"/", nil)
 	require.NoError(t, err)
 	defer session.CloseWithError(0, "")
 	stream, err := session.OpenStream()
@@ -368,11 +368,11 @@ func TestServeEndsInOrder(t *testing.T) {
 
 // endsInAccept is a listener whose connections arrive just as the context of Serve ends.
 type endsInAccept struct {
-	core.Listener
+	transport.Listener
 	end context.CancelFunc
 }
 
-func (l endsInAccept) Accept(ctx context.Context) (core.Conn, error) {
+func (l endsInAccept) Accept(ctx context.Context) (transport.Conn, error) {
 	defer l.end()
 	return l.Listener.Accept(ctx)
 }

@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"time"
 
-	core "github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -62,7 +62,7 @@ func (c *Config) validate() error {
 		}
 	}
 	for _, origin := range c.Origins {
-		if err := core.CheckOrigin(origin); err != nil {
+		if err := transport.CheckOrigin(origin); err != nil {
 			return err
 		}
 	}
@@ -83,8 +83,8 @@ func protocolOf(conf *tls.Config) string {
 type Listener struct {
 	cfg     Config
 	addrs   []string
-	below   core.Listener
-	perAddr core.PerAddress
+	below   transport.Listener
+	perAddr transport.PerAddress
 	close   func() error
 }
 
@@ -93,16 +93,16 @@ func Listen(cfg Config) (*Listener, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, fmt.Errorf("link: listen: %w", err)
 	}
-	conf := core.ListenConfig{
+	conf := transport.ListenConfig{
 		Addr: strings.Join(cfg.Addrs, ","), TLS: cfg.TLS, Protocol: protocolOf(cfg.TLS), Control: cfg.Control, MaxPending: cfg.MaxPending,
-		Web: &core.WebConfig{Origins: cfg.Origins, Plain: cfg.Dev, Proxies: cfg.Proxies, Log: cfg.Log},
+		Web: &transport.WebConfig{Origins: cfg.Origins, Plain: cfg.Dev, Proxies: cfg.Proxies, Log: cfg.Log},
 	}
 	var err error
 	if conf.Sockets, err = conf.Bind(); err != nil {
 		return nil, err
 	}
 	l := &Listener{cfg: cfg}
-	if l.below, err = core.Listen(conf); err != nil {
+	if l.below, err = transport.Listen(conf); err != nil {
 		return nil, err
 	}
 	for _, e := range conf.Sockets.Endpoints() {
@@ -152,7 +152,7 @@ func (l *Listener) Serve(ctx context.Context, handle func(ctx context.Context, c
 }
 
 // serve runs the handler of one connection.
-func (l *Listener) serve(ctx context.Context, below core.Conn, handle func(context.Context, *Conn)) {
+func (l *Listener) serve(ctx context.Context, below transport.Conn, handle func(context.Context, *Conn)) {
 	host, ok := l.perAddr.Admit(below)
 	if !ok {
 		return
@@ -183,11 +183,11 @@ func (l *Listener) refuse() {
 	}
 }
 
-func turnAway(c core.Conn) { _ = c.Close(wire.ReasonShutdown, "shutting down") }
+func turnAway(c transport.Conn) { _ = c.Close(wire.ReasonShutdown, "shutting down") }
 
 // DropPrivileges makes the whole process run as another user, for good, with that user's groups. Sockets and files that are open stay open. A
 // server that starts as root calls it after Listen, to use a port below 1024 or a key that only root can read.
 //
 // user is a name, a number, or two numbers as UID:GID for one that the system does not list. Nothing happens if the process is that user
 // already. Otherwise it needs root, or the error wraps os.ErrPermission. On Windows the error wraps errors.ErrUnsupported.
-func DropPrivileges(user string) error { return core.DropPrivileges(user) }
+func DropPrivileges(user string) error { return transport.DropPrivileges(user) }

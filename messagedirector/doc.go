@@ -1,8 +1,7 @@
-// Package messagedirector, for otpd's own packages, carries messages between the participants of a cluster: states, agents and repositories. It
-// routes by channel and knows no game.
+// Package messagedirector carries messages between the participants of a cluster: states, agents and repositories. It
+// routes by channel and knows no game. Games do not import it, so its API may change with any release.
 //
-// Importing this package links the NATS server; importing ai does not. The types here are aliases of those in
-// [github.com/otpd/otpd/internal/messagedirector], where each method has its full documentation.
+// The NATS server is in the subpackage natsserver, which only daemons link.
 //
 // # Rules
 //
@@ -48,7 +47,7 @@
 //
 // # Between processes
 //
-// A director becomes a [Node] of a cluster by [Director.Serve], which embeds a NATS server and needs nothing else, or by
+// A director becomes a [Node] of a cluster by [Director.Serve], which starts a NATS server in its process, or by
 // [Director.Connect], which joins with one URL. Nodes tell each other their subscriptions, numbered and acknowledged; ranges stay
 // ranges. For routing, a peer is one more member of the table: a message is sent once to each node that has a receiver, batched,
 // on that node's subject. Messages from a peer are never passed on to another. Subscriptions to locations and children

@@ -61,7 +61,7 @@ read_packages() {
 
 # slowest_first lists all packages. The slowest come first, so that the others run while those wait.
 slowest_first() {
-	local first=(./cmd/otpd ./internal/test/compat ./internal/messagedirector ./database/sqldb ./otpdtest)
+	local first=(./cmd/otpd ./internal/test/compat ./messagedirector ./database/sqldb ./otpdtest)
 	{ go list "${first[@]}" && go list ./...; } | awk '!seen[$0]++'
 }
 
@@ -304,7 +304,7 @@ stage_race-all() { race_short "$slow_in_a_race"; }
 stage_race-processes() {
 	local failed=0
 	OTPD_TEST_ALL=1 race_test -parallel "$processors" -run '^Test(AI|K6|WorldOutlives|Crash$)' ./cmd/otpd || failed=1
-	race_test -p 1 ./internal/daemon ./internal/messagedirector ./server ./client || failed=1
+	race_test -p 1 ./internal/daemon ./messagedirector ./server ./client || failed=1
 
 	# SQLite is so slow with the detector that its queries miss their deadlines beside other tests.
 	race_test -short -p 1 ./database/sqldb ./otpdtest || failed=1

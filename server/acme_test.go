@@ -21,9 +21,9 @@ import (
 	"golang.org/x/net/dns/dnsmessage"
 
 	"github.com/otpd/otpd/client"
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/rig/linktest"
 	"github.com/otpd/otpd/internal/rig/tier"
+	"github.com/otpd/otpd/internal/transport"
 )
 
 // loopbackDNS is a name server for which every name is 127.0.0.1.
@@ -53,7 +53,7 @@ func loopbackDNS(t *testing.T) string {
 // of that URL, and the root of what it issues.
 func pebble(t *testing.T, port string) (p *program, url, trust string, roots *x509.CertPool) {
 	dir, api, management := t.TempDir(), linktest.FreeAddr(t), linktest.FreeAddr(t)
-	cert, err := link.DevCertificate(time.Now(), "127.0.0.1")
+	cert, err := transport.DevCertificate(time.Now(), "127.0.0.1")
 	require.NoError(t, err)
 	key, err := x509.MarshalPKCS8PrivateKey(cert.PrivateKey)
 	require.NoError(t, err)
@@ -73,7 +73,7 @@ func pebble(t *testing.T, port string) (p *program, url, trust string, roots *x5
 		}, patience, 10*time.Millisecond)
 	}
 	roots = x509.NewCertPool()
-	pinned := &http.Client{Transport: &http.Transport{TLSClientConfig: link.Pinned(link.Pin(cert))}}
+	pinned := &http.Client{Transport: &http.Transport{TLSClientConfig: transport.Pinned(transport.Pin(cert))}}
 	require.True(t, roots.AppendCertsFromPEM([]byte(get(t, pinned, "https://"+management+"/roots/0"))))
 	return p, "https://" + api + "/dir", trust, roots
 }

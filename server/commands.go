@@ -11,22 +11,22 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/otpd/otpd/internal/commands"
 	"github.com/otpd/otpd/internal/daemon"
-	"github.com/otpd/otpd/internal/operate"
 	"github.com/otpd/otpd/internal/sys/version"
 )
 
-// commands are what a game's program does besides serving.
-type commands struct {
-	operate.Commands
+// commandLine are what a game's program does besides serving.
+type commandLine struct {
+	commands.Commands
 
-	Config  operate.ConfigCmd `cmd:"" help:"Print, show or check the configuration."`
-	Migrate struct{}          `cmd:"" help:"Migrate the database to this release of the game."` // see migrateOptions
-	Version struct{}          `cmd:"" help:"Print the versions of otpd and Go in this program."`
+	Config  commands.ConfigCmd `cmd:"" help:"Print, show or check the configuration."`
+	Migrate struct{}           `cmd:"" help:"Migrate the database to this release of the game."` // see migrateOptions
+	Version struct{}           `cmd:"" help:"Print the versions of otpd and Go in this program."`
 }
 
 func isCommand(word string) bool {
-	_, ok := reflect.TypeFor[commands]().FieldByNameFunc(func(name string) bool {
+	_, ok := reflect.TypeFor[commandLine]().FieldByNameFunc(func(name string) bool {
 		return name != "Commands" && strings.ToLower(name) == word
 	})
 	return ok
@@ -71,7 +71,7 @@ func (g Game) command(before []string, name string, after []string) error {
 	}
 
 	args := g.commandLine(before, name, after)
-	readsSettings := operate.ReadsConfig(name) || (name == "config" && !slices.Contains(after, "default"))
+	readsSettings := commands.ReadsConfig(name) || (name == "config" && !slices.Contains(after, "default"))
 	if readsSettings {
 		_, leave, err := g.enterServiceFor(args)
 		if err != nil {
@@ -80,11 +80,11 @@ func (g Game) command(before []string, name string, after []string) error {
 		defer leave()
 	}
 
-	parsed, err := daemon.Parse(&commands{Config: operate.ConfigOfGame()}, args, readsSettings,
+	parsed, err := daemon.Parse(&commandLine{Config: commands.ConfigOfGame()}, args, readsSettings,
 		kong.Name(g.title()), kong.ConfigureHelp(kong.HelpOptions{Compact: true}), kong.PostBuild(g.rewordHelp),
 		kong.BindTo(os.Stdout, (*io.Writer)(nil)))
 	if err != nil {
-		return g.reword(usageError{operate.ExplainDash(err)})
+		return g.reword(usageError{commands.ExplainDash(err)})
 	}
 
 	switch name {
@@ -100,13 +100,13 @@ func (g Game) command(before []string, name string, after []string) error {
 // commandLine returns a command's arguments as otpd would get them: with its name first, and without the game's flags.
 // A flag that both have is the game's before the name, and the command's after it.
 func (g Game) commandLine(before []string, name string, after []string) []string {
-	all := modelOf(new(commands))
+	all := modelOf(new(commandLine))
 	command := all.Children[slices.IndexFunc(all.Children, func(n *kong.Node) bool { return n.Name == name })]
 	flags := append(flagsBelow(command), all.Flags...)
 
 	for _, arg := range before {
 		if f, _ := ownFlag(g.Flags, arg); f != nil && flagNamed(flags, f.Name) != nil {
-			operate.Notef("the flag %q before %s is the game's own: the command's flag comes after it", f.Name, name)
+			commands.Notef("the flag %q before %s is the game's own: the command's flag comes after it", f.Name, name)
 		}
 	}
 
@@ -121,7 +121,7 @@ func (g Game) commandLine(before []string, name string, after []string) []string
 // printCommands prints the part of --help that lists the commands.
 func printCommands(out io.Writer) {
 	fmt.Fprintln(out, "\nCommands:")
-	for _, command := range modelOf(new(commands)).Children {
+	for _, command := range modelOf(new(commandLine)).Children {
 		fmt.Fprintf(out, "  %-12s  %s\n", command.Name, command.Help)
 	}
 	fmt.Fprintf(out, "\nWithout a command, the game starts. Each has its own help, as in: %s migrate --help\n",

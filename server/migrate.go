@@ -13,9 +13,9 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/commands"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/daemon/migrate"
-	"github.com/otpd/otpd/internal/operate"
 	"github.com/otpd/otpd/internal/stored/migration"
 )
 
@@ -64,7 +64,7 @@ func (o *migrateOptions) AfterApply(k *kong.Context) error {
 // migrate runs the command migrate. args lack that word.
 func (g Game) migrate(args []string) error {
 	for _, warning := range hiddenFlags(g.Flags, flagsBelow(modelOf(new(migrateOptions)))) {
-		operate.Notef("%s", warning)
+		commands.Notef("%s", warning)
 	}
 
 	rest := skipFlags(g.Flags, args, nil)
@@ -95,7 +95,7 @@ func (g Game) migrate(args []string) error {
 		args = slices.Concat(serviceArgs, args) // the game's classes may depend on its flags
 	case o.DB == "":
 		if cfg, err := o.settings(); err == nil && cfg.DB != "" {
-			operate.Notef("because OTPD_DATA is set, db in the configuration file is ignored: name the file with -c")
+			commands.Notef("because OTPD_DATA is set, db in the configuration file is ignored: name the file with -c")
 		}
 	}
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/otpd/otpd/internal/operate"
+	"github.com/otpd/otpd/internal/commands"
 )
 
 // title is what the program calls itself. With several roles, Name is only that of the first.
@@ -33,11 +33,11 @@ func invocation() string {
 }
 
 // program returns the names by which hints and notices call this program.
-func (g Game) program() operate.Program {
+func (g Game) program() commands.Program {
 	if g.isZero() {
-		return operate.Program{Title: "otpd", Invocation: "otpd"}
+		return commands.Program{Title: "otpd", Invocation: "otpd"}
 	}
-	return operate.Program{Title: g.title(), Invocation: invocation()}
+	return commands.Program{Title: g.title(), Invocation: invocation()}
 }
 
 // reword makes the hints in an error name this program. err may be nil.
@@ -53,7 +53,7 @@ func (g Game) reword(err error) error {
 
 // rewordHelp does the same for the help of all commands, flags and arguments.
 func (g Game) rewordHelp(parser *kong.Kong) error {
-	program := operate.Program{Invocation: strings.ReplaceAll(g.title(), "$", "$$")} // kong expands variables later
+	program := commands.Program{Invocation: strings.ReplaceAll(g.title(), "$", "$$")} // kong expands variables later
 	return kong.Visit(parser.Model, func(node kong.Visitable, next kong.Next) error {
 		switch n := node.(type) {
 		case *kong.Node:
@@ -117,7 +117,7 @@ type reportWriter struct {
 }
 
 func (w reportWriter) Write(line []byte) (int, error) {
-	text := operate.Program{Invocation: w.title}.Reword(string(line))
+	text := commands.Program{Invocation: w.title}.Reword(string(line))
 	if _, err := io.WriteString(w.out, text); err != nil {
 		return 0, err
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/agenda"
+	"github.com/otpd/otpd/internal/sys/agenda"
 	"github.com/otpd/otpd/internal/sys/backoff"
 	"github.com/otpd/otpd/wire"
 )

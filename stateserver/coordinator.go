@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/agenda"
 	"github.com/otpd/otpd/internal/stored/receipt"
+	"github.com/otpd/otpd/internal/sys/agenda"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/agenda"
+	"github.com/otpd/otpd/internal/sys/agenda"
 	"github.com/otpd/otpd/wire"
 )
 

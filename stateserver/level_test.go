@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/messagedirector"
+	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -16,7 +16,7 @@ import (
 func TestStateAnswersWithTheLevelOfItsWorld(t *testing.T) {
 	d, err := messagedirector.New(messagedirector.Config{})
 	require.NoError(t, err)
-	messagedirector.SetLevel(d, wire.NewestLevel-1)
+	d.SetLevel(wire.NewestLevel - 1)
 
 	cfg := Config{Instance: do.WellKnown(1), Partitions: []do.Partition{1}, Epoch: 1}
 	server, err := NewServer(cfg, d.Join("state"), Options{})
@@ -32,7 +32,7 @@ func TestStateAnswersWithTheLevelOfItsWorld(t *testing.T) {
 	}
 	require.Equal(t, wire.NewestLevel-1, answer())
 
-	messagedirector.SetLevel(d, wire.NewestLevel)
+	d.SetLevel(wire.NewestLevel)
 	require.Equal(t, wire.NewestLevel, answer())
 
 	cancel()
@@ -42,7 +42,7 @@ func TestStateAnswersWithTheLevelOfItsWorld(t *testing.T) {
 func TestPromotedStandbyKnowsTheLevelBeforeItsFirstInput(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, p, _ := newCompleteStandby(t, firstRecord(t))
-		messagedirector.SetLevel(p.Director(), wire.NewestLevel-1)
+		p.Director().SetLevel(wire.NewestLevel - 1)
 
 		var levels []wire.Level
 		keep := func(im *Images) { levels = append(levels, im.state.level) } // which runs before each output

@@ -9,7 +9,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/agenda"
+	"github.com/otpd/otpd/internal/sys/agenda"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/agenda"
-	"github.com/otpd/otpd/internal/messagedirector"
+	"github.com/otpd/otpd/internal/sys/agenda"
+	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/messagedirector"
+	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -264,7 +264,7 @@ func (s *Server) stepAll(inputs []wire.Message) {
 
 // tellLevel tells the State the level of its world, if that has changed.
 func (s *Server) tellLevel() {
-	if level := messagedirector.LevelOf(s.participant.Director()); level != s.state.level {
+	if level := s.participant.Director().Level(); level != s.state.level {
 		s.step(wire.Message{Body: &wire.LevelIs{Level: level}})
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/messagedirector"
+	"github.com/otpd/otpd/messagedirector/natsserver"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -42,7 +43,9 @@ func newPair(t testing.TB, schema *do.Schema) *pair {
 	var err error
 	p.hub, err = messagedirector.New(messagedirector.Config{})
 	require.NoError(t, err)
-	p.bus, err = p.hub.Serve(t.Context(), messagedirector.BusConfig{NodeConfig: messagedirector.NodeConfig{Name: "hub", Lease: 10 * time.Second}})
+	p.bus, err = p.hub.Serve(t.Context(), messagedirector.BusConfig{
+		StartServer: natsserver.Start, NodeConfig: messagedirector.NodeConfig{Name: "hub", Lease: 10 * time.Second},
+	})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = p.bus.Close(context.Background()) })
 	d, node := p.connect()

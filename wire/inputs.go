@@ -62,7 +62,7 @@ type SessionOpened struct {
 	Local     string
 	Datagrams bool
 	Token     []byte // random, for a client that comes back; empty: it cannot
-	Carrier   string // as link.Carrier names it
+	Carrier   string // as transport.Carrier names it
 }
 
 func (*SessionOpened) Type() Type       { return 5401 }

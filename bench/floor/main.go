@@ -10,8 +10,8 @@ import (
 
 	"github.com/otpd/otpd/bench/world"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/rig/floor"
+	"github.com/otpd/otpd/internal/transport"
 )
 
 func main() {
@@ -23,7 +23,7 @@ func main() {
 		log.Fatal(err)
 	}
 	cfg := floor.Config{
-		Listen: link.ListenConfig{Addr: *listen, TLS: link.Serving(pair), Web: &link.WebConfig{}}, Tick: time.Second / world.TickRate, Creatures: *creatures,
+		Listen: transport.ListenConfig{Addr: *listen, TLS: transport.Serving(pair), Web: &transport.WebConfig{}}, Tick: time.Second / world.TickRate, Creatures: *creatures,
 		State: func(b []byte, serial uint16, k int, ack uint32) []byte {
 			return world.State{X: float32(serial), Y: float32(k), Ack: ack}.Append(b)
 		},

@@ -17,7 +17,7 @@ import (
 	"github.com/otpd/otpd/bench/world"
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/uberdog/auth"
 )
 
@@ -162,13 +162,13 @@ func (p *players) dial(ctx context.Context) client.Conn {
 	p.dials <- struct{}{}
 	defer func() { <-p.dials }()
 
-	by := link.DialTLS
+	by := transport.DialTLS
 	if p.config.Carrier == client.QUIC {
-		by = link.Dial
+		by = transport.Dial
 	}
 
 	for {
-		conn, err := by(ctx, p.addr, link.DialConfig{TLS: p.config.TLS})
+		conn, err := by(ctx, p.addr, transport.DialConfig{TLS: p.config.TLS})
 		if err == nil {
 			return conn
 		}

@@ -18,8 +18,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/cmd/libotpd/internal/mailbox"
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/rig/tier"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -58,16 +58,16 @@ func TestNativeQueues(t *testing.T) {
 
 // serveEcho returns the options for a server that echoes frames, and a channel that gets a value for a goodbye.
 func serveEcho(t *testing.T) (string, <-chan struct{}) {
-	cert, err := link.DevCertificate(time.Now())
+	cert, err := transport.DevCertificate(time.Now())
 	require.NoError(t, err)
-	listener, err := link.Listen(link.ListenConfig{Addr: "127.0.0.1:0", TLS: link.Serving(cert)})
+	listener, err := transport.Listen(transport.ListenConfig{Addr: "127.0.0.1:0", TLS: transport.Serving(cert)})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = listener.Close() })
 
 	goodbyes := make(chan struct{}, 1)
-	echo := func(conn link.Conn) {
+	echo := func(conn transport.Conn) {
 		defer conn.Close(0, "")
-		reader := link.NewReader(conn, wire.MaxFrame)
+		reader := transport.NewReader(conn, wire.MaxFrame)
 		for frames, err := reader.Next(); err == nil; frames, err = reader.Next() {
 			if bytes.HasSuffix(frames, wire.AppendFrame(nil, &wire.ClientDisconnect{})) {
 				goodbyes <- struct{}{}

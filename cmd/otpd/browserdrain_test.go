@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/operate"
+	"github.com/otpd/otpd/internal/commands"
 	"github.com/otpd/otpd/internal/test/browser"
 )
 
@@ -22,7 +22,7 @@ func TestBrowserHearsThatTheServerWillEnd(t *testing.T) {
 	}), void 0`, nil)
 	page.Until("window.late")
 
-	admin, key, err := operate.FindAdmin(data)
+	admin, key, err := commands.FindAdmin(data)
 	require.NoError(t, err)
 	drain := func(method string, ask url.Values) {
 		request, err := http.NewRequestWithContext(t.Context(), method, "http://"+admin+"/drain?"+ask.Encode(), nil)

@@ -19,8 +19,8 @@ import (
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/examples/tavern"
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/sys/cputime"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/uberdog/auth"
 )
 
@@ -45,7 +45,7 @@ func (a *arrivals) take() (pieces [][]byte) {
 }
 
 type overheard struct {
-	link.Conn
+	transport.Conn
 	in io.Reader
 }
 
@@ -63,7 +63,7 @@ func BenchmarkCompression(b *testing.B) {
 	}
 	var frames, text arrivals
 
-	ws, err := link.DialWebSocket(b.Context(), "ws://"+at[1], nil)
+	ws, err := transport.DialWebSocket(b.Context(), "ws://"+at[1], nil)
 	require.NoError(b, err)
 	registry := do.NewRegistry()
 	require.NoError(b, tavern.Classes(registry))

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/internal/commands"
 	"github.com/otpd/otpd/internal/daemon"
-	"github.com/otpd/otpd/internal/operate"
 )
 
 func topCommands(t *testing.T) []*kong.Node {
@@ -47,7 +47,7 @@ var localCommands = []string{"console", "backup", "restore", "upgrade"}
 
 func TestTheSameThingHasTheSameFlag(t *testing.T) {
 	for _, top := range topCommands(t) {
-		if !operate.ReadsConfig(top.Name) || top.Name == "partitions" {
+		if !commands.ReadsConfig(top.Name) || top.Name == "partitions" {
 			continue
 		}
 		commands := top.Leaves(true)

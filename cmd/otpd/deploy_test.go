@@ -15,8 +15,8 @@ import (
 	"github.com/goccy/go-yaml"
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/internal/commands"
 	"github.com/otpd/otpd/internal/daemon"
-	"github.com/otpd/otpd/internal/operate"
 	"github.com/otpd/otpd/internal/rig/tier"
 )
 
@@ -64,7 +64,7 @@ func TestDeployedByCompose(t *testing.T) {
 }
 
 // leaves is how long a daemon may take after the time for its players.
-const leaves = operate.EndTime / 3
+const leaves = commands.EndTime / 3
 
 func TestDeployedByKubernetes(t *testing.T) {
 	type variable struct{ Name, Value string }

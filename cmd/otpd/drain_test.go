@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/client"
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -40,7 +40,7 @@ func (g *guest) leave() {
 // refused tries to log in there and nowhere else, and returns the reason why the server refuses it.
 func (n *inn) refused() string {
 	cfg := n.player()
-	conn, err := new(client.Dialer).Dial(n.t.Context(), n.addr, link.DialConfig{TLS: cfg.TLS})
+	conn, err := new(client.Dialer).Dial(n.t.Context(), n.addr, transport.DialConfig{TLS: cfg.TLS})
 	require.NoError(n.t, err)
 	_, err = client.Open(n.t.Context(), conn, cfg)
 	return shutDown(n.t, err)

@@ -15,7 +15,7 @@ import (
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon"
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -135,7 +135,7 @@ func (e *evolving) dial(r *do.Registry, game *ai.Repository) *client.Repository 
 	var err error
 	require.Eventually(e.t, func() bool { // the agent is not ready before it has the schema
 		c, err = client.Dial(e.t.Context(), e.Addrs()[0].String(), client.Config{
-			Registry: r, TLS: link.Pinned(e.Pin()), Log: slog.New(slog.DiscardHandler),
+			Registry: r, TLS: transport.Pinned(e.Pin()), Log: slog.New(slog.DiscardHandler),
 		})
 		return err == nil
 	}, patience, 10*time.Millisecond, "%v", &err)

@@ -16,29 +16,29 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/internal/daemon"
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
 // writeCertificate replaces the certificate in a directory, like a tool that renews it, and returns its pin.
 func writeCertificate(t *testing.T, dir string) (pin string) {
 	t.Helper()
-	cert, err := link.DevCertificate(time.Now(), "localhost")
+	cert, err := transport.DevCertificate(time.Now(), "localhost")
 	require.NoError(t, err)
 	key, err := x509.MarshalPKCS8PrivateKey(cert.PrivateKey)
 	require.NoError(t, err)
 	for name, block := range map[string]*pem.Block{"cert.pem": {Type: "CERTIFICATE", Bytes: cert.Certificate[0]}, "key.pem": {Type: "PRIVATE KEY", Bytes: key}} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), pem.EncodeToMemory(block), 0o600))
 	}
-	sum := link.Pin(cert)
+	sum := transport.Pin(cert)
 	return hex.EncodeToString(sum[:])
 }
 
 // connect connects a client that accepts only the certificate with this pin. It writes a byte, since the server only notices the
 // connection then.
-func (s *server) connect(pin string) (link.Conn, error) {
+func (s *server) connect(pin string) (transport.Conn, error) {
 	s.pin = pin
-	c, err := link.Dial(s.t.Context(), s.addr, s.tls())
+	c, err := transport.Dial(s.t.Context(), s.addr, s.tls())
 	if err == nil {
 		_, err = c.Write(wire.AppendFrame(nil, &wire.ClientHello{})[:1])
 	}
@@ -69,13 +69,13 @@ func TestHangupReadsTheConfigurationAgain(t *testing.T) {
 	require.Equal(t, 2, strings.Count(s.errs.String(), "needs a restart"))
 	require.Equal(t, renewed, s.file(dir, daemon.PinFile))
 	_, err = s.connect(old)
-	require.ErrorIs(t, err, link.ErrPin)
+	require.ErrorIs(t, err, transport.ErrPin)
 
 	// The first connection remains open. It is the only one allowed from this address, so the next one is refused.
 	second, err := s.connect(renewed)
 	require.NoError(t, err)
 	_, err = second.Read(make([]byte, 1))
-	var closed *link.ClosedError
+	var closed *transport.ClosedError
 	require.ErrorAs(t, err, &closed)
 	require.Equal(t, wire.ReasonFull, closed.Reason)
 

@@ -13,11 +13,11 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/otpd/otpd/internal/commands"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/daemon/collector"
 	"github.com/otpd/otpd/internal/daemon/logging"
 	"github.com/otpd/otpd/internal/daemon/printable"
-	"github.com/otpd/otpd/internal/operate"
 	"github.com/otpd/otpd/internal/sys/version"
 )
 
@@ -29,8 +29,8 @@ type cli struct {
 	Run    runCmd    `cmd:"" help:"Start the daemon with all server roles."`
 	Demo   demoCmd   `cmd:"" help:"Run a demo world with an AI and bots, in one process."`
 	DemoAI demoAICmd `cmd:"" name:"demo-ai" hidden:"" help:"The demo's AI as a process of its own; for demo --split."`
-	operate.Commands
-	Config operate.ConfigCmd `cmd:"" help:"Print, show or check the configuration."`
+	commands.Commands
+	Config commands.ConfigCmd `cmd:"" help:"Print, show or check the configuration."`
 
 	Repl       replCmd       `cmd:"" help:"Play by typed commands or a script, as a player or as an AI."`
 	Bots       botsCmd       `cmd:"" help:"Run a script as many players."`
@@ -87,7 +87,7 @@ func parse(args []string) (*cli, *kong.Context, error) {
 	}
 	parsed, err := daemon.Parse(c, args, readsConfig(args), options...)
 	c.Run.ConfigFile, c.parsed = parsed.File, parsed
-	return c, parsed.Context, operate.ExplainDash(err)
+	return c, parsed.Context, commands.ExplainDash(err)
 }
 
 // readsConfig reports whether the command of a command line reads the configuration file.
@@ -97,7 +97,7 @@ func readsConfig(args []string) bool {
 			return strings.HasPrefix(arg, "-c") || strings.HasPrefix(arg, "--config")
 		})
 	}
-	return len(args) > 0 && (args[0] == "run" || operate.ReadsConfig(args[0]) ||
+	return len(args) > 0 && (args[0] == "run" || commands.ReadsConfig(args[0]) ||
 		args[0] == "config" && (slices.Contains(args, "check") || slices.Contains(args, "show")))
 }
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/messagedirector/registry"
 	"github.com/otpd/otpd/internal/rig/tier"
+	"github.com/otpd/otpd/messagedirector/registry"
 )
 
 // stallOnlyCopy stops the only daemon that takes shards, and returns when the other one has begun to wait for it.

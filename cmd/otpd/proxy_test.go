@@ -21,9 +21,9 @@ import (
 	"github.com/coder/websocket"
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/rig/testpg"
 	"github.com/otpd/otpd/internal/rig/tier"
+	"github.com/otpd/otpd/internal/transport"
 )
 
 // proxyPage returns the block of docs/operations/proxy.md in that language.
@@ -47,7 +47,7 @@ func newNginx(t *testing.T) *nginx {
 	port, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = port.Close() })
-	cert, err := link.DevCertificate(time.Now(), "127.0.0.1")
+	cert, err := transport.DevCertificate(time.Now(), "127.0.0.1")
 	require.NoError(t, err)
 	return &nginx{t: t, port: port, url: "https://" + port.Addr().String(), cert: cert}
 }
@@ -97,7 +97,7 @@ func (n *nginx) serve(upstreams map[string]string) {
 // from returns the HTTP client of a player at an address of loopback.
 func (n *nginx) from(ip string) *http.Client {
 	dialer := &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(ip)}}
-	return &http.Client{Transport: &http.Transport{DialContext: dialer.DialContext, TLSClientConfig: link.Pinned(link.Pin(n.cert)), DisableKeepAlives: true}}
+	return &http.Client{Transport: &http.Transport{DialContext: dialer.DialContext, TLSClientConfig: transport.Pinned(transport.Pin(n.cert)), DisableKeepAlives: true}}
 }
 
 // agent returns the URL to which /agent below a path leads.
@@ -111,7 +111,7 @@ func (n *nginx) agent(path string) string {
 
 // hero returns a Go client that plays at a path.
 func (n *nginx) hero(path string) *hero {
-	pin := link.Pin(n.cert)
+	pin := transport.Pin(n.cert)
 	return newHero(n.t, n.url+path, &inn{t: n.t, server: &server{process: &process{t: n.t}, pin: hex.EncodeToString(pin[:])}}, "remy")
 }
 

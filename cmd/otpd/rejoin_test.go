@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/internal/daemon"
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/rig/linktest"
+	"github.com/otpd/otpd/internal/transport"
 )
 
 // rings waits until the square and its bell exist, and rings the bell for the n-th time.
@@ -86,7 +86,7 @@ func TestPlayerOfADeadDaemonHearsOfTheNext(t *testing.T) {
 	t.Parallel()
 	data := t.TempDir()
 	s := serve(t, data, "--listen="+linktest.FreeAddr(t))
-	player, err := link.Dial(t.Context(), s.addr, s.tls())
+	player, err := transport.Dial(t.Context(), s.addr, s.tls())
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = player.Close(0, "") })
 	s.kill()

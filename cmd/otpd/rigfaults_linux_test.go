@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/client"
+	"github.com/otpd/otpd/internal/commands"
 	"github.com/otpd/otpd/internal/daemon"
-	"github.com/otpd/otpd/internal/operate"
 	"github.com/otpd/otpd/internal/rig/linktest"
 	"github.com/otpd/otpd/internal/rig/tier"
 )
@@ -161,7 +161,7 @@ func (d *rigDaemon) printedStatus() string {
 	var text strings.Builder
 	if !d.ended() && !d.stopped {
 		if _, body := page("http://" + d.admin + "/status"); json.Unmarshal([]byte(body), &seen) == nil {
-			require.NoError(d.t, operate.PrintStatus(&text, &seen))
+			require.NoError(d.t, commands.PrintStatus(&text, &seen))
 		}
 	}
 	return text.String()

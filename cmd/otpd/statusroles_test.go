@@ -18,8 +18,8 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/commands"
 	"github.com/otpd/otpd/internal/daemon"
-	"github.com/otpd/otpd/internal/operate"
 	"github.com/otpd/otpd/internal/rig/testpg"
 	"github.com/otpd/otpd/internal/rig/tier"
 	gameserver "github.com/otpd/otpd/server"
@@ -114,7 +114,7 @@ func TestStatusShowsTheRoleOfAGameInTheDaemon(t *testing.T) {
 		return json.Unmarshal([]byte(text), &status) == nil && len(status.Processes) == 1
 	}, patience, 10*time.Millisecond)
 	var text strings.Builder
-	require.NoError(t, operate.PrintStatus(&text, &status))
+	require.NoError(t, commands.PrintStatus(&text, &status))
 	require.Contains(t, text.String(), "AI role tavern: alpha is active; standby: spare\n")
 }
 
@@ -159,7 +159,7 @@ func TestStatusShowsPoolsAndFailedStarts(t *testing.T) {
 		var text strings.Builder
 		_, body := page(url)
 		require.NoError(t, json.Unmarshal([]byte(body), &status))
-		require.NoError(t, operate.PrintStatus(&text, &status))
+		require.NoError(t, commands.PrintStatus(&text, &status))
 		require.Contains(t, text.String(), `AI role tavern: no process is active; no standby
 AI pool arenas: arenas-1, instances: 1, objects: 2
 AI pool caves: alpha, instances: 1, objects: 2
@@ -203,7 +203,7 @@ func TestStatusShowsAStartThatHangs(t *testing.T) {
 			var text strings.Builder
 			_, body := page("http://" + s.AdminAddr() + "/status")
 			require.NoError(t, json.Unmarshal([]byte(body), &status))
-			require.NoError(t, operate.PrintStatus(&text, &status))
+			require.NoError(t, commands.PrintStatus(&text, &status))
 			require.Equal(t, hangs, strings.Contains(text.String(), "AI role tavern is still starting on"))
 
 			_, metrics := page("http://" + s.AdminAddr() + "/metrics")

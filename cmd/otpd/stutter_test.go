@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/commands"
 	"github.com/otpd/otpd/internal/daemon"
-	"github.com/otpd/otpd/internal/operate"
 	"github.com/otpd/otpd/internal/rig/testpg"
 	"github.com/otpd/otpd/internal/rig/tier"
 )
@@ -23,7 +23,7 @@ func TestStatusNamesWhatStalls(t *testing.T) {
 		Stalling: []daemon.Stalling{{ID: beta, Name: "beta", Pauses: 15, Paused: 12}, {ID: game, Name: "tavern", Blocked: 42}},
 	}
 	var text strings.Builder
-	require.NoError(t, operate.PrintStatus(&text, &s))
+	require.NoError(t, commands.PrintStatus(&text, &s))
 	require.Contains(t, text.String(), `beta is a slow standby: shard 0 has waited for it for 8.2 s of the last 30 s
 beta 10.0.0.2:7199 stutters: its process has paused 15 times, for 12.0 s of the last 30 s
 tavern is stuck: its game's loop has been blocked for 42 s, and its log says where

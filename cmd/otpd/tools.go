@@ -22,8 +22,8 @@ import (
 	"github.com/otpd/otpd/cmd/otpd/internal/conform"
 	"github.com/otpd/otpd/cmd/otpd/internal/demo"
 	"github.com/otpd/otpd/cmd/otpd/internal/repl"
+	"github.com/otpd/otpd/internal/commands"
 	"github.com/otpd/otpd/internal/daemon"
-	"github.com/otpd/otpd/internal/operate"
 )
 
 // demoCmd is `otpd demo`.
@@ -158,10 +158,10 @@ func (c *replCmd) Run(out io.Writer) (err error) {
 	case (c.AI || c.Join != "") && c.Server != "":
 		return fmt.Errorf("--server is for players: an AI on another machine needs --join: %w", daemon.ErrConfig)
 	case c.Join != "":
-		operate.Notef("with --join, changes are not in the audit log")
+		commands.Notef("with --join, changes are not in the audit log")
 	case c.AI:
 		cfg.Join = "file:" + filepath.Join(c.Data, daemon.JoinFile)
-		cfg.Auditor = (&operate.Local{Data: c.Data}).AuditRepl
+		cfg.Auditor = (&commands.Local{Data: c.Data}).AuditRepl
 	default:
 		if cfg.Server, err = c.find(); err != nil {
 			return err
@@ -196,7 +196,7 @@ func (c *botsCmd) Run(out io.Writer) error {
 		return fmt.Errorf("--carrier=quic needs host:port, not a URL: %w", daemon.ErrConfig)
 	}
 	cfg := repl.BotsConfig{Server: s, Script: c.Script, Count: c.Count, Rate: c.Rate, Out: out}
-	if read, err := operate.AdminPages(c.Data); err == nil && c.Server == "" {
+	if read, err := commands.AdminPages(c.Data); err == nil && c.Server == "" {
 		cfg.Admin = read
 	}
 	return repl.Bots(ctx, cfg)

@@ -20,8 +20,8 @@ import (
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon"
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/rig/tier"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -57,10 +57,10 @@ func (s *server) ready() *server {
 	return s
 }
 
-func (s *server) tls() link.DialConfig {
+func (s *server) tls() transport.DialConfig {
 	raw, err := hex.DecodeString(s.pin)
 	require.NoError(s.t, err)
-	return link.DialConfig{TLS: link.Pinned([32]byte(raw))}
+	return transport.DialConfig{TLS: transport.Pinned([32]byte(raw))}
 }
 
 // truth returns all objects in the States.
@@ -283,12 +283,12 @@ func TestTerminateWritesWhatIsDirty(t *testing.T) {
 }
 
 // closing reads until the connection ends, and returns the reason for its end.
-func closing(t *testing.T, c link.Conn) wire.Reason {
+func closing(t *testing.T, c transport.Conn) wire.Reason {
 	t.Helper()
 	buf := make([]byte, 64<<10)
 	for {
 		if _, err := c.Read(buf); err != nil {
-			var closed *link.ClosedError
+			var closed *transport.ClosedError
 			require.ErrorAs(t, err, &closed)
 			return closed.Reason
 		}
@@ -306,8 +306,8 @@ func TestBadClientsBesideAGoodOne(t *testing.T) {
 	w := watch(t, s)
 	goroutines := s.metric("go_goroutines")
 
-	dial := func() link.Conn {
-		c, err := link.Dial(t.Context(), s.addr, s.tls())
+	dial := func() transport.Conn {
+		c, err := transport.Dial(t.Context(), s.addr, s.tls())
 		require.NoError(t, err)
 		t.Cleanup(func() { _ = c.Close(0, "") })
 		return c

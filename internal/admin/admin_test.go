@@ -25,8 +25,8 @@ import (
 
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/messagedirector"
 	"github.com/otpd/otpd/internal/operator/api"
+	"github.com/otpd/otpd/messagedirector"
 )
 
 const testKey, testPassword = "the-key", "correct horse battery"

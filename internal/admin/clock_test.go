@@ -7,14 +7,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/messagedirector"
-	"github.com/otpd/otpd/internal/messagedirector/worldtime"
 	"github.com/otpd/otpd/internal/operator/api"
+	"github.com/otpd/otpd/messagedirector/worldtime"
 )
 
 func TestLoginsAndAuditUseTheWorldsTime(t *testing.T) {
 	s, then := newEmptyServer(t), time.Date(2001, 2, 3, 4, 0, 0, 0, time.UTC)
-	messagedirector.ResumeClock(s.Director, worldtime.Memo{Now: then.UnixNano(), Ahead: time.Since(then)})
+	s.Director.ResumeClock(worldtime.Memo{Now: then.UnixNano(), Ahead: time.Since(then)})
 	s.add("ann", api.RoleDeveloper)
 
 	login := s.ask("", "POST", "/login", api.Login{Name: "ann", Password: testPassword})

@@ -14,8 +14,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/messagedirector"
 	"github.com/otpd/otpd/internal/test/scenario"
+	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -24,8 +24,8 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/internal/admin/console"
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/operator/api"
+	"github.com/otpd/otpd/internal/transport"
 )
 
 const (
@@ -282,7 +282,7 @@ func (a *Access) admit(r *http.Request) (visit, error) {
 	case !fixed && !slices.Contains(a.Hosts, host) && (r.TLS == nil || !a.Certified(host)):
 		return v, Errorf(http.StatusMisdirectedRequest, "this daemon does not know the name %.100q: add it to the setting admin_hosts", host)
 	case proxied && Forwarded(r):
-		client, err := link.ForwardedFor(r.Header.Values("X-Forwarded-For"), a.Proxies)
+		client, err := transport.ForwardedFor(r.Header.Values("X-Forwarded-For"), a.Proxies)
 		if err != nil || !slices.Equal(r.Header.Values("X-Forwarded-Proto"), []string{"https"}) {
 			return v, Errorf(http.StatusForbidden, "the proxy must take requests by HTTPS, and send X-Forwarded-For and X-Forwarded-Proto: https")
 		}

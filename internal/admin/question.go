@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/messagedirector"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/sys/sleep"
+	"github.com/otpd/otpd/messagedirector"
 )
 
 // AnswerTime is how long a daemon may take to answer a Question before it counts as silent.

@@ -14,8 +14,8 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/admin/console"
 	"github.com/otpd/otpd/internal/admin/watch"
-	"github.com/otpd/otpd/internal/messagedirector"
 	"github.com/otpd/otpd/internal/operator/api"
+	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/stateserver"
 )
 

@@ -26,10 +26,10 @@ import (
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/admin/watch"
-	"github.com/otpd/otpd/internal/link"
-	"github.com/otpd/otpd/internal/messagedirector"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/test/scenario"
+	"github.com/otpd/otpd/internal/transport"
+	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/uberdog/auth/accounts"
 	"github.com/otpd/otpd/wire"
@@ -68,7 +68,7 @@ type daemon struct {
 	w        *world
 	info     Daemon
 	shard    *stateserver.Server
-	listener *link.Memory
+	listener *transport.Memory
 	looks    atomic.Int64 // how often it still finds its shard
 }
 
@@ -185,7 +185,7 @@ func (w *world) startRoles(game string) map[string][]*clientagent.Agent {
 		d.shard, err = stateserver.NewServer(cfg, w.director.Join("shard "+name), stateserver.Options{})
 		require.NoError(t, err)
 		w.run("shard "+name, d.shard.Run)
-		d.listener = link.NewMemory(link.PipeConfig{NoDatagrams: true})
+		d.listener = transport.NewMemory(transport.PipeConfig{NoDatagrams: true})
 		agent, err := clientagent.NewAgent(clientagent.AgentConfig{
 			Config: clientagent.Config{Instance: do.NewID(0, 3, uint64(i)), Heartbeat: -1}, Director: w.director, Listener: d.listener,
 		})
@@ -292,7 +292,7 @@ func (w *world) stall(c *scenario.Command) error {
 
 // gameClient speaks the protocol of clients by itself.
 type gameClient struct {
-	conn    link.Conn
+	conn    transport.Conn
 	frames  chan wire.Frame
 	session do.ID
 	aliases map[do.ID]wire.Ref
@@ -306,7 +306,7 @@ func (w *world) connect(c *scenario.Command) error {
 	w.clients[name], x.printer = x, wire.Printer{Schema: w.names.Schema, Names: w.names.Printer.Names}
 	w.run(name, func(ctx context.Context) error {
 		context.AfterFunc(ctx, func() { _ = conn.Close(0, "") })
-		for in := link.NewReader(conn, 1<<20); ; {
+		for in := transport.NewReader(conn, 1<<20); ; {
 			b, err := in.Next()
 			if err != nil {
 				return nil // the session has ended

@@ -14,8 +14,8 @@ import (
 
 	"github.com/otpd/otpd/clientagent"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/sys/sleep"
+	"github.com/otpd/otpd/internal/transport"
 )
 
 // agencies knows the agents of the cluster that players can go to.
@@ -92,7 +92,7 @@ func (d *Daemon) serveAgent(w http.ResponseWriter, r *http.Request) {
 
 // wayTo returns the URL at which the sender of a request reaches an agent. It may be relative to the request.
 func (d *Daemon) wayTo(address string, r *http.Request) string {
-	if link.IsURL(address) {
+	if transport.IsURL(address) {
 		return address
 	}
 	// Behind a proxy or a forwarded port, only the address of the request is known to work.

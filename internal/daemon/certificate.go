@@ -13,9 +13,9 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/sys/authority"
 	"github.com/otpd/otpd/internal/sys/textfile"
+	"github.com/otpd/otpd/internal/transport"
 )
 
 // certified is a certificate with the times between which clients accept it.
@@ -42,7 +42,7 @@ func certificate(cfg Config, now time.Time) (*certified, error) {
 			return nil, fmt.Errorf("cert %s, key %s: %w", cfg.Cert, cfg.Key, err)
 		}
 	} else {
-		if cert, err = link.DevCertificate(now, hosts(cfg)...); err != nil {
+		if cert, err = transport.DevCertificate(now, hosts(cfg)...); err != nil {
 			return nil, err
 		}
 	}
@@ -266,7 +266,7 @@ func (d *Daemon) recertify() error {
 
 // issue makes a certificate for clients.
 func (d *Daemon) issue(cfg Config) (*certified, error) {
-	cert, err := d.authority.Issue(d.now(), link.DevLifetime, hosts(cfg)...)
+	cert, err := d.authority.Issue(d.now(), transport.DevLifetime, hosts(cfg)...)
 	if err != nil {
 		return nil, err
 	}

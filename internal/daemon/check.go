@@ -15,7 +15,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 )
 
 // Check finds what Start would refuse, except for what only the running daemons can tell, and changes nothing. What may be intended,
@@ -79,7 +79,7 @@ func checkUser(cfg Config) error {
 	if err := checkAddresses(cfg); err != nil {
 		return fmt.Errorf("%w: %w", err, ErrConfig)
 	}
-	if err := link.DropPrivileges(user); err != nil {
+	if err := transport.DropPrivileges(user); err != nil {
 		return &settingError{"user", err}
 	}
 	return nil
@@ -132,7 +132,7 @@ func checkAddresses(cfg Config) error {
 		for i := range all {
 			all[i].Port = 0
 		}
-		cfg.Listen = link.JoinEndpoints(all)
+		cfg.Listen = transport.JoinEndpoints(all)
 		for _, a := range []*string{&cfg.Bus, &cfg.Admin} {
 			if host, _, err := net.SplitHostPort(*a); err == nil {
 				*a = net.JoinHostPort(host, "0")
@@ -156,7 +156,7 @@ func free(cfg Config) (err error) {
 		}
 	}()
 	for i := 0; i < cfg.agents() && cfg.User == ""; i++ {
-		sockets, err := (&link.ListenConfig{Addr: link.JoinEndpoints(cfg.endpoints(i))}).Bind()
+		sockets, err := (&transport.ListenConfig{Addr: transport.JoinEndpoints(cfg.endpoints(i))}).Bind()
 		if err != nil {
 			return fmt.Errorf("listen: %w", err)
 		}

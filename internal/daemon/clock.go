@@ -9,9 +9,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/otpd/otpd/internal/messagedirector"
-	"github.com/otpd/otpd/internal/messagedirector/worldtime"
 	"github.com/otpd/otpd/internal/sys/sleep"
+	"github.com/otpd/otpd/messagedirector/worldtime"
 )
 
 const (
@@ -42,7 +41,7 @@ func (d *Daemon) resumeClock() {
 		return
 	}
 
-	if behind := messagedirector.ResumeClock(d.director, memo); behind > 0 {
+	if behind := d.director.ResumeClock(memo); behind > 0 {
 		d.log.Warn("the clock is behind the time of the last run: if it is wrong, correct it now",
 			"by", behind.Round(time.Second))
 	}
@@ -50,7 +49,7 @@ func (d *Daemon) resumeClock() {
 		d.log.Warn("the last run was long ago: if the clock is wrong, stop the daemon before guests and bans expire",
 			"last", last.UTC().Format(time.DateTime))
 	}
-	if ahead := messagedirector.ClockOf(d.director).Ahead; ahead > 0 {
+	if ahead := d.director.Clock().Ahead; ahead > 0 {
 		d.log.Warn("the clock has jumped away from the world's time before this start: if it is wrong, correct it now",
 			"ahead", ahead.Round(time.Second), "patience", worldtime.Patience)
 	}
@@ -60,7 +59,7 @@ func (d *Daemon) resumeClock() {
 // only with its own data.
 func (d *Daemon) guardClock() {
 	if d.cfg.Dev && (!d.game.ImpliedDev || d.guard == scratchData) {
-		messagedirector.FollowClockAtOnce(d.director)
+		d.director.FollowClockAtOnce()
 	}
 }
 
@@ -69,7 +68,7 @@ func (d *Daemon) watchClock(ctx context.Context) error {
 	defer d.saveClock()
 
 	for saved := d.saveClock(); sleep.For(ctx, clockLookEvery); {
-		memo := messagedirector.ClockOf(d.director).Memo
+		memo := d.director.Clock().Memo
 		if (memo.Ahead-saved.Ahead).Abs() >= worldtime.MinJump || time.Duration(memo.Now-saved.Now) >= clockSaveEvery {
 			saved = d.saveClock()
 		}
@@ -78,7 +77,7 @@ func (d *Daemon) watchClock(ctx context.Context) error {
 }
 
 func (d *Daemon) saveClock() worldtime.Memo {
-	memo := messagedirector.ClockOf(d.director).Memo
+	memo := d.director.Clock().Memo
 	text, _ := json.Marshal(memo) // two numbers
 
 	// A full disk has louder symptoms, so a failure is only worth a line if a restart would do harm.
@@ -89,7 +88,7 @@ func (d *Daemon) saveClock() worldtime.Memo {
 }
 
 func (d *Daemon) collectClock(ch chan<- prometheus.Metric) {
-	state := messagedirector.ClockOf(d.director)
+	state := d.director.Clock()
 
 	jumps := describe("clock_jumps_total", "Jumps of this machine's clock by 0.5 s or more, in either direction.", nil)
 	ch <- prometheus.MustNewConstMetric(jumps, prometheus.CounterValue, float64(state.Jumps))

@@ -25,6 +25,7 @@ import (
 	"github.com/otpd/otpd/internal/rules/knowledge"
 	"github.com/otpd/otpd/internal/sys/sleep"
 	"github.com/otpd/otpd/messagedirector"
+	"github.com/otpd/otpd/messagedirector/natsserver"
 )
 
 // cluster is this daemon's part in a cluster of several, which meet in the database.
@@ -367,6 +368,7 @@ func (d *Daemon) startBus(ctx context.Context, more messagedirector.BusConfig) e
 	if err != nil {
 		return fmt.Errorf("bus: port %q: %w", portText, ErrConfig)
 	}
+	more.StartServer = natsserver.Start
 	more.Name, more.Host, more.Port, more.Role = cmp.Or(more.Name, d.cfg.NodeName, "otpd"), host, port, d.game.roles()
 	more.Program = d.game.release
 	if more.Certificate == nil && !local(host) {

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/rules/bypass"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/messagedirector"
 )
 
@@ -116,7 +116,7 @@ func (c *Config) Validate() error {
 		return bad("listen", "%w", err)
 	}
 	for _, a := range []struct{ key, addr string }{{"bus", c.Bus}, {"admin", c.Admin}, {"public", c.Public}} {
-		if a.addr == "" || a.key == "public" && link.IsURL(a.addr) {
+		if a.addr == "" || a.key == "public" && transport.IsURL(a.addr) {
 			continue
 		}
 		_, port, err := net.SplitHostPort(a.addr)
@@ -128,7 +128,7 @@ func (c *Config) Validate() error {
 		}
 	}
 	for _, o := range c.origins() {
-		if err := link.CheckOrigin(o); err != nil {
+		if err := transport.CheckOrigin(o); err != nil {
 			return bad("origins", "%w", err)
 		}
 	}
@@ -215,7 +215,7 @@ func (c *Config) Validate() error {
 
 // OnlyLocal reports whether the settings can only be meant for development: nothing says how another machine could use this daemon.
 func (c *Config) OnlyLocal() bool {
-	return !c.trusted() && !c.Cluster && c.DB == "" && c.Proxies == "" && !slices.ContainsFunc(c.endpoints(0), func(e link.Endpoint) bool {
+	return !c.trusted() && !c.Cluster && c.DB == "" && c.Proxies == "" && !slices.ContainsFunc(c.endpoints(0), func(e transport.Endpoint) bool {
 		return e.Host != "localhost" && !net.ParseIP(e.Host).IsLoopback()
 	})
 }

@@ -24,10 +24,10 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/admin/subjects"
 	"github.com/otpd/otpd/internal/daemon/cpu"
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/sys/authority"
 	"github.com/otpd/otpd/internal/sys/disk"
 	"github.com/otpd/otpd/internal/sys/sleep"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/internal/web/routes"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/stateserver"
@@ -57,7 +57,7 @@ type Daemon struct {
 	authority  *authority.Authority // of the cluster, or nil
 	resealing  bool                 // the authority is sealed with a token other than the first
 	agents     []*clientagent.Pool
-	sockets    []link.Sockets        // of each agent
+	sockets    []transport.Sockets   // of each agent
 	node       *messagedirector.Node // nil without a bus
 	admin      *admin                // nil without one
 	gateway    *routes.Gateway       // nil until the bus runs
@@ -147,7 +147,7 @@ func (d *Daemon) Pin() [32]byte {
 	if root := authority.Root(cert); d.authority != nil && root == d.authority.Pin() {
 		return root
 	}
-	return link.Pin(cert)
+	return transport.Pin(cert)
 }
 
 // Start starts all roles, or none: after an error, those that were started are stopped again, and the database

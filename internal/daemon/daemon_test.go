@@ -14,7 +14,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/uberdog"
 	"github.com/otpd/otpd/wire"
 )
@@ -110,7 +110,7 @@ func TestAWholeWorldInOneProcess(t *testing.T) {
 	}))
 
 	enter := func(name string) (*client.Repository, do.ID) {
-		c, err := client.Dial(ctx, d.Addrs()[0].String(), client.Config{Registry: registry(t), TLS: link.Pinned(d.Pin())})
+		c, err := client.Dial(ctx, d.Addrs()[0].String(), client.Config{Registry: registry(t), TLS: transport.Pinned(d.Pin())})
 		require.NoError(t, err)
 		cctx, stop := context.WithCancel(ctx)
 		done := make(chan error, 1)

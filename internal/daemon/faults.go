@@ -15,7 +15,7 @@ import (
 
 	"github.com/otpd/otpd/clientagent"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
@@ -146,7 +146,7 @@ func stall(ctx context.Context, s *stateserver.Standby, name do.ID, p *messagedi
 }
 
 // listener returns l with connections that lose datagrams.
-func (f *faults) listener(l link.Listener) link.Listener {
+func (f *faults) listener(l transport.Listener) transport.Listener {
 	if f.kind != "datagram" {
 		return l
 	}
@@ -154,12 +154,12 @@ func (f *faults) listener(l link.Listener) link.Listener {
 }
 
 type lossyListener struct {
-	link.Listener
+	transport.Listener
 	f *faults
 }
 
-// Accept implements link.Listener.
-func (l lossyListener) Accept(ctx context.Context) (link.Conn, error) {
+// Accept implements transport.Listener.
+func (l lossyListener) Accept(ctx context.Context) (transport.Conn, error) {
 	c, err := l.Listener.Accept(ctx)
 	if err != nil {
 		return nil, err
@@ -168,11 +168,11 @@ func (l lossyListener) Accept(ctx context.Context) (link.Conn, error) {
 }
 
 type lossyConn struct {
-	link.Conn
+	transport.Conn
 	f *faults
 }
 
-// SendDatagram implements link.Conn. Answers to pings are never lost.
+// SendDatagram implements transport.Conn. Answers to pings are never lost.
 func (c lossyConn) SendDatagram(b []byte) error {
 	if t, err := wire.PeekFrame(b); err != nil || t == wire.FrameClientPong {
 		return c.Conn.SendDatagram(b)

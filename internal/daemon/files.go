@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/sys/disk"
+	"github.com/otpd/otpd/internal/transport"
 )
 
 // Files in the data directory while the daemon runs, for programs of the same user. Only the owner can read them. ReadyFile is
@@ -36,13 +36,13 @@ const resetFile = "reset.key"
 func resetKey(data string) ([]byte, error) {
 	path := filepath.Join(data, resetFile)
 	key, err := os.ReadFile(path)
-	if err == nil && len(key) == link.ResetKeyLen {
+	if err == nil && len(key) == transport.ResetKeyLen {
 		return key, nil
 	}
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
-	key = make([]byte, link.ResetKeyLen)
+	key = make([]byte, transport.ResetKeyLen)
 	_, _ = rand.Read(key) // never fails
 	if err := os.WriteFile(path, key, 0o600); err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)

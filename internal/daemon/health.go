@@ -11,7 +11,7 @@ import (
 // readyPath is where a host that forwards only the players' port checks the daemon's health.
 const readyPath = "/readyz"
 
-// answerHealthCheck is the link.WebConfig.Health of an agent. Anybody can ask, so the answer names no reason.
+// answerHealthCheck is the transport.WebConfig.Health of an agent. Anybody can ask, so the answer names no reason.
 func (d *Daemon) answerHealthCheck(w http.ResponseWriter, r *http.Request, admitted bool) bool {
 	if r.URL.Path != readyPath || !static.Reads(r) || d.gameHasReadyPath(r, admitted) {
 		return false

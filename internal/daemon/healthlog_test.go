@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 )
 
 func TestChangesOfReadinessAreLoggedOnce(t *testing.T) {
@@ -62,7 +62,7 @@ func TestEndOfACertificateIsLogged(t *testing.T) {
 }
 
 func TestHealthIsLoggedAlthoughNobodyAsks(t *testing.T) {
-	dir, before := t.TempDir(), time.Now().Add(time.Hour-link.DevLifetime)
+	dir, before := t.TempDir(), time.Now().Add(time.Hour-transport.DevLifetime)
 	cert, err := certificate(Config{}, before)
 	require.NoError(t, err)
 	_, err = sameAsBefore(dir, cert, before)

@@ -25,7 +25,7 @@ import (
 type Hosted struct {
 	// Page answers, at the port for clients, all paths that are neither the daemon's nor those of a route.
 	Page http.Handler
-	// Tunnels is that of link.WebConfig. otpd dev sets it, because it ignores the setting proxies.
+	// Tunnels is that of transport.WebConfig. otpd dev sets it, because it ignores the setting proxies.
 	Tunnels bool
 	// Schema has the game's classes. In dev mode it replaces a schema that contradicts it.
 	Schema *do.Schema

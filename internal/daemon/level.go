@@ -14,7 +14,6 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/internal/daemon/worldfile"
-	"github.com/otpd/otpd/internal/messagedirector"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -24,9 +23,9 @@ import (
 const levelEvery = time.Second
 
 // level returns the level that this daemon writes.
-func (d *Daemon) level() wire.Level { return messagedirector.LevelOf(d.director) }
+func (d *Daemon) level() wire.Level { return d.director.Level() }
 
-func (d *Daemon) setLevel(level wire.Level) { messagedirector.SetLevel(d.director, level) }
+func (d *Daemon) setLevel(level wire.Level) { d.director.SetLevel(level) }
 
 // readLevel returns the level of the database at the start. It refuses a saved world of a higher level, which is newer
 // than the rows, and which nothing must set aside.

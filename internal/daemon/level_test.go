@@ -9,10 +9,10 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon/worldfile"
-	nodes "github.com/otpd/otpd/internal/messagedirector/registry"
-	"github.com/otpd/otpd/internal/messagedirector/worldtime"
 	"github.com/otpd/otpd/internal/stored/migration"
 	"github.com/otpd/otpd/internal/test/frozen"
+	nodes "github.com/otpd/otpd/messagedirector/registry"
+	"github.com/otpd/otpd/messagedirector/worldtime"
 	"github.com/otpd/otpd/wire"
 )
 

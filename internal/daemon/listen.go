@@ -21,13 +21,13 @@ import (
 	"github.com/otpd/otpd/clients/typescript"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/do/dc"
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/internal/web/static"
 )
 
 // endpoints returns the addresses of an agent, counted from 0: those of listen, each that many ports further. Validate has checked them.
-func (c *Config) endpoints(agent int) []link.Endpoint {
-	all, _ := link.ParseEndpoints(c.Listen)
+func (c *Config) endpoints(agent int) []transport.Endpoint {
+	all, _ := transport.ParseEndpoints(c.Listen)
 	for i := range all {
 		if all[i].Port != 0 {
 			all[i].Port += agent
@@ -46,7 +46,7 @@ func (c *Config) lastPort() (last int) {
 
 // checkListen checks the setting listen.
 func (c *Config) checkListen() error {
-	all, err := link.ParseEndpoints(c.Listen)
+	all, err := transport.ParseEndpoints(c.Listen)
 	if err != nil {
 		return err
 	}
@@ -77,7 +77,7 @@ func (c *Config) listenPorts() (ports []tcpPort) {
 func (d *Daemon) bind() error {
 	for i := range d.cfg.agents() {
 		all := d.cfg.endpoints(i)
-		cfg := link.ListenConfig{Addr: link.JoinEndpoints(all), Web: &link.WebConfig{
+		cfg := transport.ListenConfig{Addr: transport.JoinEndpoints(all), Web: &transport.WebConfig{
 			// The admin port, which has its own, starts later.
 			NoWebSocket: len(all) == 1 && all[0].Port != 0 && all[0].Port == portOf("admin", "admin", d.cfg.Admin, 0).port,
 			Taken: func(err error) {
@@ -105,14 +105,14 @@ func (d *Daemon) becomeUser() error {
 	if err := d.bind(); err != nil {
 		return err
 	}
-	if err := link.DropPrivileges(d.cfg.User); err != nil {
+	if err := transport.DropPrivileges(d.cfg.User); err != nil {
 		return &settingError{"user", err}
 	}
 	return nil
 }
 
 // Endpoints returns all addresses of all agents, in the form of the setting listen.
-func (d *Daemon) Endpoints() []link.Endpoint { return slices.Concat(d.sockets...).Endpoints() }
+func (d *Daemon) Endpoints() []transport.Endpoint { return slices.Concat(d.sockets...).Endpoints() }
 
 // ClientInfo is /client.json: what a page has to know before it connects.
 type ClientInfo struct {
@@ -164,12 +164,12 @@ func Pages(info func(*http.Request) ClientInfo, schema func() *do.Schema) *http.
 const maxPendingTCP = 4096
 
 // web is how browsers are let in at an agent.
-func (d *Daemon) web(agent *atomic.Pointer[clientagent.Pool]) *link.WebConfig {
+func (d *Daemon) web(agent *atomic.Pointer[clientagent.Pool]) *transport.WebConfig {
 	plain := !d.cfg.trusted()
 	info := func(r *http.Request) ClientInfo {
 		info := ClientInfo{Addr: r.Host, URL: d.cfg.publicURL(), NoRelocate: d.cfg.NoRelocate}
 		if plain {
-			leaf := link.Pin(d.cert.Load().Certificate) // browsers know no authority by its pin
+			leaf := transport.Pin(d.cert.Load().Certificate) // browsers know no authority by its pin
 			info.Pin = hex.EncodeToString(leaf[:])
 		}
 		return info
@@ -186,7 +186,7 @@ func (d *Daemon) web(agent *atomic.Pointer[clientagent.Pool]) *link.WebConfig {
 	site := &site{own: pages, gateway: d.gateway, page: d.game.Page}
 	proxies, _ := d.cfg.proxies() // Validate has seen them
 	plainFrom, _ := networks(d.cfg.PlainFrom)
-	return &link.WebConfig{
+	return &transport.WebConfig{
 		Origins:    d.cfg.origins(),
 		Plain:      plain && !d.cfg.lacksCertificate(), // a public server admits the pages of its own host
 		Proxies:    proxies,
@@ -209,7 +209,7 @@ func (c *Config) origins() []string { return words(c.Origins) }
 
 // publicURL returns the setting public with a slash at its end if it is a URL, and else nothing.
 func (c *Config) publicURL() string {
-	if u, err := link.ParseURL(c.Public); err == nil {
+	if u, err := transport.ParseURL(c.Public); err == nil {
 		return u.String()
 	}
 	return ""
@@ -223,10 +223,10 @@ func (c *Config) checkEdge() (key string, err error) {
 	if _, err := networks(c.PlainFrom); err != nil {
 		return "plain_from", err
 	}
-	if !link.IsURL(c.Public) {
+	if !transport.IsURL(c.Public) {
 		return "", nil
 	}
-	u, err := link.ParseURL(c.Public)
+	u, err := transport.ParseURL(c.Public)
 	switch {
 	case err != nil:
 	case u.User != nil || u.RawQuery != "" || u.Fragment != "":

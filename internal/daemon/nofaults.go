@@ -8,7 +8,7 @@ import (
 
 	"github.com/otpd/otpd/clientagent"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
@@ -17,9 +17,9 @@ import (
 // faults does nothing in this build: see faults.go.
 type faults struct{}
 
-func newFaults(*slog.Logger) (faults, error)          { return faults{}, nil }
-func (faults) configure(*clientagent.Config)          {}
-func (faults) lose() func(wire.Message) bool          { return nil }
-func (faults) listener(l link.Listener) link.Listener { return l }
+func newFaults(*slog.Logger) (faults, error)                    { return faults{}, nil }
+func (faults) configure(*clientagent.Config)                    {}
+func (faults) lose() func(wire.Message) bool                    { return nil }
+func (faults) listener(l transport.Listener) transport.Listener { return l }
 
 func stall(context.Context, *stateserver.Standby, do.ID, *messagedirector.Participant) {}

@@ -6,7 +6,6 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon/placement"
-	"github.com/otpd/otpd/internal/messagedirector"
 )
 
 // copyChannel is subscribed by the daemon that has a complete standby of a shard. Nothing is sent there.
@@ -25,7 +24,7 @@ func (p *placer) reportCopies(view placement.View) {
 	}
 	p.copies = copies
 
-	messagedirector.ReportOnlyCopies(p.c.d.node, view.OnlyCopies())
+	p.c.d.node.ReportOnlyCopies(view.OnlyCopies())
 }
 
 // allCopies returns the shards that each daemon can take over.

@@ -17,9 +17,9 @@ import (
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/clientagent"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/rig/tier"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/uberdog/auth/accounts"
 	"github.com/otpd/otpd/wire"
@@ -193,8 +193,8 @@ func TestWhyKnowsWhatAnOlderClientLacks(t *testing.T) {
 }
 
 // addAgent gives the daemon an agent whose connections are in memory, so that there can be many.
-func (w *peopled) addAgent() *link.Memory {
-	d, l := w.daemons[0], link.NewMemory(link.PipeConfig{NoDatagrams: true})
+func (w *peopled) addAgent() *transport.Memory {
+	d, l := w.daemons[0], transport.NewMemory(transport.PipeConfig{NoDatagrams: true})
 	cfg := clientagent.Config{Instance: do.NewID(0, 1, 1), MaxSessions: 20_000, Heartbeat: -1}
 	agent, err := clientagent.NewAgent(clientagent.AgentConfig{Config: cfg, Director: d.director, Listener: l})
 	require.NoError(w.t, err)
@@ -205,7 +205,7 @@ func (w *peopled) addAgent() *link.Memory {
 }
 
 // bare connects a client that only says hello.
-func (w *peopled) bare(dialer *link.Memory) (link.Conn, *link.Reader, do.ID) {
+func (w *peopled) bare(dialer *transport.Memory) (transport.Conn, *transport.Reader, do.ID) {
 	d := w.daemons[0]
 	conn, err := dialer.Dial(w.t.Context())
 	require.NoError(w.t, err)
@@ -213,7 +213,7 @@ func (w *peopled) bare(dialer *link.Memory) (link.Conn, *link.Reader, do.ID) {
 	sum := d.agents[0].Schema().Fingerprint()
 	_, err = conn.Write(wire.AppendFrame(nil, &wire.ClientHello{Schema: sum[:]}))
 	require.NoError(w.t, err)
-	in := link.NewReader(conn, 1<<20)
+	in := transport.NewReader(conn, 1<<20)
 	b, err := in.Next()
 	require.NoError(w.t, err)
 	welcome, _, err := wire.NextFrame(b)

@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 )
 
 // A certificate that was renewed is seen without a word to the daemon.
@@ -23,7 +23,7 @@ func TestRenewedCertificateIsNoticed(t *testing.T) {
 	cfg := Config{Data: dir, Cert: filepath.Join(dir, "cert.pem"), Key: filepath.Join(dir, "key.pem")}
 	renew := func() {
 		t.Helper()
-		cert, err := link.DevCertificate(time.Now(), "localhost")
+		cert, err := transport.DevCertificate(time.Now(), "localhost")
 		require.NoError(t, err)
 		key, err := x509.MarshalPKCS8PrivateKey(cert.PrivateKey)
 		require.NoError(t, err)

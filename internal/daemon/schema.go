@@ -13,10 +13,10 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/do/dc"
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/stored/migration"
 	"github.com/otpd/otpd/internal/sys/sleep"
 	"github.com/otpd/otpd/internal/sys/textfile"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
 )
@@ -205,7 +205,7 @@ func (d *Daemon) startOver(r *database.Replacement) {
 // join again, and players can come back.
 func (d *Daemon) Again(ctx context.Context, over StartOver) (*Daemon, error) {
 	cfg := d.given
-	cfg.Listen = link.JoinEndpoints(d.sockets[0].Endpoints())
+	cfg.Listen = transport.JoinEndpoints(d.sockets[0].Endpoints())
 	if cfg.Bus != "" {
 		u, err := url.Parse(d.JoinURL())
 		if err != nil {

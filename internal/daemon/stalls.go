@@ -7,8 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/messagedirector"
-	"github.com/otpd/otpd/internal/messagedirector/stalls"
+	"github.com/otpd/otpd/messagedirector/stalls"
 )
 
 // Stalling says how a daemon or an AI process holds up players although it is alive. Processes of older releases report nothing.
@@ -22,7 +21,7 @@ type Stalling struct {
 
 // stalling describes this daemon and all that it is connected with, whether they stall or not.
 func (d *Daemon) stalling() (all []Stalling) {
-	for _, v := range messagedirector.Vitals(d.director) {
+	for _, v := range d.director.Vitals() {
 		all = append(all, Stalling{v.Node, v.Name, v.Pauses.Count, v.Pauses.Total.Seconds(), v.Blocked.Seconds()})
 	}
 	if len(all) > 0 {

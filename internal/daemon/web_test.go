@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/rig/linktest"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -34,11 +34,11 @@ func TestBrowsersFindTheirWay(t *testing.T) {
 	require.NoError(t, json.NewDecoder(resp.Body).Decode(&info))
 	require.Equal(t, ClientInfo{Addr: addr, Pin: d.pinText()}, info)
 
-	c, err := link.DialWebSocket(t.Context(), "ws://"+info.Addr, nil)
+	c, err := transport.DialWebSocket(t.Context(), "ws://"+info.Addr, nil)
 	require.NoError(t, err)
 	_, err = c.Write(wire.AppendFrame(nil, &wire.ClientHello{}))
 	require.NoError(t, err)
-	b, err := link.NewReader(c, wire.MaxFrame).Next()
+	b, err := transport.NewReader(c, wire.MaxFrame).Next()
 	require.NoError(t, err)
 	f, _, err := wire.NextFrame(b)
 	require.NoError(t, err)

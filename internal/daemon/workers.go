@@ -12,7 +12,7 @@ import (
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/admin/moderation"
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 )
 
 const (
@@ -52,10 +52,10 @@ func (d *Daemon) startAgents() error {
 		return err
 	}
 
-	places := link.NewPlaces()
+	places := transport.NewPlaces()
 	for i, sockets := range d.sockets {
 		var served atomic.Pointer[clientagent.Pool]
-		l, err := link.Listen(link.ListenConfig{
+		l, err := transport.Listen(transport.ListenConfig{
 			Sockets: sockets, TLS: d.serving(), ResetKey: reset, Places: places, Web: d.web(&served),
 			MaxPendingTCP: maxPendingTCP,
 		})
@@ -82,7 +82,7 @@ func (d *Daemon) startAgents() error {
 }
 
 // agentConfig returns what the workers of the agent with index i have in common.
-func (d *Daemon) agentConfig(i int, l link.Listener) (clientagent.AgentConfig, error) {
+func (d *Daemon) agentConfig(i int, l transport.Listener) (clientagent.AgentConfig, error) {
 	cfg := clientagent.AgentConfig{
 		Config: clientagent.Config{
 			Workers:    d.cfg.workersOn(runtime.GOMAXPROCS(0)),

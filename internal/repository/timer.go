@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/agenda"
+	"github.com/otpd/otpd/internal/sys/agenda"
 )
 
 // Timer is something that happens later on the loop.

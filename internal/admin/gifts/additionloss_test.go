@@ -11,8 +11,8 @@ import (
 
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/internal/admin"
-	"github.com/otpd/otpd/internal/messagedirector"
 	"github.com/otpd/otpd/internal/stored/receipt"
+	"github.com/otpd/otpd/messagedirector"
 )
 
 // The database has lost the records of these names, so only the time in a name tells whether it was used before.

@@ -9,7 +9,7 @@ import (
 	"github.com/otpd/otpd/clientagent"
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/messagedirector"
+	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
 )
@@ -307,7 +307,7 @@ func (c *Cluster) Leave(p *Part) {
 	for _, q := range slices.Clone(c.parts) {
 		c.Route(q, q.step(wire.Message{Body: lost}))
 	}
-	for _, m := range messagedirector.Abandoned(c.table, p.member, c.now) {
+	for _, m := range c.table.Abandoned(p.member, c.now) {
 		c.send(p, m)
 	}
 }

@@ -12,8 +12,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/sys/sleep"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -24,7 +24,7 @@ const (
 
 // Config says what a Server does. What a player sets goes to all of its zone, and to itself in place of an acknowledgement.
 type Config struct {
-	Listen link.ListenConfig
+	Listen transport.ListenConfig
 	Flush  time.Duration // for which sets are gathered; 0: not at all
 
 	// Place returns the zone of the n-th player and those that it sees. nil: the zone that its first call names, and only that.
@@ -41,8 +41,8 @@ type Config struct {
 type Server struct {
 	// Set by Serve, then read-only.
 	cfg      Config
-	listener link.Listener
-	poller   *link.Poller
+	listener transport.Listener
+	poller   *transport.Poller
 	cancel   context.CancelFunc
 	wg       sync.WaitGroup
 
@@ -62,7 +62,7 @@ type zone struct {
 }
 
 type player struct {
-	link.Conn
+	transport.Conn
 	at         *zone
 	sees       []*zone
 	alias, ack uint32
@@ -71,10 +71,10 @@ type player struct {
 // Serve starts a server, which must be closed.
 func Serve(cfg Config) (_ *Server, err error) {
 	s := &Server{cfg: cfg, zones: map[do.Zone]*zone{}}
-	if s.listener, err = link.Listen(cfg.Listen); err != nil {
+	if s.listener, err = transport.Listen(cfg.Listen); err != nil {
 		return nil, err
 	}
-	if s.poller, err = link.NewPoller(); err != nil {
+	if s.poller, err = transport.NewPoller(); err != nil {
 		return nil, errors.Join(err, s.listener.Close())
 	}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -119,7 +119,7 @@ func (s *Server) accept(ctx context.Context) {
 	for conn, err := s.listener.Accept(ctx); err == nil; conn, err = s.listener.Accept(ctx) {
 		p := &player{Conn: conn}
 		if s.poller.Add(conn, wire.MaxClientFrame, func(b []byte, _ error) { s.take(p, b) }) == nil {
-			s.wg.Go(func() { s.read(p, link.NewReader(p, wire.MaxClientFrame).Next) })
+			s.wg.Go(func() { s.read(p, transport.NewReader(p, wire.MaxClientFrame).Next) })
 			s.wg.Go(func() { s.read(p, func() ([]byte, error) { return p.ReceiveDatagram(ctx) }) })
 		}
 	}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/quic-go/quic-go/quicvarint"
 
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -58,7 +58,7 @@ type Conn struct {
 	came                ranges
 	owes                int       // packets that want to be acknowledged
 	ackAt               time.Time // when at the latest
-	traffic             link.Traffic
+	traffic             transport.Traffic
 	buf, plain          []byte
 }
 
@@ -315,10 +315,10 @@ func (c *Conn) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// SendDatagram sends p, which has at most link.MaxDatagram bytes.
+// SendDatagram sends p, which has at most transport.MaxDatagram bytes.
 func (c *Conn) SendDatagram(p []byte) error {
-	if len(p) > link.MaxDatagram || !c.datagrams {
-		return fmt.Errorf("leanlink: send datagram of %d bytes: %w", len(p), link.ErrTooLarge)
+	if len(p) > transport.MaxDatagram || !c.datagrams {
+		return fmt.Errorf("leanlink: send datagram of %d bytes: %w", len(p), transport.ErrTooLarge)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -346,8 +346,8 @@ func (c *Conn) Close(reason wire.Reason, text string) error {
 	return nil
 }
 
-// Traffic implements link.Counter.
-func (c *Conn) Traffic() link.Traffic {
+// Traffic implements transport.Counter.
+func (c *Conn) Traffic() transport.Traffic {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.traffic

@@ -7,7 +7,7 @@ import (
 
 	"github.com/quic-go/quic-go/quicvarint"
 
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -132,7 +132,7 @@ func closed(r *reader, kind uint64) error {
 	if kind == frameClose {
 		return fmt.Errorf("leanlink: the server closed the connection: error %#x %s", code, text)
 	}
-	return &link.ClosedError{Remote: true, Reason: wire.Reason(code), Text: string(text)}
+	return &transport.ClosedError{Remote: true, Reason: wire.Reason(code), Text: string(text)}
 }
 
 // stream takes a piece of the server's stream, and passes on what follows what came before.

@@ -18,7 +18,7 @@ import (
 
 	"github.com/quic-go/quic-go"
 
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 )
 
 // idLen is the length of connection ids, of both sides: that of package link for the server, and ours to choose.
@@ -141,7 +141,7 @@ func (c *Conn) greet(ctx context.Context, tlsConf *tls.Config) (err error) {
 	defer func() { err = errors.Join(err, tr.Close()) }()
 	log := new(strings.Builder) // it has both secrets when Dial returns
 	tlsConf = tlsConf.Clone()
-	tlsConf.NextProtos, tlsConf.KeyLogWriter = []string{link.ALPN}, log
+	tlsConf.NextProtos, tlsConf.KeyLogWriter = []string{transport.ALPN}, log
 	if tlsConf.ServerName == "" {
 		tlsConf.ServerName = c.remote.IP.String()
 	}

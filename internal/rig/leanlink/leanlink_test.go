@@ -7,18 +7,18 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
 // serve listens on a free port of loopback.
-func serve(t *testing.T) (link.Listener, *net.UDPAddr, [32]byte) {
-	cert, err := link.DevCertificate(time.Now(), "127.0.0.1")
+func serve(t *testing.T) (transport.Listener, *net.UDPAddr, [32]byte) {
+	cert, err := transport.DevCertificate(time.Now(), "127.0.0.1")
 	require.NoError(t, err)
-	l, err := link.Listen(link.ListenConfig{Addr: "127.0.0.1:0", TLS: link.Serving(cert)})
+	l, err := transport.Listen(transport.ListenConfig{Addr: "127.0.0.1:0", TLS: transport.Serving(cert)})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, l.Close()) })
-	return l, l.Addr().(*net.UDPAddr), link.Pin(cert)
+	return l, l.Addr().(*net.UDPAddr), transport.Pin(cert)
 }
 
 func TestBothWays(t *testing.T) {
@@ -28,7 +28,7 @@ func TestBothWays(t *testing.T) {
 	require.Len(t, n.sockets, 2)
 	defer func() { require.NoError(t, n.Close()) }()
 	came, ended := make(chan []byte, 1000), make(chan error, 1)
-	c, err := n.Dial(t.Context(), addr, link.Pinned(pin), func(p []byte, datagram bool) { came <- append([]byte(nil), p...) }, func(err error) { ended <- err })
+	c, err := n.Dial(t.Context(), addr, transport.Pinned(pin), func(p []byte, datagram bool) { came <- append([]byte(nil), p...) }, func(err error) { ended <- err })
 	require.NoError(t, err)
 	_, err = c.Write([]byte("hello"))
 	require.NoError(t, err)
@@ -55,7 +55,7 @@ func TestBothWays(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "z", string(buf[:1]))
 	require.NoError(t, s.Close(wire.ReasonShutdown, "over"))
-	var closed *link.ClosedError
+	var closed *transport.ClosedError
 	require.ErrorAs(t, <-ended, &closed)
 	require.Equal(t, wire.ReasonShutdown, closed.Reason)
 }

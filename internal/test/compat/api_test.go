@@ -29,7 +29,7 @@ var imported = []string{
 }
 
 // partly is what the packages above show parts of, by aliases, fields and results. Only these parts are compared.
-var partly = []string{"./wire", "./internal/repository", "./internal/link"}
+var partly = []string{"./wire", "./internal/repository", "./internal/transport"}
 
 // spoken is what else of package wire is for games and tools: why something was refused, and what clients and agents say,
 // which is every type that is a Frame.
@@ -107,7 +107,7 @@ func load(dir string, flags []string) (map[string]*types.Package, error) {
 			return nil, fmt.Errorf("%s: %v", p.PkgPath, p.Errors)
 		}
 		found[p.PkgPath] = p.Types
-		if core := p.Imports[module+"/internal/messagedirector"]; core != nil && p.Name == "messagedirector" {
+		if core := p.Imports[module+"/messagedirector"]; core != nil && p.Name == "messagedirector" {
 			found[p.PkgPath] = asOnePackage(p.Types, core.Types)
 		}
 		for _, path := range cores {
@@ -280,7 +280,7 @@ func TestAPIComparisonSees(t *testing.T) {
 	for path, want := range map[string][]string{
 		"wire":                {"Code", "CodeGone", "ReasonKicked", "ClientHello", "StateEstablished", "Error", "FrameType", "NextFrame"},
 		"internal/repository": {"Interest", "Timer", "ObjectView"},
-		"internal/link":       {"Dialer"},
+		"internal/transport":  {"Dialer"},
 	} {
 		for _, name := range want {
 			require.True(t, names[module+"/"+path][name], "%s.%s is seen by programs", path, name)

@@ -7,9 +7,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/messagedirector/worldtime"
 	"github.com/otpd/otpd/internal/rig/testpg"
 	"github.com/otpd/otpd/internal/rig/tier"
+	"github.com/otpd/otpd/messagedirector/worldtime"
 )
 
 const (

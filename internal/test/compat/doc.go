@@ -16,7 +16,6 @@
 //   - A game with a new keyword is served by no daemon that does not know it (keywords_test.go).
 //   - Recordings of a released daemon print.
 //   - Messages and keywords are those of their level, and a released level stays as it is (frozen_test.go).
-//   - A program that puts a cluster together from the packages of the roles still compiles and runs: package roles.
 //
 // The released client libraries play their own conformance suite on today's daemon: see cmd/otpd/internal/conform/released_test.go.
 //

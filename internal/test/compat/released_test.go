@@ -135,7 +135,7 @@ func buildNow(temp string) (side, error) {
 	}
 	_, err = run(s.src, "go", "build", "-buildvcs=false", quickLink, "-o", s.bin+"/", "./cmd/otpd",
 		"./internal/test/compat/game", "./internal/test/compat/places", "./internal/test/compat/manor",
-		"./internal/test/compat/post", "./internal/test/compat/roles", "./internal/test/compat/quarry")
+		"./internal/test/compat/post", "./internal/test/compat/quarry")
 	if err != nil {
 		err = fmt.Errorf("a program for a release does not compile any more, or the checkout does not: %w", err)
 	}

@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/rig/tier"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -23,7 +23,7 @@ func TestIntervalsAreIncompleteBesideAReleasedAI(t *testing.T) {
 	w.game = start(t, must(t, releaseOf(t, "a3b2e087").built).program("game"), "ai", w.join)
 	w.game.says("the world stands\n")
 
-	conn, err := link.DialWebSocket(t.Context(), "ws://"+w.addr, nil)
+	conn, err := transport.DialWebSocket(t.Context(), "ws://"+w.addr, nil)
 	require.NoError(t, err)
 	var welcomed, complete atomic.Bool
 	go greet(conn, func(f wire.Frame) {
@@ -53,7 +53,7 @@ func releaseOf(t *testing.T, commit string) *release {
 }
 
 // greet opens a session with any schema, and passes on its frames until the connection ends.
-func greet(conn link.Conn, hear func(wire.Frame)) {
+func greet(conn transport.Conn, hear func(wire.Frame)) {
 	hello := &wire.ClientHello{Schema: make([]byte, 32), Reads: wire.ReadsTiming}
 	_, err := conn.Write(wire.AppendFrame(nil, hello))
 

@@ -17,7 +17,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/internal/rig/testpg"
-	"github.com/otpd/otpd/internal/rig/tier"
 )
 
 // A world that a released daemon ran goes on with today's: its rows are there, whole; its AI, built anew, runs it; and its
@@ -167,14 +166,6 @@ func TestReleasedProgramsSkipNewerWords(t *testing.T) {
 		require.Contains(t, w.play(old, "flippy"), "paid 3 has 17\n")
 		w.close()
 	})
-}
-
-// A program that puts a cluster together from the packages of the roles still does.
-func TestRolesStandAlone(t *testing.T) {
-	tier.Integration(t)
-	out, err := run(".", must(t, checkout).program("roles"))
-	require.NoError(t, err)
-	require.Equal(t, "the client saw the lamp\n", string(out))
 }
 
 // process is a program that a test started. It does not outlive the test.

@@ -20,19 +20,17 @@ const module = "github.com/otpd/otpd"
 const importMap = `
 # The folders of internal, from the bottom up. ARCHITECTURE.md says what belongs into each.
 internal/sys/...             :                          # knows nothing of otpd
-internal/agenda/...          :                          # the public ai.Timer embeds its type
 internal/messagekind/...     :                          # package do imports it
 internal/rules/...           : internal/sys/... wire do fields # what several roles agree on, and no role
 internal/stored/...          : internal/rules/... internal/messagekind internal/sys/... wire do fields # the meaning of rows, in any database
-internal/messagedirector/... : internal/rules/... internal/sys/... wire do fields # routes by channel: knows no game and no role
-internal/link/...            : internal/sys/... wire do fields # frames, no session
-internal/web/...             : internal/messagedirector internal/sys/... wire do # HTTP, also between daemons and AI processes
-internal/repository/...      : internal/stored/... internal/rules/... internal/messagekind internal/agenda internal/sys/... wire do fields # pure cores: no transport, no role
+internal/transport/...       : internal/sys/... wire do fields # frames, no session
+internal/web/...             : messagedirector internal/sys/... wire do # HTTP, also between daemons and AI processes
+internal/repository/...      : internal/stored/... internal/rules/... internal/messagekind internal/sys/... wire do fields # pure cores: no transport, no role
 internal/operator/...        : database internal/stored/... internal/rules/... internal/sys/... wire do fields # works without a daemon
-internal/admin/...           : stateserver clientagent database/... uberdog/auth internal/operator/... internal/link internal/messagedirector internal/stored/... internal/rules/... internal/sys/... wire do do/dc fields # looks into every role
-internal/daemon/...          : stateserver clientagent database/... messagedirector ai clients/typescript internal/admin/... internal/operator/... internal/repository/... internal/web/... internal/link internal/messagedirector/... internal/stored/... internal/rules/... internal/sys/... wire do do/dc fields # wires the roles together
-internal/operate/...         : database/... internal/daemon/... internal/admin internal/operator/... internal/link internal/stored/... internal/sys/... wire do # commands of otpd and of a game's program
-internal/rig/...             : stateserver clientagent database internal/link internal/messagedirector internal/stored/... internal/sys/... wire do fields # needs neither a daemon nor a game
+internal/admin/...           : stateserver clientagent database/... uberdog/auth internal/operator/... internal/transport messagedirector internal/stored/... internal/rules/... internal/sys/... wire do do/dc fields # looks into every role
+internal/daemon/...          : stateserver clientagent database/... ai clients/typescript internal/admin/... internal/operator/... internal/repository/... internal/web/... internal/transport messagedirector/... internal/stored/... internal/rules/... internal/sys/... wire do do/dc fields # wires the roles together
+internal/commands/...        : database/... internal/daemon/... internal/admin internal/operator/... internal/transport internal/stored/... internal/sys/... wire do # commands of otpd and of a game's program
+internal/rig/...             : stateserver clientagent database internal/transport messagedirector internal/stored/... internal/sys/... wire do fields # needs neither a daemon nor a game
 internal/test/...            : *                        # tests may look anywhere
 
 # The public packages.
@@ -42,23 +40,23 @@ do/internal/shadow  :                                   # copies of Go values, t
 do                  : internal/messagekind fields       # ids, channels, classes, schema: no message, no role
 do/dc               : do do/internal/lex fields         # reads .dc files into a schema, and writes its Go
 wire                : do fields                         # the protocol in one place, for both ends
-link                : internal/link wire                # the same listeners and connections, for servers of one's own
-messagedirector     : internal/messagedirector internal/sys/... wire do # its public names, and the NATS server
-stateserver/...     : internal/messagedirector internal/stored/... internal/rules/... internal/agenda internal/sys/... wire do fields # siblings meet on channels, never by import
-clientagent/...     : internal/messagedirector internal/link internal/rules/... internal/sys/... wire do do/dc fields # the same
-database/...        : internal/messagedirector internal/stored/... internal/rules/... internal/sys/... wire do fields # the same
-ai                  : internal/repository/... internal/web/... internal/messagedirector internal/stored/... internal/sys/... wire do fields # joins the cluster's bus; no server role
+link                : internal/transport wire                # the same listeners and connections, for servers of one's own
+messagedirector/... : internal/rules/... internal/sys/... wire do fields # routes by channel: knows no game and no role
+stateserver/...     : messagedirector internal/stored/... internal/rules/... internal/sys/... wire do fields # siblings meet on channels, never by import
+clientagent/...     : messagedirector internal/transport internal/rules/... internal/sys/... wire do do/dc fields # the same
+database/...        : messagedirector internal/stored/... internal/rules/... internal/sys/... wire do fields # the same
+ai                  : internal/repository/... internal/web/... messagedirector internal/stored/... internal/sys/... wire do fields # joins the cluster's bus; no server role
 ai/jobs             : ai internal/repository/... internal/sys/... wire do fields # durable jobs; the repository says what a run has done
 ai/boards           : ai internal/repository/scorekeeper internal/stored/scores do # leaderboards; operators share the code of their rows
 ai/groups           : ai do                             # groups of accounts, as a game could have written them
 ai/matchmaking      :                                   # one pure function
 tracing             : ai internal/repository internal/rules/... wire do # OpenTelemetry, for otpd and the games that import it
-client              : internal/repository/... internal/link internal/sys/... wire do fields # a game client carries no bus and no server
+client              : internal/repository/... internal/transport internal/sys/... wire do fields # a game client carries no bus and no server
 uberdog/...         : ai internal/operator/... internal/repository internal/stored/... internal/sys/... wire do fields # global objects, served by an AI process
 tiles               :                                   # geometry, for a game's server and its Go clients
 tiles/tiled         : tiles                             # reads maps with the standard library
 migrate             : internal/stored/... do            # a game's steps: links no database
-server              : ai messagedirector internal/operate internal/daemon/... internal/repository internal/web/... internal/stored/... internal/sys/... do # a game's main, and the daemon in its process
+server              : ai messagedirector internal/commands internal/daemon/... internal/repository internal/web/... internal/stored/... internal/sys/... do # a game's main, and the daemon in its process
 otpdtest/internal/... : wire do                         # what chaos needs of a world
 otpdtest/chaos      : otpdtest/... server ai ai/jobs client database uberdog/auth internal/rig/shrink internal/repository/... internal/stored/... internal/messagekind wire do fields # apart from otpdtest, which must not link the server
 otpdtest/steptest   : clients/typescript internal/rig/tier do do/dc fields # runs a client's step beside the server's
@@ -75,7 +73,6 @@ bench/...           : *                                 # the comparison with Co
 // usersCode narrows the rule of internal/test for the packages that stand for what users write.
 const usersCode = `
 internal/test/economy      : ai do
-internal/test/compat/roles : ai clientagent database/... messagedirector stateserver wire do fields
 internal/test/compat/...   : ai ai/jobs client server uberdog/... wire do fields
 `
 
@@ -83,13 +80,13 @@ internal/test/compat/...   : ai ai/jobs client server uberdog/... wire do fields
 //
 //nolint:lll // a rule is one line
 const externalMap = `
-github.com/nats-io/nats-server : messagedirector                                       # whoever imports it links the whole server
-github.com/nats-io        : messagedirector internal/messagedirector internal/daemon/... cmd/... internal/test/sim/... # one carrier between processes
-github.com/quic-go        : internal/rig/leanlink internal/link/... clientagent/... client/... internal/daemon/... cmd/... internal/test/sim/... # the client link only
+github.com/nats-io/nats-server : messagedirector/natsserver                            # whoever imports it links the whole server
+github.com/nats-io        : messagedirector/... internal/daemon/... cmd/... internal/test/sim/... # one carrier between processes
+github.com/quic-go        : internal/rig/leanlink internal/transport/... clientagent/... client/... internal/daemon/... cmd/... internal/test/sim/... # the client link only
 github.com/jackc/pgx      : database/... internal/rig/testpg internal/daemon/... cmd/...                       # SQL stays behind database.Backend
 modernc.org/sqlite        : database/... internal/daemon/... cmd/...                                       # SQL stays behind database.Backend
 modernc.org/libc          : database/sqldb                                                                 # only to call what the driver does not offer
-github.com/alecthomas/kong : server internal/operate/... internal/daemon/... cmd/...                              # flags are the command's
+github.com/alecthomas/kong : server internal/commands/... internal/daemon/... cmd/...                              # flags are the command's
 go.opentelemetry.io       : tracing                                                                        # with gRPC and protobuf: nobody else links them
 github.com/coreos/go-oidc : uberdog/auth/oidc # only games with OpenID Connect link it
 github.com/prometheus     : internal/daemon/... cmd/...                                                    # cores count in plain integers
@@ -104,12 +101,12 @@ wire   :                                                # nothing between the by
 
 // never lists what no change of importMap may bring about, over any number of steps.
 const never = `
-client              : internal/messagedirector                 # a game client carries no bus
-ai                  : stateserver clientagent database  # an AI needs no server role
+client              : messagedirector                 # a game client carries no bus
+ai                  : stateserver clientagent database messagedirector/natsserver # an AI needs no server role
 client              : stateserver clientagent database internal/repository/aicore
 ai                  : internal/repository/clientcore
 client              : internal/repository/courier
-internal/repository/... : stateserver clientagent database internal/messagedirector internal/link
+internal/repository/... : stateserver clientagent database messagedirector internal/transport
 internal/repository/aicore     : internal/repository/clientcore
 internal/repository/clientcore : internal/repository/aicore
 uberdog/...         : stateserver clientagent database
@@ -117,11 +114,11 @@ migrate             : database
 stateserver         : clientagent database ai client uberdog
 clientagent         : stateserver database ai client uberdog
 database            : stateserver clientagent ai client uberdog
-messagedirector     : stateserver clientagent database ai client uberdog internal/repository
+messagedirector/... : stateserver clientagent database ai client uberdog internal/repository
 server              : uberdog/auth/oidc internal/rig/...
 cmd/...             : internal/test/...
 bench/...           : internal/test/...
-wire                : internal/messagedirector
+wire                : messagedirector
 do                  : wire
 fields              : do
 `
@@ -281,9 +278,9 @@ func TestMapRefusesWhatItShould(t *testing.T) {
 	}{
 		{"stateserver", "clientagent", false},
 		{"stateserver", "database", false},
-		{"stateserver", "internal/messagedirector", true},
+		{"stateserver", "messagedirector", true},
 		{"client", "messagedirector", false},
-		{"client", "internal/link", true},
+		{"client", "internal/transport", true},
 		{"client", "internal/repository", true},
 		{"client", "internal/repository/aicore", false},
 		{"internal/repository/clientcore", "internal/repository/aicore", false},
@@ -298,8 +295,8 @@ func TestMapRefusesWhatItShould(t *testing.T) {
 		{"examples/tavern", "internal/sys/sleep", false},
 		{"cmd/otpd", "internal/test/sim", false},
 		{"ai", "stateserver", false},
-		{"ai", "internal/messagedirector", true},
-		{"ai", "messagedirector", false},
+		{"ai", "messagedirector", true},
+		{"ai", "messagedirector/natsserver", false},
 		{"uberdog", "ai", true},
 		{"messagedirector", "ai", false},
 		{"fields", "do", false},
@@ -323,7 +320,7 @@ func TestMapRefusesWhatItShould(t *testing.T) {
 		broken := append(brokenImports(rules, packages), brokenNever(parseRules(t, never), packages)...)
 		require.Equal(t, c.ok, len(broken) == 0, "%s imports %s: %v", c.path, c.to, broken)
 	}
-	over := map[string]*pkg{"client": {inside: []string{"internal/x"}}, "internal/x": {inside: []string{"internal/messagedirector"}}}
+	over := map[string]*pkg{"client": {inside: []string{"internal/x"}}, "internal/x": {inside: []string{"messagedirector"}}}
 	require.Len(t, brokenNever(parseRules(t, never), over), 1)
 	outside := map[string]*pkg{"fields": {outside: []string{"github.com/google/uuid"}}, "ai": {outside: []string{"github.com/nats-io/nats.go"}}}
 	require.Len(t, brokenExternals(parseRules(t, externalMap), parseRules(t, allowedOutside), outside), 2)

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
-	core "github.com/otpd/otpd/internal/messagedirector"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
 )
@@ -309,7 +308,7 @@ func (n *network) pass(from, to *participant, w waiting) {
 		return
 	}
 	n.w.count.Kept++
-	if !core.LeftToSession(&w.message) {
+	if !messagedirector.LeftToSession(&w.message) {
 		w.message.Stamp = wire.Stamp{} // later messages of its sender overtake it
 		w.encoded = wire.AppendMessage(nil, &w.message)
 	}
@@ -404,7 +403,7 @@ func (n *network) retire(p *participant) {
 	n.runWill(p)
 }
 
-// What the directors of a cluster do for the sessions of a dead agent (internal/messagedirector/orphans.go): each will goes to its first
+// What the directors of a cluster do for the sessions of a dead agent (messagedirector/orphans.go): each will goes to its first
 // living heir, and orders that the agent has not received wait for that heir.
 
 // lease is how long a silent process counts as alive.

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
-	core "github.com/otpd/otpd/internal/messagedirector"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
 )
@@ -29,7 +28,7 @@ type participant struct {
 	hosts map[do.Channel]do.ID // the newest host that it has heard of, by the first channel of the shard
 
 	sent     uint64 // the number of its last message
-	repeats  core.Repeats
+	repeats  messagedirector.Repeats
 	standsBy bool     // it is a standby, which the oracles do not see
 	history  *history // of the shard that it owns
 	pause    pause    // of that shard, if it has died with a standby
@@ -303,7 +302,7 @@ func (n *network) takeOut(p *participant) {
 	var silent messagedirector.Delta
 	silent, p.will = n.table.Leave(p.member)
 	if n.w.town != nil { // only there can an UberDOG have a successor before the death of its process is known
-		p.will = append(p.will, core.Abandoned(n.table, p.member, n.w.now)...)
+		p.will = append(p.will, n.table.Abandoned(p.member, n.w.now)...)
 	}
 	n.lost[p].Dead, n.lost[p].Alone = true, messagedirector.Services(silent.Remove)
 	p.gone = true

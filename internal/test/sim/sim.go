@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/otpd/otpd/internal/agenda"
+	"github.com/otpd/otpd/internal/sys/agenda"
 )
 
 // Options say what a run is. The zero value of each means its default.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/otpd/otpd/internal/test/scenario"
 	"github.com/otpd/otpd/messagedirector"
+	"github.com/otpd/otpd/messagedirector/natsserver"
 )
 
 func TestStories(t *testing.T) {
@@ -60,7 +61,8 @@ func daemons(t *testing.T, count int) (all []*messagedirector.Director) {
 		d, err := messagedirector.New(messagedirector.Config{})
 		require.NoError(t, err)
 		n, err := d.Serve(t.Context(), messagedirector.BusConfig{
-			NodeConfig: messagedirector.NodeConfig{Name: fmt.Sprint("daemon ", i+1)}, Token: "token", Arbiter: firstLeads(i == 0), Routes: routes,
+			StartServer: natsserver.Start,
+			NodeConfig:  messagedirector.NodeConfig{Name: fmt.Sprint("daemon ", i+1)}, Token: "token", Arbiter: firstLeads(i == 0), Routes: routes,
 		})
 		require.NoError(t, err)
 		t.Cleanup(func() { require.NoError(t, n.Close(context.Background())) })

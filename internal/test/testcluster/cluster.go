@@ -18,7 +18,7 @@ import (
 	"github.com/otpd/otpd/clientagent"
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
@@ -77,10 +77,10 @@ func (c *Cluster) serveObjects(epoch uint32) {
 }
 
 func (c *Cluster) serveClients() {
-	cert, err := link.DevCertificate(time.Now(), "127.0.0.1")
+	cert, err := transport.DevCertificate(time.Now(), "127.0.0.1")
 	require.NoError(c.t, err)
-	c.Pin = link.Pin(cert)
-	l, err := link.Listen(link.ListenConfig{Addr: "127.0.0.1:0", TLS: link.Serving(cert), ResetKey: make([]byte, link.ResetKeyLen), Web: &link.WebConfig{}})
+	c.Pin = transport.Pin(cert)
+	l, err := transport.Listen(transport.ListenConfig{Addr: "127.0.0.1:0", TLS: transport.Serving(cert), ResetKey: make([]byte, transport.ResetKeyLen), Web: &transport.WebConfig{}})
 	require.NoError(c.t, err)
 	c.Addr = l.Addr().String()
 	agent, err := clientagent.NewAgent(clientagent.AgentConfig{

@@ -12,7 +12,7 @@ import (
 
 	"github.com/otpd/otpd/cmd/libotpd/internal/mailbox"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -50,7 +50,7 @@ func Run(box mailbox.Box, options mailbox.Options) mailbox.Info {
 // connection moves frames between a box and the network.
 type connection struct {
 	box  mailbox.Box
-	conn link.Conn
+	conn transport.Conn
 	out  outbound
 
 	// receiving is held until the game's queue has the frames, so that the game sees them in the order in which in did.
@@ -59,8 +59,8 @@ type connection struct {
 }
 
 // carry serves an open connection until it ends.
-func carry(box mailbox.Box, conn link.Conn) mailbox.Info {
-	info := mailbox.Info{Carrier: link.Carrier(conn)}
+func carry(box mailbox.Box, conn transport.Conn) mailbox.Info {
+	info := mailbox.Info{Carrier: transport.Carrier(conn)}
 	box.Describe(info)
 
 	c := &connection{box: box, conn: conn}
@@ -82,16 +82,16 @@ func carry(box mailbox.Box, conn link.Conn) mailbox.Info {
 
 	text := ""
 	if c.out.goodbye.Load() {
-		text = link.Goodbye
+		text = transport.Goodbye
 	}
 	_ = conn.Close(0, text) // it may have ended already
 	readers.Wait()
 
 	err := context.Cause(ctx)
-	if closed, ok := errors.AsType[*link.ClosedError](err); ok && closed.Remote && closed.Reason != 0 {
+	if closed, ok := errors.AsType[*transport.ClosedError](err); ok && closed.Remote && closed.Reason != 0 {
 		info.Reason = int(closed.Reason)
 		info.Error = closed.Text
-	} else if text != link.Goodbye {
+	} else if text != transport.Goodbye {
 		info.Error = err.Error()
 	}
 	return info
@@ -99,7 +99,7 @@ func carry(box mailbox.Box, conn link.Conn) mailbox.Info {
 
 // readStream reads no further while the game's queue is full, so that flow control holds the server back.
 func (c *connection) readStream() error {
-	reader := link.NewReader(c.conn, wire.MaxFrame)
+	reader := transport.NewReader(c.conn, wire.MaxFrame)
 	for {
 		frames, err := reader.Next()
 		if err != nil {

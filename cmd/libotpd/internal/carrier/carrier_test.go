@@ -11,14 +11,14 @@ import (
 
 	"github.com/otpd/otpd/cmd/libotpd/internal/mailbox"
 	"github.com/otpd/otpd/cmd/libotpd/internal/mailbox/mailboxtest"
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
 // onPipe runs a test on a fake clock, with a handle that the server has welcomed.
-func onPipe(t *testing.T, test func(t *testing.T, game *mailboxtest.Handle, server link.Conn)) {
+func onPipe(t *testing.T, test func(t *testing.T, game *mailboxtest.Handle, server transport.Conn)) {
 	synctest.Test(t, func(t *testing.T) {
-		client, server := link.Pipe(link.PipeConfig{Window: 1000})
+		client, server := transport.Pipe(transport.PipeConfig{Window: 1000})
 		mode := func(box mailbox.Box, _ mailbox.Options) mailbox.Info { return carry(box, client) }
 		game := mailboxtest.Open(t, mode, mailbox.Options{})
 
@@ -28,13 +28,13 @@ func onPipe(t *testing.T, test func(t *testing.T, game *mailboxtest.Handle, serv
 	})
 }
 
-func write(t *testing.T, conn link.Conn, b []byte) {
+func write(t *testing.T, conn transport.Conn, b []byte) {
 	t.Helper()
 	_, err := conn.Write(b)
 	require.NoError(t, err)
 }
 
-func expect(t *testing.T, conn link.Conn, want []byte) {
+func expect(t *testing.T, conn transport.Conn, want []byte) {
 	t.Helper()
 	got := make([]byte, len(want))
 	_, err := io.ReadFull(conn, got)
@@ -43,7 +43,7 @@ func expect(t *testing.T, conn link.Conn, want []byte) {
 }
 
 func TestLatestValueGoesBothWays(t *testing.T) {
-	onPipe(t, func(t *testing.T, game *mailboxtest.Handle, server link.Conn) {
+	onPipe(t, func(t *testing.T, game *mailboxtest.Handle, server transport.Conn) {
 		value := encode(setLatest(5, 1, 1))
 		game.Send(value)
 		expect(t, server, value)
@@ -55,7 +55,7 @@ func TestLatestValueGoesBothWays(t *testing.T) {
 }
 
 func TestDatagramOvertakesHalfAFrame(t *testing.T) {
-	onPipe(t, func(t *testing.T, game *mailboxtest.Handle, server link.Conn) {
+	onPipe(t, func(t *testing.T, game *mailboxtest.Handle, server transport.Conn) {
 		longerDone := []byte{0x95, byte(wire.FrameClientLatestDone), 1, 2, 3, 4}
 		write(t, server, longerDone[:3])
 		synctest.Wait()
@@ -70,7 +70,7 @@ func TestDatagramOvertakesHalfAFrame(t *testing.T) {
 }
 
 func TestGameThatDoesNotPollHoldsTheServerBack(t *testing.T) {
-	onPipe(t, func(t *testing.T, game *mailboxtest.Handle, server link.Conn) {
+	onPipe(t, func(t *testing.T, game *mailboxtest.Handle, server transport.Conn) {
 		var want, got []byte
 		for i := range 500 * mailboxtest.Capacity {
 			want = wire.AppendFrame(want, &wire.ServerHeartbeat{Frames: uint64(i)})
@@ -93,7 +93,7 @@ func TestGameThatDoesNotPollHoldsTheServerBack(t *testing.T) {
 
 func TestBadBytesEndTheLink(t *testing.T) {
 	for _, bad := range []string{"hello", "\x90", "\x91\xa0", "\x91\x71", "\x93\x6d\x00\xc4\x01\x05"} {
-		onPipe(t, func(t *testing.T, game *mailboxtest.Handle, server link.Conn) {
+		onPipe(t, func(t *testing.T, game *mailboxtest.Handle, server transport.Conn) {
 			write(t, server, []byte(bad))
 			require.Nil(t, game.Receive())
 			require.Contains(t, game.Wait().Error, "frame")
@@ -101,7 +101,7 @@ func TestBadBytesEndTheLink(t *testing.T) {
 	}
 
 	for _, bad := range []string{"hello", "\x92\x05", "\x91\x6f"} {
-		onPipe(t, func(t *testing.T, game *mailboxtest.Handle, _ link.Conn) {
+		onPipe(t, func(t *testing.T, game *mailboxtest.Handle, _ transport.Conn) {
 			game.Send([]byte(bad))
 			require.Contains(t, game.Wait().Error, "whole frames")
 		})
@@ -109,7 +109,7 @@ func TestBadBytesEndTheLink(t *testing.T) {
 }
 
 func TestGoodbyeWaitsForTheServer(t *testing.T) {
-	onPipe(t, func(t *testing.T, game *mailboxtest.Handle, server link.Conn) {
+	onPipe(t, func(t *testing.T, game *mailboxtest.Handle, server transport.Conn) {
 		last := encode(&wire.ClientSet{Context: 1, Ref: 5}, &wire.ClientDisconnect{})
 		game.Send(last)
 		game.Close()
@@ -118,23 +118,23 @@ func TestGoodbyeWaitsForTheServer(t *testing.T) {
 
 		require.Zero(t, game.Wait())
 		_, err := io.ReadAll(server)
-		require.Equal(t, &link.ClosedError{Remote: true, Text: link.Goodbye}, err)
+		require.Equal(t, &transport.ClosedError{Remote: true, Text: transport.Goodbye}, err)
 	})
 }
 
 func TestCloseWithoutGoodbyeKeepsTheSession(t *testing.T) {
-	onPipe(t, func(t *testing.T, game *mailboxtest.Handle, server link.Conn) {
+	onPipe(t, func(t *testing.T, game *mailboxtest.Handle, server transport.Conn) {
 		began := time.Now()
 		game.Close()
 
 		_, err := io.ReadAll(server)
-		require.Equal(t, &link.ClosedError{Remote: true}, err)
+		require.Equal(t, &transport.ClosedError{Remote: true}, err)
 		require.Zero(t, time.Since(began))
 	})
 }
 
 func TestCloseEndsAStuckWrite(t *testing.T) {
-	onPipe(t, func(_ *testing.T, game *mailboxtest.Handle, _ link.Conn) {
+	onPipe(t, func(_ *testing.T, game *mailboxtest.Handle, _ transport.Conn) {
 		game.Send(bytes.Repeat(encode(&wire.ClientHeartbeat{}), 1000))
 		game.Close()
 		game.Wait()

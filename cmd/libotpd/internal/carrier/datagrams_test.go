@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -68,7 +68,7 @@ func TestDatagramRepeatsWhatItsAcknowledgementCovers(t *testing.T) {
 func TestValueThatDoesNotFitIsNotOvertaken(t *testing.T) {
 	s := newSender(t, &wire.ClientWelcome{})
 	large := setLatest(5, 1, 1)
-	large.Value = fields.AppendBin(nil, make([]byte, link.MaxDatagram))
+	large.Value = fields.AppendBin(nil, make([]byte, transport.MaxDatagram))
 
 	require.Equal(t, encode(setLatest(6, 1, 1)), s.sends(setLatest(6, 1, 1), large))
 	require.Empty(t, s.sends(setLatest(5, 2, 2)))
@@ -190,7 +190,7 @@ func FuzzFrames(f *testing.F) {
 		}
 
 		copied, _ := c.out.noteSent(sent, time.Unix(1, 0))
-		require.LessOrEqual(t, len(copied), link.MaxDatagram)
+		require.LessOrEqual(t, len(copied), transport.MaxDatagram)
 		allAre(wire.FrameClientSetLatest, copied)
 	})
 }

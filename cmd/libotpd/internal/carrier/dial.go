@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/cmd/libotpd/internal/mailbox"
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 )
 
 const (
@@ -27,7 +27,7 @@ const (
 
 // server is what the connections to one address share.
 type server struct {
-	tickets  *link.Tickets
+	tickets  *transport.Tickets
 	attempts atomic.Int32 // that are open
 }
 
@@ -46,15 +46,15 @@ func serverFor(options mailbox.Options) *server {
 		if len(servers.byOptions) == maxServers {
 			clear(servers.byOptions)
 		}
-		servers.byOptions[options] = &server{tickets: link.NewTickets()}
+		servers.byOptions[options] = &server{tickets: transport.NewTickets()}
 	}
 	return servers.byOptions[options]
 }
 
 // dial makes one attempt to connect. The client decides when to make another.
-func dial(ctx context.Context, box mailbox.Box, options mailbox.Options) (link.Conn, error) {
+func dial(ctx context.Context, box mailbox.Box, options mailbox.Options) (transport.Conn, error) {
 	s := serverFor(options)
-	attempt := &link.Attempt{Probe: s.attempts.Add(1) > 1}
+	attempt := &transport.Attempt{Probe: s.attempts.Add(1) > 1}
 	defer s.attempts.Add(-1)
 
 	var helpers sync.WaitGroup
@@ -63,7 +63,7 @@ func dial(ctx context.Context, box mailbox.Box, options mailbox.Options) (link.C
 	defer cancel()
 	helpers.Go(func() { reportAccepted(ctx, box, attempt) })
 
-	config := link.DialConfig{TLS: options.TLS(options.Address), Tickets: s.tickets}
+	config := transport.DialConfig{TLS: options.TLS(options.Address), Tickets: s.tickets}
 	address := options.Secure(options.Address)
 	hostPort, err := quicAddress(address)
 	switch {
@@ -73,15 +73,15 @@ func dial(ctx context.Context, box mailbox.Box, options mailbox.Options) (link.C
 		if attempt.Probe {
 			helpers.Go(func() { attempt.RunProbe(ctx, hostPort) })
 		}
-		return link.Dial(ctx, hostPort, config)
+		return transport.Dial(ctx, hostPort, config)
 	case options.Carrier == mailbox.WebSocket || err != nil:
-		return link.DialTLS(ctx, address, config)
+		return transport.DialTLS(ctx, address, config)
 	}
 
-	conn, err := link.DialAny(ctx, new(link.Dialer), hostPort, config)
-	if err != nil && link.IsURL(address) && ctx.Err() == nil && !errors.Is(err, link.ErrRefused) {
+	conn, err := transport.DialAny(ctx, new(transport.Dialer), hostPort, config)
+	if err != nil && transport.IsURL(address) && ctx.Err() == nil && !errors.Is(err, transport.ErrRefused) {
 		// A reverse proxy may answer on UDP, where it speaks only HTTP/3, or have no TLS.
-		return link.DialTLS(ctx, address, config)
+		return transport.DialTLS(ctx, address, config)
 	}
 	return conn, err
 }
@@ -97,11 +97,11 @@ func quicAddress(address string) (string, error) {
 	case u.Scheme == "http" && !mailbox.Development(address):
 		return "", errors.New("QUIC needs a pin to reach a ws:// URL on another machine")
 	}
-	return link.HostPort(u), nil
+	return transport.HostPort(u), nil
 }
 
 // reportAccepted keeps Info.Accepted current until ctx ends.
-func reportAccepted(ctx context.Context, box mailbox.Box, attempt *link.Attempt) {
+func reportAccepted(ctx context.Context, box mailbox.Box, attempt *transport.Attempt) {
 	ticker := time.NewTicker(acceptedEvery)
 	defer ticker.Stop()
 

@@ -16,7 +16,7 @@ import (
 
 	"github.com/otpd/otpd/cmd/libotpd/internal/mailbox"
 	"github.com/otpd/otpd/cmd/libotpd/internal/mailbox/mailboxtest"
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -24,24 +24,24 @@ var wrongPin = strings.Repeat("0", 64)
 
 // testServer listens for QUIC, wss:// and ws://.
 type testServer struct {
-	link.Listener
+	transport.Listener
 	address, pin string
 	resumed      atomic.Bool // a handshake has used a ticket
 }
 
 func listen(t *testing.T, protocol string) *testServer {
-	cert, err := link.DevCertificate(time.Now())
+	cert, err := transport.DevCertificate(time.Now())
 	require.NoError(t, err)
 
-	s := &testServer{pin: fmt.Sprintf("%x", link.Pin(cert))}
-	config := link.Serving(cert)
+	s := &testServer{pin: fmt.Sprintf("%x", transport.Pin(cert))}
+	config := transport.Serving(cert)
 	config.VerifyConnection = func(state tls.ConnectionState) error {
 		s.resumed.CompareAndSwap(false, state.DidResume)
 		return nil
 	}
 
-	s.Listener, err = link.Listen(link.ListenConfig{
-		Addr: "127.0.0.1:0", TLS: config, Protocol: protocol, Web: &link.WebConfig{Plain: true},
+	s.Listener, err = transport.Listen(transport.ListenConfig{
+		Addr: "127.0.0.1:0", TLS: config, Protocol: protocol, Web: &transport.WebConfig{Plain: true},
 	})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = s.Close() })
@@ -67,8 +67,8 @@ func (s *testServer) play(t *testing.T, options mailbox.Options) string {
 	require.Equal(t, frame, game.Receive())
 
 	require.NoError(t, conn.Close(wire.ReasonShutdown, "bye"))
-	require.Equal(t, mailbox.Info{Carrier: link.Carrier(conn), Reason: 155, Error: "bye"}, game.Wait())
-	return link.Carrier(conn)
+	require.Equal(t, mailbox.Info{Carrier: transport.Carrier(conn), Reason: 155, Error: "bye"}, game.Wait())
+	return transport.Carrier(conn)
 }
 
 func TestAddressChoosesTheCarrier(t *testing.T) {
@@ -94,7 +94,7 @@ func TestUntrustedServerIsRefusedOnEachCarrier(t *testing.T) {
 	for _, carrier := range []string{"", "quic", "websocket"} {
 		for _, scheme := range []string{"", "ws://", "wss://"} {
 			options := mailbox.Options{Address: scheme + s.address, Carrier: carrier, Pin: wrongPin}
-			require.Contains(t, mailboxtest.Open(t, Run, options).Wait().Error, link.ErrPin.Error(), options)
+			require.Contains(t, mailboxtest.Open(t, Run, options).Wait().Error, transport.ErrPin.Error(), options)
 		}
 
 		options := mailbox.Options{Address: "wss://" + s.address, Carrier: carrier}
@@ -156,14 +156,14 @@ func TestAgentsAreFetchedWithThePin(t *testing.T) {
 	s := httptest.NewTLSServer(mux)
 	defer s.Close()
 
-	pin := fmt.Sprintf("%x", link.Pin(s.TLS.Certificates[0]))
+	pin := fmt.Sprintf("%x", transport.Pin(s.TLS.Certificates[0]))
 	fetch := func(path, pin string) *mailboxtest.Handle {
 		address := "ws://" + s.Listener.Addr().String() + path
 		return mailboxtest.Open(t, Run, mailbox.Options{Agents: true, Address: address, Pin: pin})
 	}
 
 	require.Equal(t, `["./"]`, string(fetch("/game/", pin).Receive()))
-	require.Contains(t, fetch("/game/", wrongPin).Wait().Error, link.ErrPin.Error())
+	require.Contains(t, fetch("/game/", wrongPin).Wait().Error, transport.ErrPin.Error())
 	require.Contains(t, fetch("/long/", pin).Wait().Error, "more than")
 	require.Contains(t, fetch("/moved/", pin).Wait().Error, "302")
 }

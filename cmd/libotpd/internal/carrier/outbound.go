@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/rules/serials"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -130,7 +130,7 @@ func (o *outbound) datagram(refs []int64, now time.Time) []byte {
 			}
 		}
 
-		if len(datagram) > link.MaxDatagram {
+		if len(datagram) > transport.MaxDatagram {
 			return datagram[:start]
 		}
 	}

@@ -14,7 +14,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 )
 
 // The names of the carriers.
@@ -109,14 +109,14 @@ func URL(address string) (*url.URL, error) {
 	invalid := fmt.Errorf("address %.100q: want host:port, or a URL such as wss://example.com/game/", address)
 
 	address = strings.TrimSpace(address)
-	if !link.IsURL(address) {
+	if !transport.IsURL(address) {
 		if _, _, err := net.SplitHostPort(address); err != nil || strings.ContainsAny(address, "/?#@") {
 			return nil, invalid
 		}
 		address = "https://" + address
 	}
 
-	u, err := link.ParseURL(address)
+	u, err := transport.ParseURL(address)
 	if err != nil {
 		return nil, invalid
 	}
@@ -129,7 +129,7 @@ func URL(address string) (*url.URL, error) {
 // Secure returns what to dial for an address. With a pin, that is never a URL without TLS.
 func (o Options) Secure(address string) string {
 	address = strings.TrimSpace(address)
-	u, err := link.ParseURL(address)
+	u, err := transport.ParseURL(address)
 	if err != nil || o.Pin == "" {
 		return address
 	}
@@ -150,7 +150,7 @@ func (o Options) TLS(address string) *tls.Config {
 		var pin [sha256.Size]byte
 		decoded, _ := hex.DecodeString(o.Pin) // an invalid pin matches no certificate
 		copy(pin[:], decoded)
-		return link.Pinned(pin)
+		return transport.Pinned(pin)
 	}
 
 	// A reverse proxy may have nothing newer than TLS 1.2. QUIC always uses 1.3.
@@ -160,7 +160,7 @@ func (o Options) TLS(address string) *tls.Config {
 // Development reports whether an address is on this machine, and does not ask for TLS by its scheme.
 func Development(address string) bool {
 	u, err := URL(address)
-	if err != nil || (link.IsURL(address) && u.Scheme == "https") {
+	if err != nil || (transport.IsURL(address) && u.Scheme == "https") {
 		return false
 	}
 

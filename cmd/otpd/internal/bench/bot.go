@@ -13,8 +13,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/rig/leanlink"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -22,7 +22,7 @@ import (
 type bot struct {
 	// Set before read runs, then read-only; the zone of a walker belongs to the pacer once it is inside.
 	load   *load
-	conn   link.Conn
+	conn   transport.Conn
 	zone   do.Zone
 	want   int           // other bodies in its zone, -1: any number. Its own does not enter, the session knows it already
 	hears  int           // of those that see it, how many count deliveries: its updates cause as many
@@ -66,7 +66,7 @@ const dialTries = 4
 func (l *load) dial(addr string, trust *tls.Config, b *bot) (err error) {
 	b.load, b.seen, b.newest, b.inside = l, map[uint32]struct{}{}, map[uint32]time.Duration{}, make(chan struct{})
 	// A bot that stalls hears of its end where datagrams come.
-	cfg := link.DialConfig{TLS: trust, NoDatagrams: !l.cfg.Coalesce && !b.stalls}
+	cfg := transport.DialConfig{TLS: trust, NoDatagrams: !l.cfg.Coalesce && !b.stalls}
 	for tries := 1; ; tries++ {
 		if b.conn, err = l.connect(addr, cfg, b); err == nil {
 			break
@@ -115,7 +115,7 @@ func (b *bot) stall(since time.Duration) {
 		if err == nil {
 			continue
 		}
-		if closed, ok := errors.AsType[*link.ClosedError](err); ok && closed.Remote {
+		if closed, ok := errors.AsType[*transport.ClosedError](err); ok && closed.Remote {
 			b.ejectedAfter, b.ejectedFor = b.load.now()-since, closed.Reason
 		}
 		return
@@ -316,9 +316,9 @@ func (b *bot) appendSet(frame []byte, field fields.Number, value []byte) []byte 
 }
 
 // connect makes the connection of a bot.
-func (l *load) connect(addr string, cfg link.DialConfig, b *bot) (link.Conn, error) {
+func (l *load) connect(addr string, cfg transport.DialConfig, b *bot) (transport.Conn, error) {
 	if l.cfg.WebSocket {
-		return link.DialTLS(l.ctx, addr, cfg)
+		return transport.DialTLS(l.ctx, addr, cfg)
 	}
 	if l.lean == nil {
 		return l.dialer.Dial(l.ctx, addr, cfg)

@@ -2,7 +2,7 @@
 //
 // A server (Serve, or a child process by Spawn) is a daemon with all roles and the smallest game there can be: a yard,
 // bodies in its zones, and a gate through which clients come in. The clients (Zone) are no game clients: they speak
-// frames over package internal/link, keep no objects, and only count, so that one core can drive many of them.
+// frames over package internal/transport, keep no objects, and only count, so that one core can drive many of them.
 //
 // # Method
 //

@@ -14,8 +14,8 @@ import (
 
 	"github.com/quic-go/quic-go"
 
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/rig/floor"
+	"github.com/otpd/otpd/internal/transport"
 )
 
 const floorMethod = "What the machine can do at all, in the same run: copying 16 MB in memory; a loopback TCP connection written with writev (64 " +
@@ -185,16 +185,16 @@ func echoOne(ctx context.Context, server Info, begin time.Time, warmup, d time.D
 
 // startBare starts the floor for zones, and the services that bench floor measures.
 func (s *Server) startBare(_ context.Context, cfg ServerConfig) error {
-	cert, err := link.DevCertificate(time.Now(), "127.0.0.1")
+	cert, err := transport.DevCertificate(time.Now(), "127.0.0.1")
 	if err != nil {
 		return err
 	}
-	zones, err := floor.Serve(floor.Config{Listen: link.ListenConfig{Addr: cfg.Listen, TLS: link.Serving(cert)}, Flush: cfg.Flush})
+	zones, err := floor.Serve(floor.Config{Listen: transport.ListenConfig{Addr: cfg.Listen, TLS: transport.Serving(cert)}, Flush: cfg.Flush})
 	if err != nil {
 		return err
 	}
 	s.add(zones.Close)
-	services := link.Serving(cert)
+	services := transport.Serving(cert)
 	services.NextProtos = []string{alpnFlood, alpnEcho}
 	streams, err := quic.ListenAddr("127.0.0.1:0", services, nil)
 	if err != nil {
@@ -217,7 +217,7 @@ func (s *Server) startBare(_ context.Context, cfg ServerConfig) error {
 			go floodTCP(conn)
 		}
 	}()
-	pin := link.Pin(cert)
+	pin := transport.Pin(cert)
 	s.info.Addrs, s.info.Pin = []string{zones.Addr().String()}, hex.EncodeToString(pin[:])
 	s.info.Streams, s.info.TCP = streams.Addr().String(), tcp.Addr().String()
 	return nil

@@ -15,10 +15,10 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/rig/leanlink"
 	"github.com/otpd/otpd/internal/sys/cputime"
 	"github.com/otpd/otpd/internal/sys/sleep"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -77,8 +77,8 @@ type load struct {
 	stalling atomic.Int64  // bots that will stop reading, or have, and are not ejected
 	closing  atomic.Bool   // connections end because we close them
 	readers  sync.WaitGroup
-	dialer   link.Dialer   // all bots share sockets: that leaves the clients' core more time
-	lean     *leanlink.Net // instead of dialer; may be nil
+	dialer   transport.Dialer // all bots share sockets: that leaves the clients' core more time
+	lean     *leanlink.Net    // instead of dialer; may be nil
 
 	// Of what was due in the measured time: how long it took, and how late updates were sent.
 	latency, chats, calls, interests, late histogram
@@ -428,7 +428,7 @@ func (l *load) sums() (s sums) {
 	for _, b := range l.bots { // all are connected
 		s.deliveries += b.deliveries.Load()
 		s.bytes += b.bytes.Load()
-		if c, ok := b.conn.(link.Counter); ok {
+		if c, ok := b.conn.(transport.Counter); ok {
 			t := c.Traffic()
 			s.wire += t.BytesIn + wireOverhead*t.PacketsIn
 			s.packets += t.PacketsIn

@@ -11,19 +11,19 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/rig/leanlink"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
 // plain is a client that sends requests one at a time and waits for each answer, on one goroutine.
 type plain struct {
-	chunk   int           // how much it reads at once; 0: readBuffer
-	web     bool          // by WebSocket
-	dialer  *link.Dialer  // shared by all
-	tickets *link.Tickets // nil: each handshake is a whole one
+	chunk   int                // how much it reads at once; 0: readBuffer
+	web     bool               // by WebSocket
+	dialer  *transport.Dialer  // shared by all
+	tickets *transport.Tickets // nil: each handshake is a whole one
 
-	conn link.Conn // nil: it did not get in
+	conn transport.Conn // nil: it did not get in
 	in   leanlink.Stream
 	buf  []byte
 }
@@ -42,9 +42,9 @@ func (p *plain) greet(ctx context.Context, server Info, i int) error {
 func (p *plain) dial(ctx context.Context, server Info, i int, first wire.Frame, answered func(wire.Frame) bool) error {
 	dial := p.dialer.Dial
 	if p.web {
-		dial = link.DialTLS
+		dial = transport.DialTLS
 	}
-	conn, err := dial(ctx, server.Addrs[i%len(server.Addrs)], link.DialConfig{TLS: server.tls(), NoDatagrams: true, Tickets: p.tickets})
+	conn, err := dial(ctx, server.Addrs[i%len(server.Addrs)], transport.DialConfig{TLS: server.tls(), NoDatagrams: true, Tickets: p.tickets})
 	if err != nil {
 		return fmt.Errorf("bench: %w", err)
 	}
@@ -59,7 +59,7 @@ func (p *plain) dial(ctx context.Context, server Info, i int, first wire.Frame, 
 	return err
 }
 
-// close ends the connection, if there is one. The text link.Goodbye ends the session, too.
+// close ends the connection, if there is one. The text transport.Goodbye ends the session, too.
 func (p *plain) close(text string) {
 	if p.conn != nil {
 		_ = p.conn.Close(0, text) // it may have ended
@@ -136,8 +136,8 @@ type guest struct {
 const guestChunk = 1 << 10
 
 // enter connects a guest and logs it in.
-func (g *guest) enter(ctx context.Context, dialer *link.Dialer, server Info, i int) error {
-	g.dialer, g.tickets, g.chunk = dialer, link.NewTickets(), guestChunk
+func (g *guest) enter(ctx context.Context, dialer *transport.Dialer, server Info, i int) error {
+	g.dialer, g.tickets, g.chunk = dialer, transport.NewTickets(), guestChunk
 	err := patiently(ctx, func() error {
 		g.in.Frames = 0
 		return g.dial(ctx, server, i, hello(wire.ReadsToken), func(f wire.Frame) bool {
@@ -181,9 +181,9 @@ func patiently(ctx context.Context, connect func() error) error {
 	for {
 		err := connect()
 		var late net.Error
-		var closed *link.ClosedError            // the server waited in vain for the first frame
+		var closed *transport.ClosedError       // the server waited in vain for the first frame
 		var forgotten *quic.StatelessResetError // or for the end of the handshake
-		again := errors.Is(err, link.ErrRefused) || errors.As(err, &late) && late.Timeout() ||
+		again := errors.Is(err, transport.ErrRefused) || errors.As(err, &late) && late.Timeout() ||
 			errors.As(err, &closed) && closed.Reason == wire.ReasonNoHello || errors.As(err, &forgotten)
 		if !again || ctx.Err() != nil {
 			return err

@@ -11,6 +11,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/messagedirector"
+	"github.com/otpd/otpd/messagedirector/natsserver"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -178,7 +179,7 @@ func (c *routeCmd) overBus(ctx context.Context, receivers int) (s sample, err er
 	if err != nil {
 		return s, err
 	}
-	n, err := far.Serve(ctx, messagedirector.BusConfig{})
+	n, err := far.Serve(ctx, messagedirector.BusConfig{StartServer: natsserver.Start})
 	if err != nil {
 		return s, err
 	}

@@ -23,8 +23,8 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/internal/daemon"
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/sys/subprocess"
+	"github.com/otpd/otpd/internal/transport"
 )
 
 // serverFlags say how a server is built.
@@ -97,7 +97,7 @@ func (i Info) tls() *tls.Config {
 	var pin [32]byte
 	b, _ := hex.DecodeString(i.Pin)
 	copy(pin[:], b)
-	return link.Pinned(pin)
+	return transport.Pinned(pin)
 }
 
 // ServerConfig says how to run a server. The zero value takes free ports on loopback and the daemon's defaults.

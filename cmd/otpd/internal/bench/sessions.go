@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/sys/sleep"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
 )
@@ -118,7 +118,7 @@ func (c *loginCmd) jobs(*launcher) (jobs []job, err error) {
 
 // storm is a number of clients that log in.
 type storm struct {
-	dialer  link.Dialer
+	dialer  transport.Dialer
 	server  Info
 	atOnce  int
 	clients []plain
@@ -217,7 +217,7 @@ func (s *storm) enter(ctx context.Context, i int, method string, args []byte) er
 			}
 		}
 		wait, ok := auth.RetryAfter(err)
-		if errors.Is(err, link.ErrRefused) {
+		if errors.Is(err, transport.ErrRefused) {
 			wait, ok = 100*time.Millisecond, true
 		}
 		if !ok {
@@ -332,7 +332,7 @@ func (c *returnCmd) jobs(*launcher) (jobs []job, err error) {
 
 // outage measures sessions that lose their connections and come back.
 func (c *returnCmd) outage(ctx context.Context, server Info, n int, web bool) (s sample, err error) {
-	dialer := new(link.Dialer)
+	dialer := new(transport.Dialer)
 	quiet, err := c.others(ctx, server)
 	if err != nil {
 		return s, err
@@ -350,7 +350,7 @@ func (c *returnCmd) outage(ctx context.Context, server Info, n int, web bool) (s
 			guests[i].close(text)
 		}
 	}
-	defer end(link.Goodbye)
+	defer end(transport.Goodbye)
 	if err := atOnce(ctx, n, c.AtOnce, func(ctx context.Context, i int) error { return guests[i].enter(ctx, dialer, server, i) }); err != nil {
 		return s, err
 	}
@@ -387,14 +387,14 @@ func (c *returnCmd) outage(ctx context.Context, server Info, n int, web bool) (s
 
 // floor measures connections that do nothing but greet, with tickets of those before them.
 func (c *returnCmd) floor(ctx context.Context, server Info, n int) (s sample, err error) {
-	dialer := new(link.Dialer)
+	dialer := new(transport.Dialer)
 	clients := make([]plain, n)
 	greet := func(ctx context.Context, i int) error {
 		defer clients[i].close("")
 		return patiently(ctx, func() error { return clients[i].greet(ctx, server, i) })
 	}
 	for i := range clients {
-		clients[i] = plain{dialer: dialer, tickets: link.NewTickets()}
+		clients[i] = plain{dialer: dialer, tickets: transport.NewTickets()}
 	}
 	if err := atOnce(ctx, n, c.AtOnce, greet); err != nil {
 		return s, err
@@ -443,14 +443,14 @@ func settled(ctx context.Context, server Info, sessions int) (Usage, error) {
 
 // cycles measures what is left of clients that come, come back and go.
 func (c *returnCmd) cycles(ctx context.Context, server Info) (s sample, err error) {
-	dialer := new(link.Dialer)
+	dialer := new(transport.Dialer)
 	cycle := func(ctx context.Context, i int) error {
 		var g guest
 		if err := g.enter(ctx, dialer, server, i%1000); err != nil {
 			return err
 		}
 		g.close("lost")
-		defer g.close(link.Goodbye)
+		defer g.close(transport.Goodbye)
 		return g.comeBack(ctx, server, i)
 	}
 	first := max(c.Cycles/10, 1)

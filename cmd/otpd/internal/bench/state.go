@@ -10,7 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
 )
@@ -266,7 +266,7 @@ type opener struct {
 }
 
 func newOpener(ctx context.Context, server Info) (*opener, error) {
-	o := &opener{plain: plain{dialer: new(link.Dialer)}}
+	o := &opener{plain: plain{dialer: new(transport.Dialer)}}
 	err := o.greet(ctx, server, 0)
 	if err == nil {
 		_, err = o.call(enterCall(openingZone - 1))

@@ -21,7 +21,7 @@ import (
 	"github.com/otpd/otpd/examples/browser"
 	"github.com/otpd/otpd/examples/tavern"
 	"github.com/otpd/otpd/internal/daemon"
-	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/transport"
 )
 
 // Options are what `otpd demo` is told.
@@ -180,7 +180,7 @@ func (d *demo) startBots() {
 		name := fmt.Sprintf("%s-%03d", d.nameOf(i%len(addrs)), i+1)
 		known := d.receipts.known(name)
 		bot := tavern.NewBot(tavern.BotConfig{
-			At: agentOf(i, addrs, d.world), TLS: link.Pinned(d.world.sum),
+			At: agentOf(i, addrs, d.world), TLS: transport.Pinned(d.world.sum),
 			Name: name, Password: "password of " + name, Known: known,
 			Seed: d.opts.Seed + uint64(i), Hz: d.opts.Hz, Dialer: dialer, Log: d.opts.Log,
 		})

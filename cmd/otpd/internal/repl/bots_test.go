@@ -17,8 +17,8 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/daemon"
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/sys/cputime"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -66,7 +66,7 @@ func TestBotsSayWhatPlayersFeltAndTheServerUsed(t *testing.T) {
 
 // lossy loses all datagrams that are sent, and notes the frames of both kinds.
 type lossy struct {
-	link.Conn
+	transport.Conn
 	mu                sync.Mutex
 	stream, datagrams map[wire.FrameType]wire.Frame // the newest
 }

@@ -19,8 +19,8 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/daemon"
-	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/sys/sleep"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -43,7 +43,7 @@ type Server struct {
 type dialer struct {
 	Server
 	reads   wire.Reads // besides what every session reads
-	quic    link.Dialer
+	quic    transport.Dialer
 	schema  atomic.Pointer[do.Schema] // the newest that the server has sent
 	in, out atomic.Int64              // bytes of frames
 
@@ -55,10 +55,10 @@ type dialer struct {
 func (d *dialer) noRelocate() bool {
 	d.askOnce.Do(func() {
 		base := d.Addr
-		if !link.IsURL(base) {
+		if !transport.IsURL(base) {
 			base = "https://" + base
 		}
-		u, err := link.ParseURL(base)
+		u, err := transport.ParseURL(base)
 		if err != nil {
 			return
 		}
@@ -74,8 +74,8 @@ func (d *dialer) noRelocate() bool {
 // player is a client's connection.
 type player struct {
 	*dialer
-	conn      link.Conn
-	stream    *link.Reader
+	conn      transport.Conn
+	stream    *transport.Reader
 	unread    []byte        // whole frames
 	received  atomic.Uint64 // frames on the stream, which heartbeats acknowledge
 	beat      time.Duration // between two heartbeats; 0: not welcomed yet
@@ -88,23 +88,23 @@ func (d *dialer) dial(ctx context.Context) (_ *player, s *do.Schema, err error) 
 	ctx, cancel := context.WithTimeout(ctx, defaultTimeout)
 	defer cancel()
 	p := &player{dialer: d}
-	for again := true; again; again = errors.Is(err, link.ErrRefused) && sleep.For(ctx, 200*time.Millisecond) {
-		switch cfg := (link.DialConfig{TLS: d.TLS}); d.Carrier {
+	for again := true; again; again = errors.Is(err, transport.ErrRefused) && sleep.For(ctx, 200*time.Millisecond) {
+		switch cfg := (transport.DialConfig{TLS: d.TLS}); d.Carrier {
 		case "quic":
 			p.conn, err = d.quic.Dial(ctx, d.Addr, cfg)
 		case "websocket":
-			p.conn, err = link.DialTLS(ctx, d.Addr, cfg)
+			p.conn, err = transport.DialTLS(ctx, d.Addr, cfg)
 		default:
-			p.conn, err = link.DialAny(ctx, &d.quic, d.Addr, cfg)
+			p.conn, err = transport.DialAny(ctx, &d.quic, d.Addr, cfg)
 		}
 	}
 	if err != nil {
 		return nil, nil, err
 	}
-	p.stream = link.NewReader(p.conn, wire.MaxFrame)
+	p.stream = transport.NewReader(p.conn, wire.MaxFrame)
 	defer context.AfterFunc(ctx, func() { _ = p.conn.Close(0, "no welcome in time") })()
 	if s, err = p.greet(); err != nil {
-		_ = p.conn.Close(0, link.Goodbye) // it may have ended already
+		_ = p.conn.Close(0, transport.Goodbye) // it may have ended already
 	}
 	return p, s, err
 }
@@ -147,7 +147,7 @@ func (p *player) ejected(reason wire.Reason, text string) error {
 func (p *player) next() (_ wire.Frame, err error) {
 	if len(p.unread) == 0 {
 		p.unread, err = p.stream.Next()
-		if closed, ok := errors.AsType[*link.ClosedError](err); ok && closed.Remote && closed.Reason != 0 {
+		if closed, ok := errors.AsType[*transport.ClosedError](err); ok && closed.Remote && closed.Reason != 0 {
 			return nil, p.ejected(closed.Reason, closed.Text) // the close has overtaken the Eject
 		} else if err != nil {
 			return nil, err
@@ -200,7 +200,7 @@ func (p *player) send(frame []byte) error {
 
 func (p *player) close() {
 	_ = p.send(wire.AppendFrame(nil, &wire.ClientDisconnect{})) // the session may be over
-	_ = p.conn.Close(0, link.Goodbye)
+	_ = p.conn.Close(0, transport.Goodbye)
 }
 
 // These are the times of client.Predictor and its repository.

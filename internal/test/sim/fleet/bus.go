@@ -6,7 +6,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon/placement"
-	"github.com/otpd/otpd/internal/messagedirector/registry"
+	"github.com/otpd/otpd/messagedirector/registry"
 )
 
 // bus is what a director knows of the others. A link between two daemons is lossless or dead, as in package messagedirector.

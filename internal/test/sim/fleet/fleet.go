@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/agenda"
 	"github.com/otpd/otpd/internal/daemon/placement"
-	"github.com/otpd/otpd/internal/messagedirector/registry"
+	"github.com/otpd/otpd/internal/sys/agenda"
+	"github.com/otpd/otpd/messagedirector/registry"
 )
 
 const (

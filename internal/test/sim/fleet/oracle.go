@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/internal/daemon/placement"
-	"github.com/otpd/otpd/internal/messagedirector/registry"
+	"github.com/otpd/otpd/messagedirector/registry"
 )
 
 // truth is what has become of a shard.

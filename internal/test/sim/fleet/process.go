@@ -8,7 +8,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon/placement"
-	"github.com/otpd/otpd/internal/messagedirector/registry"
+	"github.com/otpd/otpd/messagedirector/registry"
 )
 
 // process is a daemon or an AI process. It is the shell of its keeper.

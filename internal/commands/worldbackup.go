@@ -1,0 +1,149 @@
+package commands
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/otpd/otpd/database/sqldb"
+	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/daemon/migrate"
+	"github.com/otpd/otpd/internal/operator/when"
+	"github.com/otpd/otpd/internal/sys/disk"
+)
+
+// whichWorld has the settings that say where a world is.
+type whichWorld struct {
+	ConfigFile string `name:"config" short:"c" placeholder:"FILE" help:"The daemon's YAML file, as for run."`
+	Data       string `default:"otpd-data" env:"OTPD_DATA" path:"" help:"The data directory."`
+	DB         string `placeholder:"URL" env:"OTPD_DB" help:"The postgres:// URL, if the world is not in SQLite."`
+	JSON       bool   `help:"Print JSON."`
+}
+
+// storedWorld has the settings that say where a world and its backups are.
+type storedWorld struct {
+	whichWorld
+	BackupDir string `placeholder:"DIR" env:"OTPD_BACKUP_DIR" path:"" help:"The folder of the backups."`
+}
+
+// Validate is called by the parser. It does not quote what it refuses, which may have a password.
+func (w *whichWorld) Validate() error {
+	if w.DB != "" && !strings.HasPrefix(w.DB, "postgres://") && !strings.HasPrefix(w.DB, "postgresql://") {
+		return usageError("db: want a postgres:// URL, or nothing for SQLite")
+	}
+	return nil
+}
+
+func (w *storedWorld) config() daemon.Config {
+	return daemon.Config{Data: w.Data, DB: w.DB, BackupDir: w.BackupDir}
+}
+
+func (w *whichWorld) print(answer any, forPeople func(p *Printer)) error {
+	return (&Flags{JSON: w.JSON}).Print(answer, forPeople)
+}
+
+func noWorld(cfg daemon.Config) error {
+	return fmt.Errorf("there is no world in %s: name the game's settings with -c, or its data with --data",
+		migrate.Shown(cfg.Database()))
+}
+
+// backupCmd is `otpd backup`.
+type backupCmd struct {
+	storedWorld
+	To string `arg:"" optional:"" name:"file" help:"A new file, or a folder. Without it: the folder of the backups."`
+
+	// These settings name files that go into the backup.
+	Cert   string `hidden:"" env:"OTPD_CERT" path:""`
+	Key    string `hidden:"" env:"OTPD_KEY" path:""`
+	Schema string `hidden:"" env:"OTPD_SCHEMA" path:"" list:""`
+}
+
+// likeSubcommands are words with which nobody means to name a backup.
+var likeSubcommands = []string{"list", "ls", "status", "create", "restore", "check", "verify", "help"}
+
+// Run makes a backup.
+func (c *backupCmd) Run(parsed daemon.Parsed) error {
+	ctx, cfg := daemon.UntilSignal(), c.config()
+	cfg.Cert, cfg.Key, cfg.Schema = c.Cert, c.Key, c.Schema
+	if err := daemon.RefuseForgottenDB(ctx, cfg); err != nil {
+		return err
+	}
+	if err := daemon.RefuseLostWorld(ctx, cfg); err != nil {
+		return err
+	}
+
+	job, skipped := daemon.BackupJob(cfg, parsed.File)
+	job.Time = time.Now()
+
+	switch info, err := os.Stat(c.To); {
+	case c.To == "-":
+		return usageError("a backup is checked before it counts, so it cannot go to a pipe: name a file")
+	case slices.Contains(likeSubcommands, c.To):
+		return usageError("backup has no subcommands: for a file of that name, write ./%s", c.To)
+	case c.To == "":
+	case (err == nil && info.IsDir()) || os.IsPathSeparator(c.To[len(c.To)-1]):
+		job.Dir = c.To
+	default:
+		job.Dir, job.Name = filepath.Dir(c.To), filepath.Base(c.To)
+	}
+	if isInside(job.Dir, cfg.BackupFolder()) || isInside(job.Dir, cfg.Data) {
+		if err := becomeOwner(cfg.Data); err != nil {
+			return err
+		}
+	}
+
+	made, err := job.Run(ctx)
+	switch {
+	case errors.Is(err, sqldb.ErrNoWorld):
+		return noWorld(cfg)
+	case err != nil && ctx.Err() != nil:
+		return errors.New("interrupted: no backup was made")
+	case err != nil:
+		return fmt.Errorf("no backup was made: %w", err)
+	case skipped != nil:
+		Notef("warning: the backup lacks files that cannot be read: %v", skipped)
+	}
+	return c.print(made, func(p *Printer) { p.Linef("wrote and checked %s (%s)", made.Path, disk.Size(made.Size)) })
+}
+
+// isInside reports whether a path is a folder, or below it.
+func isInside(path, folder string) bool {
+	path, _ = filepath.Abs(path) // after an error, Rel fails too
+	folder, _ = filepath.Abs(folder)
+	relative, err := filepath.Rel(folder, path)
+	return err == nil && filepath.IsLocal(relative)
+}
+
+// describeBackups returns the lines of otpd status about backups.
+func describeBackups(daemons []daemon.DaemonStatus) (lines []string) {
+	seconds := func(s float64) string { return when.Format(time.Duration(s) * time.Second) }
+
+	for _, d := range daemons {
+		b := d.Backup
+		if b == nil {
+			continue
+		}
+
+		line := "last backup"
+		if len(daemons) > 1 {
+			line += " on " + d.Name
+		}
+		if b.Last.IsZero() {
+			line += ": none yet"
+		} else {
+			line += fmt.Sprintf(": %s ago, at %s", seconds(b.Age), text(b.Last))
+		}
+		if b.Every > 0 {
+			line += "; one is made every " + seconds(b.Every)
+		}
+		if b.Failing {
+			line += ", but the last attempt has failed: see the log"
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}

@@ -1,0 +1,289 @@
+package transport
+
+import (
+	"net"
+	"os"
+	"strconv"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/net/ipv4"
+)
+
+// stopClock gives a holder a clock that only the returned function advances, and a timer that does not fire.
+func stopClock(h *holder) (advance func(time.Duration)) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+
+	var passed atomic.Int64
+	begin := time.Now()
+	h.now = func() time.Time { return begin.Add(time.Duration(passed.Load())) }
+	h.patience = time.Hour
+	return func(d time.Duration) { passed.Add(int64(d)) }
+}
+
+// holdTest reads a holder as quic-go does. One worker beats, and one player has been connected for a while.
+type holdTest struct {
+	*testing.T
+	h                *holder
+	beat             *Beat
+	player, stranger *net.UDPConn
+	disconnect       func()
+	advance          func(time.Duration)
+	passed           chan string
+	failed           chan error
+}
+
+func newHoldTest(t *testing.T) *holdTest {
+	x := &holdTest{T: t, player: localUDP(t), stranger: localUDP(t)}
+	x.passed, x.failed = make(chan string, 2*holdPackets), make(chan error, 1)
+	x.h = newHolder(localUDP(t), t.Context().Done())
+	t.Cleanup(func() { _ = x.h.Close() })
+
+	x.advance = stopClock(x.h)
+	x.disconnect = x.h.connect(x.player.LocalAddr())
+	x.advance(promptFor)
+	x.beat = newBeat([]*holder{x.h})
+	x.beat.Set(true)
+
+	go x.read()
+	return x
+}
+
+func (x *holdTest) read() {
+	ms := make([]ipv4.Message, 8)
+	buffers := make([][64]byte, len(ms))
+	for i := range ms {
+		ms[i].Buffers = [][]byte{buffers[i][:]}
+	}
+
+	for {
+		n, err := x.h.ReadBatch(ms, 0)
+		if n == 0 || err != nil {
+			x.failed <- err
+			return
+		}
+		for i := range n {
+			x.passed <- string(buffers[i][:ms[i].N])
+		}
+	}
+}
+
+func (x *holdTest) send(from *net.UDPConn, packets ...string) {
+	for _, p := range packets {
+		_, err := from.WriteTo([]byte(p), x.h.LocalAddr())
+		require.NoError(x, err)
+	}
+}
+
+func (x *holdTest) expect(packets ...string) {
+	x.Helper()
+	for _, want := range packets {
+		select {
+		case got := <-x.passed:
+			require.Equal(x, want, got)
+		case <-time.After(time.Minute):
+			x.Fatalf("%q was not passed on", want)
+		}
+	}
+}
+
+// hold sends packets of the player, and checks that a later one of a stranger overtakes them.
+func (x *holdTest) hold(packets ...string) {
+	x.Helper()
+	x.send(x.player, packets...)
+	x.send(x.stranger, "stranger")
+	x.expect("stranger")
+}
+
+// pass checks that a packet of the player needs no beat.
+func (x *holdTest) pass(packet string) {
+	x.Helper()
+	x.send(x.player, packet)
+	x.expect(packet)
+}
+
+func numbered(n int) (packets []string) {
+	for i := range n {
+		packets = append(packets, strconv.Itoa(i))
+	}
+	return packets
+}
+
+func TestPacketsWaitForTheBeat(t *testing.T) {
+	x := newHoldTest(t)
+	for n := range holdEach + 1 {
+		x.hold(numbered(n)...)
+		require.Equal(t, n, x.beat.Release())
+		require.Len(t, x.passed, n)
+		x.expect(numbered(n)...)
+	}
+}
+
+func TestHandshakesAndNewConnectionsNeedNoBeat(t *testing.T) {
+	x := newHoldTest(t)
+	x.hold("old")
+	x.pass("\xc0 has a long header")
+	x.pass("")
+
+	x.h.connect(x.player.LocalAddr())
+	x.send(x.player, "new")
+	x.expect("old", "new")
+	x.pass("still new")
+
+	x.advance(promptFor)
+	x.hold("settled")
+}
+
+func TestAddressIsForgottenWithItsLastConnection(t *testing.T) {
+	x := newHoldTest(t)
+	x.h.connect(x.player.LocalAddr())()
+	x.advance(promptFor)
+	x.hold("connected")
+
+	x.disconnect()
+	x.pass("gone")
+}
+
+func TestPacketsWaitOnlyWhileAllWorkersBeat(t *testing.T) {
+	x := newHoldTest(t)
+	other := newBeat([]*holder{x.h})
+	x.pass("one is idle")
+
+	other.Set(true)
+	other.Set(true)
+	x.hold("both beat")
+	require.Equal(t, 1, other.Release())
+	x.expect("both beat")
+	require.Equal(t, 1, x.beat.Release(), "the packet may be for either worker")
+
+	x.hold("last")
+	other.Set(false)
+	x.expect("last")
+	x.pass("idle again")
+}
+
+func TestPacketsDoNotWaitForAStalledWorker(t *testing.T) {
+	x := newHoldTest(t)
+	x.h.mu.Lock()
+	x.h.patience = 0
+	x.h.mu.Unlock()
+
+	x.pass("first")
+	x.pass("second")
+}
+
+func TestBulkTransferNeedsNoBeat(t *testing.T) {
+	x := newHoldTest(t)
+	x.send(x.player, numbered(holdEach+1)...)
+	x.expect(numbered(holdEach + 1)...)
+	x.pass("more")
+}
+
+func TestHeldPacketsAreLimitedAndNeedNoRoomInTheKernel(t *testing.T) {
+	x := newHoldTest(t)
+	require.NoError(t, x.h.SetReadBuffer(16<<10))
+	for range holdPackets {
+		x.h.connect(x.player.LocalAddr())
+	}
+	x.advance(promptFor)
+
+	all := numbered(holdPackets)
+	for _, p := range all[:holdPackets-1] {
+		x.hold(p)
+	}
+	x.send(x.player, all[holdPackets-1])
+	x.expect(all...)
+}
+
+func TestWaitIsThatOfTheNewestPacket(t *testing.T) {
+	x := newHoldTest(t)
+	release := func() {
+		x.hold("older")
+		x.advance(10 * time.Millisecond)
+		x.hold("newer")
+		x.advance(20 * time.Millisecond)
+		x.beat.Release()
+		x.expect("older", "newer")
+		require.Equal(t, 20*time.Millisecond, x.beat.Waited(x.player.LocalAddr()))
+	}
+
+	release()
+	require.Zero(t, x.beat.Waited(x.stranger.LocalAddr()))
+	x.advance(holdMax)
+	require.Zero(t, x.beat.Waited(x.player.LocalAddr()), "the client may have another address by now")
+
+	release()
+	x.beat.Set(false)
+	x.pass("prompt")
+	require.Zero(t, x.beat.Waited(x.player.LocalAddr()))
+}
+
+// quic-go stops its reader by a deadline.
+func TestBeatDoesNotUndoADeadline(t *testing.T) {
+	for range 50 {
+		x := newHoldTest(t)
+		x.hold("held")
+		go x.beat.Release()
+		require.NoError(t, x.h.SetReadDeadline(time.Now()))
+		require.ErrorIs(t, <-x.failed, os.ErrDeadlineExceeded)
+	}
+}
+
+func TestQUICAndWebTransportWorkInBeats(t *testing.T) {
+	for name, dial := range map[string]func(t *testing.T) (Listener, Conn){
+		"IPv4": func(t *testing.T) (Listener, Conn) { return dialAt(t, "127.0.0.1:0") },
+		"IPv6": func(t *testing.T) (Listener, Conn) { return dialAt(t, "[::1]:0") },
+		"WebTransport": func(t *testing.T) (Listener, Conn) {
+			l, cert := serveWeb(t, WebConfig{}, nil)
+			_, session, conn, err := dialWebTransport(t, l, cert, "")
+			require.NoError(t, err)
+			stream, err := session.OpenStreamSync(t.Context())
+			require.NoError(t, err)
+			return l, &webTransportConn{conn: conn, session: session, stream: stream}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l, client := dial(t)
+			server := meet(t, l, client)
+			beat := NewBeat(l)
+			advance := stopClock(beat.sockets[0])
+			beat.Set(true)
+
+			for released := 0; released == 0; {
+				advance(promptFor)
+				require.NoError(t, client.SendDatagram([]byte("step")))
+				got := make(chan []byte, 1)
+				go func() {
+					b, _ := server.ReceiveDatagram(t.Context())
+					got <- b
+				}()
+
+				for len(got) == 0 {
+					released += beat.Release()
+				}
+				require.Equal(t, "step", string(<-got))
+			}
+
+			require.NoError(t, client.SendDatagram([]byte("held while the listener closes")))
+			require.NoError(t, l.(*listener).quics[0].tr.Close())
+			beat.Release()
+		})
+	}
+}
+
+func dialAt(t *testing.T, addr string) (Listener, Conn) {
+	probe, err := net.ListenPacket("udp", addr)
+	if err != nil && addr[0] == '[' {
+		t.Skip("this machine has no IPv6:", err)
+	}
+	require.NoError(t, err)
+	require.NoError(t, probe.Close())
+
+	l, cert := serve(t, func(c *ListenConfig) { c.Addr = addr })
+	client, err := Dial(t.Context(), l.Addr().String(), DialConfig{TLS: Pinned(Pin(cert))})
+	require.NoError(t, err)
+	return l, client
+}
