@@ -13,8 +13,8 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/sys/backoff"
-	"github.com/otpd/otpd/internal/sys/textfile"
 	"github.com/otpd/otpd/internal/sys/throttle"
+	"github.com/otpd/otpd/internal/sys/userfile"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
 )
@@ -58,11 +58,15 @@ func (l *link) address() (string, error) {
 	case !file:
 		return l.url, nil
 	}
-	b, err := textfile.Read(path)
+
+	b, err := userfile.Read(path, userfile.Join) // not package textfile, with which every game would link x/text
 	if err != nil {
 		return "", fmt.Errorf("join URL: %w", err)
 	}
-	return strings.TrimSpace(string(b)), nil
+	if userfile.IsUTF16(b) {
+		return "", fmt.Errorf("join URL: %w: %s is in UTF-16: save it as UTF-8", userfile.ErrWrongFile, path)
+	}
+	return strings.TrimSpace(strings.TrimPrefix(string(b), "\ufeff")), nil
 }
 
 // overlap reports whether two lists of join URLs have one in common. A cluster's list changes as its daemons come and go.
@@ -117,7 +121,8 @@ func (l *link) mayPass(err error) bool {
 	if errors.Is(err, messagedirector.ErrCredential) {
 		return strings.HasPrefix(l.url, "file:")
 	}
-	return !errors.Is(err, errAddress) && !errors.Is(err, messagedirector.ErrURL)
+	return !errors.Is(err, errAddress) && !errors.Is(err, messagedirector.ErrURL) &&
+		!errors.Is(err, userfile.ErrWrongFile)
 }
 
 // watch abandons the node if it has no connection and the cluster has a new address, and follows a change of the token. It is called on the loop.

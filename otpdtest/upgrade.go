@@ -14,6 +14,7 @@ import (
 	"github.com/otpd/otpd/internal/operator/rollout"
 	"github.com/otpd/otpd/internal/stored/migration"
 	"github.com/otpd/otpd/internal/sys/textfile"
+	"github.com/otpd/otpd/internal/sys/userfile"
 	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
 )
@@ -200,7 +201,7 @@ var needNames = [...]string{"NeedsNothing", "NeedsMigration", "NeedsStop", "Need
 func CheckDeployment(t testing.TB, file string, next *do.Registry, accepted Need) {
 	t.Helper()
 	refresh := "after you have deployed, run: go run . --print-schema > " + file
-	text, err := textfile.Read(file)
+	text, err := textfile.Read(file, userfile.Schema)
 	var deployed *do.Schema
 	if err == nil {
 		deployed, err = do.ParseSchema(text)

@@ -199,6 +199,10 @@ func parseAddress(address string) (*pgxpool.Config, error) {
 	if ambiguous(address) {
 		return nil, errAmbiguous
 	}
+	if err := checkCertificates(address); err != nil {
+		return nil, err
+	}
+
 	config, err := pgxpool.ParseConfig(address)
 	if err == nil {
 		dialer, err := keepAlive(config.ConnConfig.RuntimeParams)

@@ -20,6 +20,7 @@ import (
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/operator/belongings"
 	"github.com/otpd/otpd/internal/sys/textfile"
+	"github.com/otpd/otpd/internal/sys/userfile"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -68,7 +69,7 @@ func backupAddress(from string) (string, error) {
 
 // readExport reads a file that otpd account export has printed.
 func readExport(path string) (export api.AccountExport, err error) {
-	text, err := textfile.Read(path)
+	text, err := textfile.Read(path, userfile.Export)
 	switch {
 	case err != nil:
 		return export, err

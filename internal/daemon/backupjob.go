@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/otpd/otpd/internal/daemon/backup"
+	"github.com/otpd/otpd/internal/sys/userfile"
 )
 
 // backupFolder is the default of backup_dir, in the data directory.
@@ -62,7 +63,7 @@ func BackupJob(cfg Config, configFile string) (job backup.Job, skipped error) {
 		for job.Files[path.Join(backup.SettingsFolder, name)] != nil {
 			name = "other-" + name
 		}
-		contents, err := os.ReadFile(file)
+		contents, err := userfile.Read(file, userfile.Schema) // the largest kind among these files
 		add(backup.SettingsFolder, name, contents, err)
 	}
 	return job, skipped

@@ -15,6 +15,7 @@ import (
 
 	"github.com/otpd/otpd/internal/sys/authority"
 	"github.com/otpd/otpd/internal/sys/textfile"
+	"github.com/otpd/otpd/internal/sys/userfile"
 	"github.com/otpd/otpd/internal/transport"
 )
 
@@ -112,11 +113,11 @@ func sameAsBefore(data string, fresh *certified, now time.Time) (*certified, err
 }
 
 func readCertificate(certPath, keyPath string) (tls.Certificate, error) {
-	cert, err := textfile.Read(certPath)
+	cert, err := textfile.Read(certPath, userfile.Certificate)
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	key, err := textfile.Read(keyPath)
+	key, err := textfile.Read(keyPath, userfile.Certificate)
 	if err != nil {
 		return tls.Certificate{}, err
 	}

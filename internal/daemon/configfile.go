@@ -24,6 +24,7 @@ import (
 
 	"github.com/otpd/otpd/internal/operator/when"
 	"github.com/otpd/otpd/internal/sys/textfile"
+	"github.com/otpd/otpd/internal/sys/userfile"
 )
 
 // File is a YAML configuration file. As a kong.Resolver it supplies the values that neither a flag nor the environment sets.
@@ -35,7 +36,7 @@ type File struct {
 
 // ReadFile reads a configuration file. An unknown key or a value of the wrong type is an error with line and column.
 func ReadFile(path string) (*File, error) {
-	raw, err := textfile.Read(path)
+	raw, err := textfile.Read(path, userfile.Config)
 	if err != nil {
 		return nil, fmt.Errorf("read config: %w", err)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/otpd/otpd/internal/stored/migration"
 	"github.com/otpd/otpd/internal/sys/sleep"
 	"github.com/otpd/otpd/internal/sys/textfile"
+	"github.com/otpd/otpd/internal/sys/userfile"
 	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
@@ -28,7 +29,7 @@ func ReadSchema(paths string) (s *do.Schema, files *dc.File, notices []dc.Notice
 	legacy := false
 	for path := range strings.SplitSeq(paths, ",") {
 		path = strings.TrimSpace(path)
-		text, err := textfile.Read(path)
+		text, err := textfile.Read(path, userfile.Schema)
 		if err != nil {
 			return nil, nil, nil, err
 		}

@@ -17,6 +17,8 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"github.com/otpd/otpd/internal/sys/userfile"
 )
 
 // ErrDamaged says that a backup or a database is not as it was written.
@@ -54,22 +56,21 @@ type File struct {
 	contents io.ReaderAt
 }
 
-// wrongFiles says what to do with a file that begins in a certain way.
-var wrongFiles = map[string]string{
-	"--":               "a dump in SQL: load it into a new database with psql, and use that one",
-	"PRAGMA ":          "a dump in SQL: load it into a new file with sqlite3, and pass that one",
-	"\x1f\x8b":         "compressed with gzip: unpack it first",
-	"\x28\xb5\x2f\xfd": "compressed with zstd: unpack it first",
-	"PK\x03\x04":       "a zip archive: unpack it first",
-	`{\rtf`:            "rich text: save it as plain text",
+// wrongFiles says what to do with a file of a certain format.
+var wrongFiles = map[userfile.Format]string{
+	userfile.PostgresSQL: "load it into a new database with psql, and use that one",
+	userfile.SQLiteSQL:   "load it into a new file with sqlite3, and pass that one",
+	userfile.Gzip:        "unpack it first",
+	userfile.Zstd:        "unpack it first",
+	userfile.Zip:         "unpack it first",
+	userfile.RichText:    "save it as plain text",
 }
 
 // Misfit says what a file is, and what to do with it, if people are known to take such files for a backup.
 func Misfit(head []byte) string {
-	for start, what := range wrongFiles {
-		if bytes.HasPrefix(head, []byte(start)) {
-			return what
-		}
+	format := userfile.FormatOf(head)
+	if advice, ok := wrongFiles[format]; ok {
+		return string(format) + ": " + advice
 	}
 	return ""
 }

@@ -14,6 +14,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+
+	"github.com/otpd/otpd/internal/sys/userfile"
 )
 
 // Service is how a unit starts its program.
@@ -81,7 +83,7 @@ func readUnit(path string) (unit, error) {
 
 	u := unit{}
 	for _, file := range files {
-		text, err := os.ReadFile(file)
+		text, err := userfile.Read(file, userfile.Config)
 		if err != nil {
 			return nil, err
 		}
@@ -127,7 +129,7 @@ func (u unit) environment() (map[string]string, error) {
 		}
 
 		for _, file := range files {
-			text, err := os.ReadFile(file)
+			text, err := userfile.Read(file, userfile.Config)
 			if optional && errors.Is(err, fs.ErrNotExist) {
 				continue
 			}

@@ -14,6 +14,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/sys/textfile"
+	"github.com/otpd/otpd/internal/sys/userfile"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
 )
@@ -51,7 +52,7 @@ func join(ctx context.Context, url string) (_ carrier, _ *do.Schema, err error) 
 	ctx, cancel := context.WithTimeout(ctx, defaultTimeout)
 	defer cancel()
 	if path, ok := strings.CutPrefix(url, "file:"); ok {
-		text, err := textfile.Read(path)
+		text, err := textfile.Read(path, userfile.Join)
 		if err != nil {
 			return nil, nil, fmt.Errorf("join URL: %w", err)
 		}

@@ -19,6 +19,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon/printable"
 	"github.com/otpd/otpd/internal/sys/sleep"
+	"github.com/otpd/otpd/internal/sys/userfile"
 )
 
 // Config configures Run.
@@ -96,9 +97,17 @@ func (o *output) redirect(w io.Writer) (before io.Writer) {
 
 // lines runs the commands of a pipe as they come.
 func (s *session) lines(ctx context.Context, in io.Reader) error {
-	lines := bufio.NewReader(in)
+	lines := bufio.NewScanner(in)
+	lines.Buffer(nil, int(userfile.Script.Max))
+	next := func() (string, error) {
+		if lines.Scan() {
+			return lines.Text(), nil
+		}
+		return "", cmp.Or(lines.Err(), io.EOF)
+	}
+
 	for n := 1; ; n++ {
-		line, ended := sleep.Call(ctx, func() (string, error) { return lines.ReadString('\n') })
+		line, ended := sleep.Call(ctx, next)
 		st, err := parseStep(strings.TrimPrefix(line, "\ufeff"))
 		if err == nil && st.verb != "" {
 			if err = s.do(ctx, &st); err != nil && st.try && !errors.Is(err, errEnded) {
@@ -111,6 +120,8 @@ func (s *session) lines(ctx context.Context, in io.Reader) error {
 			return fmt.Errorf("line %d: %w", n, err)
 		case errors.Is(ended, io.EOF):
 			return nil
+		case errors.Is(ended, bufio.ErrTooLong):
+			return fmt.Errorf("line %d has more than %d MiB: the input is no script", n, userfile.Script.Max>>20)
 		case ended != nil:
 			return ended
 		}

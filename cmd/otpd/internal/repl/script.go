@@ -14,6 +14,7 @@ import (
 
 	"github.com/otpd/otpd/internal/operator/when"
 	"github.com/otpd/otpd/internal/sys/textfile"
+	"github.com/otpd/otpd/internal/sys/userfile"
 )
 
 // step is one line of a script, or a repeat with its lines.
@@ -36,7 +37,7 @@ type script struct {
 const maxDepth = 100
 
 func readScript(path string) (*script, error) {
-	text, err := textfile.Read(path)
+	text, err := textfile.Read(path, userfile.Script)
 	if err != nil {
 		return nil, err
 	}
