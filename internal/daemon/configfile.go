@@ -29,9 +29,9 @@ import (
 
 // File is a YAML configuration file. As a kong.Resolver it supplies the values that neither a flag nor the environment sets.
 type File struct {
-	path string
-	raw  []byte
-	set  map[string]any
+	path  string
+	set   map[string]any                   // the values by key
+	nodes map[string]*ast.MappingValueNode // each key and its value as they are written
 }
 
 // ReadFile reads a configuration file. An unknown key or a value of the wrong type is an error with line and column.
@@ -40,8 +40,10 @@ func ReadFile(path string) (*File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read config: %w", err)
 	}
-	f := &File{path: path, raw: bytes.ReplaceAll(raw, []byte("\u00a0"), []byte(" "))} // no-break spaces, from text that was copied from a web page
-	if f.set, err = readFile(f.raw); err != nil {
+
+	f := &File{path: path}
+	raw = bytes.ReplaceAll(raw, []byte("\u00a0"), []byte(" ")) // no-break spaces, copied from a web page
+	if err := f.parse(raw); err != nil {
 		return nil, f.bad(err)
 	}
 	return f, nil
@@ -66,7 +68,7 @@ func (f *File) Resolve(_ *kong.Context, _ *kong.Path, flag *kong.Flag) (any, err
 		value, err = typed(field, text)
 	}
 	if err != nil {
-		return nil, f.bad(fmt.Errorf("%s%w", place(f.raw, key), err))
+		return nil, f.bad(fmt.Errorf("%s%w", f.place(key), err))
 	}
 	return fmt.Sprint(value), nil
 }
@@ -74,8 +76,8 @@ func (f *File) Resolve(_ *kong.Context, _ *kong.Path, flag *kong.Flag) (any, err
 // source says where the file sets a key, and from which variables.
 func (f *File) source(key string) string {
 	source := "file " + f.path
-	if node := valueOf(f.raw, key); node != nil {
-		source += fmt.Sprintf(":%d", node.GetToken().Position.Line)
+	if node := f.nodes[key]; node != nil {
+		source += fmt.Sprintf(":%d", node.Value.GetToken().Position.Line)
 	}
 	_, _ = expand(fmt.Sprint(f.set[key]), func(name string) string { // only to learn the names
 		if os.Getenv(name) != "" {
@@ -86,38 +88,80 @@ func (f *File) source(key string) string {
 	return source
 }
 
-// readFile checks a configuration file and returns its values by key. Values with variables are checked when they are expanded.
-func readFile(raw []byte) (set map[string]any, err error) {
+// parse checks the text of a configuration file, and fills f. Values with variables are checked when they are expanded.
+func (f *File) parse(raw []byte) error {
 	if err := checkTags(raw); err != nil {
-		return nil, err
+		return err
 	}
-	if err := yaml.Unmarshal(raw, &set); err != nil {
-		return nil, syntaxError(raw, err)
-	}
+
 	file, err := parser.ParseBytes(raw, 0)
 	if err != nil {
-		return nil, syntaxError(raw, err)
+		return syntaxError(raw, err)
 	}
 	if len(file.Docs) > 1 {
-		return nil, errors.New("more than one document: everything after --- would be ignored")
+		return errors.New("more than one document: everything after --- would be ignored")
 	}
-	literally(raw, set)
-	for _, key := range slices.Sorted(maps.Keys(set)) {
-		field, ok := settingOf(key)
-		if !ok {
-			return nil, fmt.Errorf("%sunknown field %q: otpd config default lists all keys", keyPlace(file, key), key)
-		}
-		if anchor, ok := valueOf(raw, key).(*ast.AnchorNode); ok && set[key] == nil && anchor.Value.GetToken().Type != token.NullType {
-			return nil, fmt.Errorf("%sYAML reads & as the start of an anchor: %s", place(raw, key), useQuotes)
-		}
-		if set[key], err = fileValue(field, set[key]); err != nil {
-			return nil, fmt.Errorf("%s%w", place(raw, key), err)
+	if len(file.Docs) == 0 || file.Docs[0].Body == nil {
+		return nil
+	}
+
+	if err := yaml.NodeToValue(file.Docs[0].Body, &f.set); err != nil {
+		return syntaxError(raw, err)
+	}
+	f.nodes = nodesByKey(file)
+
+	for _, key := range slices.Sorted(maps.Keys(f.set)) {
+		if err := f.convert(key); err != nil {
+			return err
 		}
 	}
 	if textfile.IsLegacy(raw) {
-		return set, legible(raw, set)
+		return f.legible()
 	}
-	return set, nil
+	return nil
+}
+
+// nodesByKey includes nested mappings, because << merges them into the outer one. The outermost use of a key wins.
+func nodesByKey(file *ast.File) map[string]*ast.MappingValueNode {
+	nodes := map[string]*ast.MappingValueNode{}
+	for _, found := range ast.FilterFile(ast.MappingValueType, file) {
+		node := found.(*ast.MappingValueNode)
+		key := node.Key.GetToken().Value
+		if other := nodes[key]; other == nil || len(node.Key.GetPath()) < len(other.Key.GetPath()) {
+			nodes[key] = node
+		}
+	}
+	return nodes
+}
+
+// convert replaces what YAML has read for a key by the value of its setting.
+func (f *File) convert(key string) (err error) {
+	node, value := f.nodes[key], f.set[key]
+
+	field, known := settingOf(key)
+	if !known {
+		var at string
+		if node != nil {
+			at = position(node.Key)
+		}
+		return fmt.Errorf("%sunknown field %q: otpd config default lists all keys", at, key)
+	}
+
+	if node != nil {
+		written := node.Value
+		if anchor, ok := written.(*ast.AnchorNode); ok {
+			written = anchor.Value
+			if value == nil && written.GetToken().Type != token.NullType {
+				return fmt.Errorf("%sYAML reads & as the start of an anchor: %s", f.place(key), useQuotes)
+			}
+		}
+		value = literally(field, written, value)
+	}
+
+	if f.set[key], err = fileValue(field, value); err != nil {
+		return fmt.Errorf("%s%w", f.place(key), err)
+	}
+	return nil
 }
 
 const useQuotes = "put the value in single quotes"
@@ -190,69 +234,45 @@ func joined(items []any) (string, error) {
 	return strings.Join(texts, ","), nil
 }
 
-// keyPlace returns the position of a key as a prefix for errors.
-func keyPlace(file *ast.File, key string) string {
-	for _, node := range ast.FilterFile(ast.MappingValueType, file) {
-		if t := node.(*ast.MappingValueNode).Key.GetToken(); t.Value == key {
-			return fmt.Sprintf("[%d:%d] ", t.Position.Line, t.Position.Column)
-		}
-	}
-	return ""
-}
-
 // legible refuses values with letters of a legacy code page, which the parser replaces by U+FFFD.
-func legible(raw []byte, set map[string]any) error {
-	for key, value := range set {
+func (f *File) legible() error {
+	for key, value := range f.set {
 		if text, ok := value.(string); ok && strings.ContainsRune(text, utf8.RuneError) {
-			return fmt.Errorf("%s%q cannot be read: %s", place(raw, key), text, textfile.SaveAsUTF8)
+			return fmt.Errorf("%s%q cannot be read: %s", f.place(key), text, textfile.SaveAsUTF8)
 		}
 	}
 	return nil
 }
 
-// literally returns values as written if YAML would read them as something else: a version of 1.10 is not 1.1, a token of 0017
-// not 15, and 010 partitions are ten.
-func literally(raw []byte, set map[string]any) {
-	for i, t := 0, reflect.TypeFor[Config](); i < t.NumField(); i++ {
-		key := t.Field(i).Tag.Get("yaml")
-		switch set[key].(type) {
-		case nil, string, []any, map[string]any:
-			continue
-		}
-		node := valueOf(raw, key)
-		if anchor, ok := node.(*ast.AnchorNode); ok {
-			node = anchor.Value
-		}
-		if node == nil || node.Type() == ast.AliasType || node.Type() == ast.TagType {
-			continue
-		}
-		if written := node.GetToken().Value; t.Field(i).Type.Kind() == reflect.String || zerosFirst.MatchString(written) {
-			set[key] = written
-		}
+// literally returns a value as written if YAML has read it as something else: a version of 1.10 is not 1.1, a token of
+// 0017 not 15, and 010 partitions are ten.
+func literally(field reflect.StructField, node ast.Node, value any) any {
+	switch value.(type) {
+	case nil, string, []any, map[string]any:
+		return value
 	}
+	if node.Type() == ast.AliasType || node.Type() == ast.TagType {
+		return value
+	}
+
+	if written := node.GetToken().Value; field.Type.Kind() == reflect.String || zerosFirst.MatchString(written) {
+		return written
+	}
+	return value
 }
 
 // place returns the position of a key's value and the key, as a prefix for errors. It is empty if the key is missing.
-func place(raw []byte, key string) string {
-	node := valueOf(raw, key)
-	if node == nil {
-		return ""
+func (f *File) place(key string) string {
+	if node := f.nodes[key]; node != nil {
+		return position(node.Value) + key + ": "
 	}
-	p := node.GetToken().Position
-	return fmt.Sprintf("[%d:%d] %s: ", p.Line, p.Column, key)
+	return ""
 }
 
-// valueOf returns the value of a key, nil if it is missing.
-func valueOf(raw []byte, key string) ast.Node {
-	at, err := yaml.PathString("$." + key)
-	if err != nil {
-		return nil
-	}
-	node, err := at.ReadNode(bytes.NewReader(raw))
-	if err != nil {
-		return nil
-	}
-	return node
+// position returns "[line:column] ", as the YAML library begins its errors.
+func position(node ast.Node) string {
+	at := node.GetToken().Position
+	return fmt.Sprintf("[%d:%d] ", at.Line, at.Column)
 }
 
 // risky says what applies without a value, for settings whose default allows more than the operator may think, or keeps the world somewhere
@@ -309,8 +329,8 @@ func expandsToNothing(value any) bool {
 // line returns "otpd.yaml:3" for a key. A missing value has no position of its own.
 func (f *File) line(key string) string {
 	var line int
-	if file, err := parser.ParseBytes(f.raw, 0); err == nil {
-		_, _ = fmt.Sscanf(keyPlace(file, key), "[%d:", &line)
+	if node := f.nodes[key]; node != nil {
+		line = node.Key.GetToken().Position.Line
 	}
 	return fmt.Sprintf("%s:%d", f.path, line)
 }
@@ -404,7 +424,7 @@ func ExpandHome(path string) (string, error) {
 		return path, nil
 	}
 	if _, err := os.Lstat(path); err == nil {
-		return "." + string(filepath.Separator) + path, nil // earlier releases took the ~ literally, and may have left a world there
+		return "." + string(filepath.Separator) + path, nil // a folder that is named ~ may hold a world
 	}
 	if rest != "" && !os.IsPathSeparator(rest[0]) {
 		return "", fmt.Errorf("%q: only ~/ is expanded: write the full path, or ./%s if that is its name", path, path)

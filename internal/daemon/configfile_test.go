@@ -89,3 +89,10 @@ func TestVariablesInBracketsNeedQuotes(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "${SITE},https://b.example", set["origins"])
 }
+
+// readFile returns the values of a configuration file by key.
+func readFile(raw []byte) (map[string]any, error) {
+	var f File
+	err := f.parse(raw)
+	return f.set, err
+}
