@@ -209,9 +209,9 @@ func TestALoginEnds(t *testing.T) {
 func TestGuessingIsLimited(t *testing.T) {
 	t.Parallel()
 	s := newEmptyServer(t)
-	s.logins.byName = limiter{burst: 2, every: time.Hour}
-	s.logins.byAddress = limiter{burst: 3, every: time.Hour}
-	s.logins.badTokens = limiter{burst: 1, every: time.Hour}
+	s.logins.byName.Burst, s.logins.byName.Interval = 2, time.Hour
+	s.logins.byAddress.Burst, s.logins.byAddress.Interval = 3, time.Hour
+	s.logins.badTokens.Burst, s.logins.badTokens.Interval = 1, time.Hour
 	s.add("ada", api.RoleViewer)
 	try := func(peer, name, password string) int {
 		return s.ask("", "POST", "/login", api.Login{Name: name, Password: password}, func(r *http.Request) { r.RemoteAddr, r.TLS = peer, new(tls.ConnectionState) }).Code
@@ -226,10 +226,6 @@ func TestGuessingIsLimited(t *testing.T) {
 	})
 	me := func(token string) int { return s.ask(token, "GET", "/me", nil).Code }
 	require.Equal(t, []int{200, 401, 429, 200, 200}, []int{me(token), me(loginPrefix + "a"), me(loginPrefix + "b"), me(token), me(testKey)})
-
-	l, now := limiter{burst: 2, every: time.Minute}, time.Now()
-	later := now.Add(time.Minute)
-	require.Equal(t, []bool{true, true, false, true, false}, []bool{l.take("", now), l.take("", now), l.take("", now), l.take("", later), l.take("", later)})
 }
 
 func TestBadRequestsAreToldWhatIsWrong(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 	"github.com/otpd/otpd/clientagent"
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/sys/attempts"
 )
 
 func TestAThousandChangesCanWaitForTheDatabase(t *testing.T) {
@@ -45,12 +46,12 @@ func TestAChangeIsLoggedEvenIfItsValueIsNoJSON(t *testing.T) {
 
 func TestGuessesFromManyAddressesLockOthersOutOnlyForAWhile(t *testing.T) {
 	t.Parallel()
-	l, now := limiter{burst: 2, every: time.Minute}, time.Now()
-	for i := range maxLimited {
-		l.take(strconv.Itoa(i), now)
+	l, now := &newLogins().byAddress, time.Now()
+	for i := range attempts.MaxKeys {
+		l.Take(strconv.Itoa(i), now)
 	}
-	require.Equal(t, []bool{false, true}, []bool{l.take("new", now), l.take("0", now)})
-	require.True(t, l.take("new", now.Add(2*time.Minute)))
+	require.Equal(t, []bool{false, true}, []bool{l.Take("new", now) == 0, l.Take("0", now) == 0})
+	require.Zero(t, l.Take("new", now.Add(2*time.Minute)))
 }
 
 func TestRatesOfASession(t *testing.T) {

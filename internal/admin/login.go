@@ -25,6 +25,7 @@ import (
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/internal/admin/console"
 	"github.com/otpd/otpd/internal/operator/api"
+	"github.com/otpd/otpd/internal/sys/attempts"
 	"github.com/otpd/otpd/internal/transport"
 )
 
@@ -58,7 +59,7 @@ func Digest(secret string) string {
 
 // logins limits guessing, and remembers the logins that are in use.
 type logins struct {
-	byName, byAddress, badTokens limiter
+	byName, byAddress, badTokens attempts.Limiter
 	hashing                      chan struct{} // one password is hashed at a time, so that guessing cannot take the processors
 
 	mu    sync.Mutex
@@ -72,8 +73,11 @@ type usedLogin struct {
 
 func newLogins() *logins {
 	return &logins{
-		byName: limiter{burst: 10, every: 30 * time.Second}, byAddress: limiter{burst: 30, every: 10 * time.Second}, badTokens: limiter{burst: 100, every: time.Second},
-		hashing: make(chan struct{}, 1), inUse: map[string]usedLogin{},
+		byName:    attempts.Limiter{Burst: 10, Interval: 30 * time.Second, Strict: true},
+		byAddress: attempts.Limiter{Burst: 30, Interval: 10 * time.Second, Strict: true},
+		badTokens: attempts.Limiter{Burst: 100, Interval: time.Second, Strict: true},
+		hashing:   make(chan struct{}, 1),
+		inUse:     map[string]usedLogin{},
 	}
 }
 
@@ -130,7 +134,7 @@ func (s *Server) identify(r *Request) (api.Operator, error) {
 // loggedIn asks the database at every request, so that a removal or a new role holds at all daemons at once.
 func (s *Server) loggedIn(r *Request, token string, now time.Time) (api.Operator, error) {
 	known, inUse := s.logins.recent(token, now)
-	if !inUse && !s.logins.badTokens.take(r.visit.network(), now) {
+	if !inUse && s.logins.badTokens.Take(r.visit.network(), now) > 0 {
 		return api.Operator{}, errTooMany()
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), s.Patience)
@@ -150,7 +154,7 @@ func (s *Server) loggedIn(r *Request, token string, now time.Time) (api.Operator
 		return api.Operator{}, Errorf(http.StatusUnauthorized, "this login has ended: log in again")
 	}
 	if !inUse {
-		s.logins.badTokens.giveBack(r.visit.network())
+		s.logins.badTokens.GiveBack(r.visit.network())
 	}
 	s.logins.use(login, now)
 	return showOperator(login.Operator), nil
@@ -183,16 +187,16 @@ func (s *Server) login(r *Request) (any, error) {
 	if !operatorName.MatchString(asked.Name) || len(asked.Password) > maxPassword {
 		return nil, wrong
 	}
-	if !l.byAddress.take(network, now) || !l.byName.take(asked.Name, now) {
+	if l.byAddress.Take(network, now) > 0 || l.byName.Take(asked.Name, now) > 0 {
 		return nil, errTooMany()
 	}
 	succeeded := func() {
-		l.byAddress.giveBack(network)
-		l.byName.giveBack(asked.Name)
+		l.byAddress.GiveBack(network)
+		l.byName.GiveBack(asked.Name)
 	}
 	o, err := s.Database.Operator(r.Context(), asked.Name)
 	if err != nil && !errors.Is(err, database.ErrNotFound) {
-		l.byName.giveBack(asked.Name) // it was no guess
+		l.byName.GiveBack(asked.Name) // it was no guess
 		return nil, errNoLogins(s, err)
 	}
 	select {
@@ -314,51 +318,6 @@ func addressOf(hostPort string) netip.Addr {
 // Forwarded reports whether a request shows signs of a proxy. By default nginx adds no header and rewrites Host, but it speaks HTTP/1.0.
 func Forwarded(r *http.Request) bool {
 	return !r.ProtoAtLeast(1, 1) || slices.ContainsFunc([]string{"Forwarded", "X-Forwarded-For", "X-Real-Ip"}, func(h string) bool { return r.Header.Get(h) != "" })
-}
-
-// maxLimited is the most keys that a limiter tracks. While it has that many, it refuses others.
-const maxLimited = 100_000
-
-// limiter allows burst attempts for each key, and one more for each period of every.
-type limiter struct {
-	burst int
-	every time.Duration
-
-	mu sync.Mutex
-	// Guarded by mu.
-	restored map[string]time.Time // when a key has all of its attempts again
-	swept    time.Time
-}
-
-// take uses an attempt, and reports whether there was one.
-func (l *limiter) take(key string, now time.Time) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.restored == nil {
-		l.restored = map[string]time.Time{}
-	}
-	if now.Sub(l.swept) > l.every {
-		maps.DeleteFunc(l.restored, func(_ string, at time.Time) bool { return at.Before(now) })
-		l.swept = now
-	}
-	at, tracked := l.restored[key]
-	if at.Before(now) {
-		at = now
-	}
-	if at = at.Add(l.every); at.Sub(now) > time.Duration(l.burst)*l.every || !tracked && len(l.restored) >= maxLimited {
-		return false
-	}
-	l.restored[key] = at
-	return true
-}
-
-// giveBack undoes take, for an attempt that has succeeded.
-func (l *limiter) giveBack(key string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if at, ok := l.restored[key]; ok {
-		l.restored[key] = at.Add(-l.every)
-	}
 }
 
 func (s *Server) operatorSubject() Subject {

@@ -29,7 +29,7 @@ func (s *service) signUpAgain(ctx context.Context, a *account, c auth.Credential
 		return auth.Identity{}, loggedIn()
 	}
 
-	s.names.forgive(a.name)
+	s.names.Reset(a.name)
 	return s.admitAgain(ctx, a)
 }
 
@@ -38,7 +38,7 @@ func (s *service) signUpAgain(ctx context.Context, a *account, c auth.Credential
 func (s *service) continueSignUp(ctx context.Context, name, password string, from loginAttempt) (auth.Identity, error) {
 	a, err := s.store.byName(ctx, name)
 	if err != nil && !errors.Is(err, wire.CodeNoObject) {
-		s.names.giveBack(name) // as in OnLogin
+		s.names.GiveBack(name) // as in OnLogin
 		return auth.Identity{}, fmt.Errorf("accounts: register %s: %w", name, err)
 	}
 	if err != nil || a.maker.IsZero() {
@@ -57,7 +57,7 @@ func (s *service) continueSignUp(ctx context.Context, name, password string, fro
 		return auth.Identity{}, nameTaken()
 	}
 
-	s.names.forgive(name)
+	s.names.Reset(name)
 	from.proof = s.passwordProof(from.session, password, a.hash, v)
 	return s.admit(ctx, a, from)
 }

@@ -104,7 +104,7 @@ func (u *loginsUD) OnLink(ctx context.Context, r auth.LinkRequest) (auth.LoginLi
 	if err != nil {
 		return auth.LoginList{}, err
 	}
-	s.addresses.giveBack(network)
+	s.addresses.GiveBack(network)
 
 	return u.link(ctx, a, who, func(other *account) (bool, error) {
 		if u.cfg.Conflict == nil || other.identity().Has(auth.RoleBanned) { // a move would evade the ban

@@ -77,7 +77,7 @@ func (s *service) OnSetPassword(ctx context.Context, l auth.Login) (auth.Identit
 	if err != nil {
 		return auth.Identity{}, fmt.Errorf("accounts: set the password of %s: %w", a.id, err)
 	}
-	s.names.forgive(a.name)
+	s.names.Reset(a.name)
 	return a.identity(), s.kick(a, passwordChanged)
 }
 

@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -124,44 +123,6 @@ func TestOtherCostIsMadeAnewOnlyForTheRightPassword(t *testing.T) {
 	require.True(t, v.ok)
 	require.True(t, strings.HasPrefix(v.rehashed, "$argon2id$v=19$m=64,t=1,p=1$"), v.rehashed)
 	require.Equal(t, checkResult{}, checked(t, h, stored, "wrong"))
-}
-
-func TestAttemptsPerName(t *testing.T) {
-	l := newLimiter(3, time.Second)
-	now := int64(1e18)
-	allowed := func(name string, after time.Duration) bool { return l.take(name, now+int64(after)) == 0 }
-	for range 3 {
-		require.True(t, allowed("flippy", 0))
-	}
-	require.Equal(t, time.Second, l.take("flippy", now).Round(time.Microsecond), "when there will be one")
-	require.True(t, allowed("duke", 0), "others are not concerned")
-	require.False(t, allowed("flippy", 999*time.Millisecond))
-	require.True(t, allowed("flippy", time.Second))
-	require.False(t, allowed("flippy", time.Second))
-	l.giveBack("flippy")
-	require.True(t, allowed("flippy", time.Second))
-	require.False(t, allowed("flippy", time.Second))
-	l.forgive("flippy")
-	require.True(t, allowed("flippy", time.Second))
-
-	none := newLimiter(-1, time.Second)
-	for range 100 {
-		require.Zero(t, none.take("flippy", now))
-	}
-}
-
-func TestLimiterForgetsFullBuckets(t *testing.T) {
-	l := newLimiter(2, time.Second)
-	name := func(i int) string { return string([]byte{byte(i), byte(i >> 8), byte(i >> 16)}) }
-	for i := range 5 * maxKeys {
-		require.Zero(t, l.take(name(i), int64(i)))
-		require.LessOrEqual(t, len(l.buckets), 2*maxKeys)
-	}
-	require.Zero(t, l.take("later", int64(time.Hour)))
-	for i := range 2 * maxKeys {
-		l.take(name(i), int64(time.Hour)+int64(i)*int64(time.Second))
-	}
-	require.LessOrEqual(t, len(l.buckets), maxKeys+1)
 }
 
 func TestNetworkOfAnAddress(t *testing.T) {

@@ -226,8 +226,8 @@ func (u *loginsUD) OnResetPassword(ctx context.Context, r auth.PasswordReset) (s
 		return struct{}{}, fmt.Errorf("accounts: reset the password of %s: %w", a.id, err)
 	}
 
-	s.names.forgive(a.name)
-	s.addresses.giveBack(network)
+	s.names.Reset(a.name)
+	s.addresses.GiveBack(network)
 	s.log.Info("accounts: a password was reset by a code", "do", a.id)
 
 	if caller.Account != a.id {

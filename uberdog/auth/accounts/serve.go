@@ -15,6 +15,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/stored/sanctions"
+	"github.com/otpd/otpd/internal/sys/attempts"
 	"github.com/otpd/otpd/uberdog"
 	"github.com/otpd/otpd/uberdog/auth"
 )
@@ -201,10 +202,11 @@ func newService(cfg Config) (*service, error) {
 
 	return &service{
 		cfg: cfg, hasher: h, hashing: queue(cfg.Hashes, uint64(cfg.Memory)), authenticating: issuers,
-		names: newLimiter(cfg.Burst, cfg.Interval), addresses: newLimiter(cfg.AddressBurst, cfg.AddressInterval),
-		locks: accountLocks{waiting: make(map[do.ID][]*lockWaiter)}, loggingIn: make(map[do.Channel]bool), log: cfg.Log,
+		names:     attempts.Limiter{Burst: cfg.Burst, Interval: cfg.Interval},
+		addresses: attempts.Limiter{Burst: cfg.AddressBurst, Interval: cfg.AddressInterval},
+		locks:     accountLocks{waiting: make(map[do.ID][]*lockWaiter)}, loggingIn: make(map[do.Channel]bool), log: cfg.Log,
 		turns:       loginTurns{limit: cfg.Concurrent, running: make(map[do.Channel]time.Time)},
-		newGuests:   newLimiter(cfg.AddressBurst, cfg.AddressInterval),
+		newGuests:   attempts.Limiter{Burst: cfg.AddressBurst, Interval: cfg.AddressInterval},
 		afterAnswer: func(fn func(context.Context)) { fn(context.Background()) },
 		linkedTo:    func(context.Context, Subject) (*account, error) { return nil, nil },
 		linkedKeys:  func(context.Context, do.ID) ([]string, error) { return nil, nil },

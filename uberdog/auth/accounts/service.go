@@ -12,6 +12,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/stored/accountrow"
 	"github.com/otpd/otpd/internal/stored/sanctions"
+	"github.com/otpd/otpd/internal/sys/attempts"
 	"github.com/otpd/otpd/uberdog"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
@@ -97,10 +98,10 @@ type service struct {
 	hasher         *hasher
 	hashing        *workQueue
 	authenticating *issuerQueues
-	names          *limiter
-	addresses      *limiter
-	newGuests      *limiter  // by address
-	logins         *loginsUD // nil without Config.Logins
+	names          attempts.Limiter
+	addresses      attempts.Limiter
+	newGuests      attempts.Limiter // by address
+	logins         *loginsUD        // nil without Config.Logins
 	locks          accountLocks
 	turns          loginTurns
 	loggingIn      map[do.Channel]bool // sessions with a login under way
@@ -173,7 +174,7 @@ func (s *service) beginLogin(ctx context.Context) (c loginAttempt, end func(), e
 
 // countAddress counts an attempt for the network that a session comes from, and returns that network.
 func (s *service) countAddress(ctx context.Context, session do.Channel) (string, error) {
-	if s.addresses.burst < 1 {
+	if s.addresses.Burst < 1 {
 		return "", nil
 	}
 	remote, err := s.sessions.address(ctx, session)
@@ -181,7 +182,7 @@ func (s *service) countAddress(ctx context.Context, session do.Channel) (string,
 		return "", fmt.Errorf("accounts: %w", err)
 	}
 	from := network(remote)
-	if wait := s.addresses.take(from, s.now().UnixNano()); wait > 0 {
+	if wait := s.addresses.Take(from, s.now()); wait > 0 {
 		s.counts.limitedAddress.Add(1)
 		return "", auth.Busy(wire.CodeRate, "too many attempts from this address", wait)
 	}
@@ -190,7 +191,7 @@ func (s *service) countAddress(ctx context.Context, session do.Channel) (string,
 
 // tryName counts an attempt for a name, whether or not such an account exists.
 func (s *service) tryName(name string) error {
-	if wait := s.names.take(name, s.now().UnixNano()); wait > 0 {
+	if wait := s.names.Take(name, s.now()); wait > 0 {
 		s.counts.limitedName.Add(1)
 		return auth.Busy(wire.CodeRate, "too many attempts for this name", wait)
 	}
@@ -223,7 +224,7 @@ func (s *service) OnRegister(ctx context.Context, c auth.Credentials) (auth.Iden
 		if errors.Is(err, wire.CodeUnique) {
 			return s.continueSignUp(ctx, a.name, c.Password, from)
 		}
-		s.names.giveBack(a.name) // as in OnLogin
+		s.names.GiveBack(a.name) // as in OnLogin
 		return auth.Identity{}, fmt.Errorf("accounts: register %s: %w", a.displayName(), err)
 	}
 	s.counts.registered.Add(1)
@@ -274,7 +275,7 @@ func (s *service) OnLogin(ctx context.Context, c auth.Credentials) (auth.Identit
 	}
 	a, err := s.store.byName(ctx, name)
 	if err != nil && !errors.Is(err, wire.CodeNoObject) {
-		s.names.giveBack(name) // no password was tried, and clients repeat their logins during an outage
+		s.names.GiveBack(name) // no password was tried, and clients repeat their logins during an outage
 		return auth.Identity{}, fmt.Errorf("accounts: log in %s: %w", name, err)
 	}
 	v, err := s.check(ctx, from.session, a, c.Password)
@@ -285,8 +286,8 @@ func (s *service) OnLogin(ctx context.Context, c auth.Credentials) (auth.Identit
 		s.counts.denied.Add(1)
 		return auth.Identity{}, wrongPassword()
 	}
-	s.names.forgive(name)
-	s.addresses.giveBack(from.network)
+	s.names.Reset(name)
+	s.addresses.GiveBack(from.network)
 	from.proof = s.passwordProof(from.session, c.Password, a.hash, v)
 	if v.rehashed != "" {
 		// If this fails, the next login tries again.
@@ -350,7 +351,7 @@ func (s *service) confirmPassword(ctx context.Context, a *account, password, ref
 		return refused(wire.CodeDenied, refusal)
 	}
 
-	s.names.forgive(a.name)
+	s.names.Reset(a.name)
 	return nil
 }
 

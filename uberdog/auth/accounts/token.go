@@ -121,7 +121,7 @@ func (s *service) OnResume(ctx context.Context, r auth.Resumption) (auth.Identit
 		s.counts.denied.Add(1)
 		return auth.Identity{}, wrongToken()
 	}
-	s.addresses.giveBack(from.network)
+	s.addresses.GiveBack(from.network)
 	s.counts.resumed.Add(1)
 	from.proof = s.tokenProof(token)
 	return s.admit(ctx, a, from)
@@ -198,7 +198,7 @@ func (s *service) OnGuest(ctx context.Context, r auth.Resumption) (auth.GuestLog
 
 	var login auth.GuestLogin
 	if a != nil {
-		s.addresses.giveBack(from.network)
+		s.addresses.GiveBack(from.network)
 		s.counts.resumed.Add(1)
 		if login, err = s.guestLogin(ctx, a, r.Secret); err != nil {
 			return auth.GuestLogin{}, err
@@ -219,9 +219,9 @@ func (s *service) OnGuest(ctx context.Context, r auth.Resumption) (auth.GuestLog
 // countNewGuest moves an attempt from the limit of failed logins to that of new guests, so that guests cannot keep
 // the other players of their address out. A wrong token that gets no guest remains a failed login.
 func (s *service) countNewGuest(from loginAttempt, token presentedToken) error {
-	wait := s.newGuests.take(from.network, s.now().UnixNano())
+	wait := s.newGuests.Take(from.network, s.now())
 	if wait == 0 || token.account.IsZero() {
-		s.addresses.giveBack(from.network)
+		s.addresses.GiveBack(from.network)
 	}
 
 	if wait > 0 {
@@ -382,7 +382,7 @@ func (s *service) OnEnter(ctx context.Context, t auth.Ticket) (auth.Identity, er
 	if err != nil {
 		return auth.Identity{}, fmt.Errorf("accounts: enter as %q of %q: %w", who.Name, who.Issuer, err)
 	}
-	s.addresses.giveBack(from.network)
+	s.addresses.GiveBack(from.network)
 	from.proof = s.ticketProof(who)
 	return s.admit(ctx, a, from)
 }
@@ -405,7 +405,7 @@ func (s *service) enterAgain(ctx context.Context, a *account, t auth.Ticket) (au
 	if !own {
 		return auth.Identity{}, loggedIn()
 	}
-	s.addresses.giveBack(network)
+	s.addresses.GiveBack(network)
 	return s.admitAgain(ctx, a)
 }
 
