@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/internal/transport"
+	"github.com/otpd/otpd/internal/transport/proxyheader"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -95,7 +96,10 @@ func Listen(cfg Config) (*Listener, error) {
 	}
 	conf := transport.ListenConfig{
 		Addr: strings.Join(cfg.Addrs, ","), TLS: cfg.TLS, Protocol: protocolOf(cfg.TLS), Control: cfg.Control, MaxPending: cfg.MaxPending,
-		Web: &transport.WebConfig{Origins: cfg.Origins, Plain: cfg.Dev, Proxies: cfg.Proxies, Log: cfg.Log},
+		Web: &transport.WebConfig{
+			Origins: cfg.Origins, Plain: cfg.Dev, Log: cfg.Log,
+			Proxies: cfg.Proxies, ReadProxyHeader: proxyheader.Read,
+		},
 	}
 	var err error
 	if conf.Sockets, err = conf.Bind(); err != nil {

@@ -22,6 +22,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/do/dc"
 	"github.com/otpd/otpd/internal/transport"
+	"github.com/otpd/otpd/internal/transport/proxyheader"
 	"github.com/otpd/otpd/internal/web/static"
 )
 
@@ -187,14 +188,15 @@ func (d *Daemon) web(agent *atomic.Pointer[clientagent.Pool]) *transport.WebConf
 	proxies, _ := d.cfg.proxies() // Validate has seen them
 	plainFrom, _ := networks(d.cfg.PlainFrom)
 	return &transport.WebConfig{
-		Origins:    d.cfg.origins(),
-		Plain:      plain && !d.cfg.lacksCertificate(), // a public server admits the pages of its own host
-		Proxies:    proxies,
-		PlainFrom:  plainFrom,
-		Log:        d.log,
-		NoRelocate: d.cfg.NoRelocate,
-		Schema:     schema,
-		Heartbeat:  d.cfg.Heartbeat,
+		Origins:         d.cfg.origins(),
+		Plain:           plain && !d.cfg.lacksCertificate(), // a public server admits the pages of its own host
+		Proxies:         proxies,
+		ReadProxyHeader: proxyheader.Read,
+		PlainFrom:       plainFrom,
+		Log:             d.log,
+		NoRelocate:      d.cfg.NoRelocate,
+		Schema:          schema,
+		Heartbeat:       d.cfg.Heartbeat,
 
 		BesideProxy:  d.LacksSettings(),
 		Tunnels:      d.game.Tunnels,

@@ -76,15 +76,11 @@ func (p *barePort) handshake(below *tcpConn) (net.Conn, error) {
 	_ = below.SetDeadline(time.Now().Add(p.l.cfg.StreamTimeout))
 	defer func() { _ = below.SetDeadline(time.Time{}) }()
 	if below.proxied {
-		client, err := readProxy(below)
-		if err != nil {
+		if err := below.readProxy(); err != nil {
 			if !errors.Is(err, io.EOF) { // a health check only connects
 				p.mistakes.warn(below, logHeader, "err", err)
 			}
 			return nil, err
-		}
-		if client.IsValid() {
-			below.client = net.TCPAddrFromAddrPort(client)
 		}
 	}
 	if p.conf == nil {

@@ -72,6 +72,9 @@ func (c *ListenConfig) validate() error {
 			return errors.New("no settings for TCP")
 		}
 	}
+	if c.Web != nil && len(c.Web.Proxies) > 0 && c.Web.ReadProxyHeader == nil {
+		return errors.New("proxies, but no ReadProxyHeader")
+	}
 	c.Protocol = cmp.Or(c.Protocol, ALPN)
 	if n := len(c.ResetKey); n != 0 && n != ResetKeyLen {
 		return fmt.Errorf("reset key of %d bytes, want %d", n, ResetKeyLen)

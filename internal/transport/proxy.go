@@ -1,7 +1,8 @@
 package transport
 
 import (
-	"encoding/binary"
+	"bufio"
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -10,7 +11,6 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -43,10 +43,7 @@ func (c *tcpConn) greet() error {
 	if !c.proxied {
 		return errUntrusted
 	}
-	client, err := readProxy(c)
-	if client.IsValid() {
-		c.client = net.TCPAddrFromAddrPort(client)
-	}
+	err = c.readProxy()
 	c.announced = err == nil
 	return err
 }
@@ -108,88 +105,45 @@ const (
 	proxyLineMost  = 107                      // bytes in a header of version 1
 )
 
-// What a header of version 2 says: its version and command, and the kind of the addresses.
-const (
-	proxyLocal = 0x20 // the load balancer itself, for a health check
-	proxyFor   = 0x21
-	proxyTCP4  = 0x11
-	proxyTCP6  = 0x21
-	proxyMost  = 4 << 10 // bytes behind the header's first 16
-)
-
 // startsProxyHeader reports whether a connection that starts with these bytes has a PROXY header. It needs len(proxyWord) of them.
 func startsProxyHeader(first []byte) bool {
 	start := string(first[:min(len(first), len(proxyWord))])
 	return start == proxyWord || start == proxySignature[:len(proxyWord)]
 }
 
-// readProxy reads a header of either version, and nothing after it. The address is zero if the load balancer names no client.
-func readProxy(r io.Reader) (client netip.AddrPort, err error) {
-	first := make([]byte, len(proxyWord), proxyLineMost)
-	if _, err = io.ReadFull(r, first); err == nil {
-		if string(first) == proxyWord {
-			client, err = readProxyLine(r, first)
-		} else {
-			client, err = readProxyBinary(r, first)
-		}
+// readProxy reads a PROXY header, and notes the client that it names. What has arrived after the header is read again.
+func (c *tcpConn) readProxy() error {
+	in := bufio.NewReaderSize(c, firstRead)
+	if _, err := in.Peek(1); err != nil {
+		return fmt.Errorf("%w: %w", ErrProxy, err)
 	}
+	first := buffered(in)
+
+	client, err := c.l.cfg.Web.ReadProxyHeader(in)
 	if err != nil {
-		return netip.AddrPort{}, fmt.Errorf("%w: %w", ErrProxy, err)
+		return fmt.Errorf("%w: it starts with %q: %w", ErrProxy, headerStart(first), err)
 	}
-	return client, nil
+
+	if client.IsValid() {
+		c.client = net.TCPAddrFromAddrPort(client)
+	}
+	c.peeked = slices.Concat(buffered(in), c.peeked)
+	return nil
 }
 
-// readProxyLine reads the rest of a header of version 1: "PROXY TCP4 client server clientport serverport\r\n".
-func readProxyLine(r io.Reader, line []byte) (client netip.AddrPort, err error) {
-	for line[len(line)-1] != '\n' {
-		if len(line) == proxyLineMost {
-			return client, fmt.Errorf("a line of more than %d bytes", proxyLineMost)
-		}
-		line = append(line, 0)
-		if _, err := io.ReadFull(r, line[len(line)-1:]); err != nil {
-			return client, err
-		}
-	}
-	text, ended := strings.CutSuffix(string(line), "\r\n")
-	words := strings.Split(text, " ")
-	if ended && words[1] == "UNKNOWN" {
-		return client, nil
-	}
-	if ended && len(words) == 6 {
-		ip, badIP := netip.ParseAddr(words[2])
-		port, badPort := strconv.ParseUint(words[4], 10, 16)
-		if badIP == nil && badPort == nil && ip.Zone() == "" && (words[1] == "TCP4" && ip.Is4() || words[1] == "TCP6" && ip.Is6()) {
-			return netip.AddrPortFrom(ip, uint16(port)), nil
-		}
-	}
-	return client, fmt.Errorf("%q", line)
+// buffered returns a copy of the bytes that are waiting in a reader's buffer.
+func buffered(in *bufio.Reader) []byte {
+	waiting, _ := in.Peek(in.Buffered()) // it cannot fail
+	return bytes.Clone(waiting)
 }
 
-// readProxyBinary reads the rest of a header of version 2.
-func readProxyBinary(r io.Reader, first []byte) (client netip.AddrPort, err error) {
-	var head [len(proxySignature) + 4]byte
-	if _, err := io.ReadFull(r, head[copy(head[:], first):]); err != nil {
-		return client, err
+// headerStart returns the part of a connection's first bytes that may be logged. The rest may have a client's secrets.
+func headerStart(first []byte) []byte {
+	if !bytes.HasPrefix(first, []byte(proxyWord)) {
+		return first[:min(len(first), len(proxySignature)+4)] // the fixed part of version 2
 	}
-	kind, family := head[len(proxySignature)], head[len(proxySignature)+1]
-	size := int(binary.BigEndian.Uint16(head[len(head)-2:]))
-	if string(head[:len(proxySignature)]) != proxySignature || kind != proxyLocal && kind != proxyFor || size > proxyMost {
-		return client, fmt.Errorf("it starts with %x", head)
-	}
-	rest := make([]byte, size)
-	if _, err := io.ReadFull(r, rest); err != nil {
-		return client, err
-	}
-	// The client's address, ours, the client's port, ours. Extensions may follow.
-	ip := map[byte]int{proxyTCP4: 4, proxyTCP6: 16}[family]
-	switch {
-	case kind == proxyLocal:
-		return client, nil
-	case ip == 0 || size < 2*ip+4:
-		return client, fmt.Errorf("addresses of kind %#x in %d bytes", family, size)
-	}
-	from, _ := netip.AddrFromSlice(rest[:ip])
-	return netip.AddrPortFrom(from, binary.BigEndian.Uint16(rest[2*ip:])), nil
+	line, _, _ := bytes.Cut(first[:min(len(first), proxyLineMost)], []byte("\n"))
+	return line
 }
 
 // What an operator can get wrong about a proxy. Each is a message in the log.

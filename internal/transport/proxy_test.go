@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"io"
@@ -15,8 +14,31 @@ import (
 	"github.com/coder/websocket"
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/internal/transport/proxyheader"
 	"github.com/otpd/otpd/wire"
 )
+
+// What a header of version 2 says: its version and command, and the kind of the addresses.
+const (
+	proxyLocal = 0x20 // the load balancer itself, for a health check
+	proxyFor   = 0x21
+	proxyTCP4  = 0x11
+	proxyTCP6  = 0x21
+)
+
+// readProxy reads the header from a connection that sends these bytes and breaks. rest is what the next reader gets.
+func readProxy(sent []byte) (client netip.AddrPort, rest []byte, err error) {
+	c := &tcpConn{
+		TCPConn: new(net.TCPConn), // its Read fails
+		l:       &listener{cfg: ListenConfig{Web: &WebConfig{ReadProxyHeader: proxyheader.Read}}},
+		peeked:  sent,
+	}
+	err = c.readProxy()
+	if c.client != nil {
+		client = c.client.(*net.TCPAddr).AddrPort()
+	}
+	return client, c.peeked, err
+}
 
 // proxyHeader is what a load balancer sends for a client.
 func proxyHeader(kind, family byte, from netip.AddrPort, more ...byte) []byte {
@@ -39,6 +61,9 @@ func TestProxyHeader(t *testing.T) {
 		"a health check":          {proxyHeader(proxyLocal, 0, four), netip.AddrPort{}, true},
 		"another version":         {proxyHeader(0x31, proxyTCP4, four), netip.AddrPort{}, false},
 		"a Unix socket":           {proxyHeader(proxyFor, 0x31, four), netip.AddrPort{}, false},
+		"UDP":                     {proxyHeader(proxyFor, 0x12, four), netip.AddrPort{}, false},
+		"long extensions":         {proxyHeader(proxyFor, proxyTCP4, four, make([]byte, 4084)...), four, true},
+		"too long":                {proxyHeader(proxyFor, proxyTCP4, four, make([]byte, 4085)...), netip.AddrPort{}, false},
 		"too short":               {proxyHeader(proxyFor, proxyTCP6, four), netip.AddrPort{}, false},
 		"version 1":               {[]byte("PROXY TCP4 192.0.2.7 192.0.2.8 4711 443\r\n"), four, true},
 		"version 1, IPv6":         {[]byte("PROXY TCP6 2001:db8::7 2001:db8::8 4711 443\r\n"), six, true},
@@ -49,18 +74,31 @@ func TestProxyHeader(t *testing.T) {
 		"no header at all":        {[]byte("GET / HTTP/1.1\r\nHost: a\r\n\r\n"), netip.AddrPort{}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got, err := readProxy(bytes.NewReader(append(c.in, "GET /"...)))
+			request := "GET /" + strings.Repeat("x", 2*firstRead)
+			got, rest, err := readProxy(append(c.in, request...))
 			if !c.ok {
 				require.ErrorIs(t, err, ErrProxy)
 				return
 			}
 			require.NoError(t, err)
 			require.Equal(t, c.want, got)
+			require.Equal(t, request, string(rest))
 			for n := range len(c.in) {
-				_, err := readProxy(bytes.NewReader(c.in[:n]))
+				_, _, err := readProxy(c.in[:n])
 				require.ErrorIs(t, err, ErrProxy)
 			}
 		})
+	}
+}
+
+func TestAnInvalidProxyHeaderIsQuotedWithoutTheRequest(t *testing.T) {
+	for sent, want := range map[string]string{
+		"PROXY TCP4 here\r\nGET /?secret": `"PROXY TCP4 here\r"`,
+		"GET / HTTP/1.1\r\nsecret":        `"GET / HTTP/1.1\r\n"`,
+	} {
+		_, _, err := readProxy([]byte(sent))
+		require.ErrorContains(t, err, want)
+		require.NotContains(t, err.Error(), "secret")
 	}
 }
 
@@ -105,7 +143,7 @@ func FuzzProxyHeader(f *testing.F) {
 	f.Add(proxyHeader(proxyFor, proxyTCP6, netip.MustParseAddrPort("[2001:db8::7]:4711"), 4, 0, 1, 0))
 	f.Add([]byte("PROXY TCP4 192.0.2.7 192.0.2.8 4711 443\r\n"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if _, err := readProxy(bytes.NewReader(b)); err != nil {
+		if _, _, err := readProxy(b); err != nil {
 			require.ErrorIs(t, err, ErrProxy)
 		}
 	})

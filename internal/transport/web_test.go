@@ -17,12 +17,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/internal/rig/linktest"
+	"github.com/otpd/otpd/internal/transport/proxyheader"
 	"github.com/otpd/otpd/wire"
 )
 
 // serveWeb is serve for browsers, too.
 func serveWeb(t testing.TB, web WebConfig, change func(*ListenConfig)) (Listener, tls.Certificate) {
 	return serve(t, func(c *ListenConfig) {
+		web.ReadProxyHeader = proxyheader.Read
 		c.Web = &web
 		if change != nil {
 			change(c)

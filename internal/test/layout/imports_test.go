@@ -28,7 +28,7 @@ internal/web/...             : messagedirector internal/sys/... wire do # HTTP, 
 internal/repository/...      : internal/stored/... internal/rules/... internal/messagekind internal/sys/... wire do fields # pure cores: no transport, no role
 internal/operator/...        : database internal/stored/... internal/rules/... internal/sys/... wire do fields # works without a daemon
 internal/admin/...           : stateserver clientagent database/... uberdog/auth internal/operator/... internal/transport messagedirector internal/stored/... internal/rules/... internal/sys/... wire do do/dc fields # looks into every role
-internal/daemon/...          : stateserver clientagent database/... ai clients/typescript internal/admin/... internal/operator/... internal/repository/... internal/web/... internal/transport messagedirector/... internal/stored/... internal/rules/... internal/sys/... wire do do/dc fields # wires the roles together
+internal/daemon/...          : stateserver clientagent database/... ai clients/typescript internal/admin/... internal/operator/... internal/repository/... internal/web/... internal/transport/... messagedirector/... internal/stored/... internal/rules/... internal/sys/... wire do do/dc fields # wires the roles together
 internal/commands/...        : database/... internal/daemon/... internal/admin internal/operator/... internal/transport internal/stored/... internal/sys/... wire do # commands of otpd and of a game's program
 internal/rig/...             : stateserver clientagent database internal/transport messagedirector internal/stored/... internal/sys/... wire do fields # needs neither a daemon nor a game
 internal/test/...            : *                        # tests may look anywhere
@@ -40,7 +40,7 @@ do/internal/shadow  :                                   # copies of Go values, t
 do                  : internal/messagekind fields       # ids, channels, classes, schema: no message, no role
 do/dc               : do do/internal/lex fields         # reads .dc files into a schema, and writes its Go
 wire                : do fields                         # the protocol in one place, for both ends
-link                : internal/transport wire                # the same listeners and connections, for servers of one's own
+link                : internal/transport/... wire            # the same listeners and connections, for servers of one's own
 messagedirector/... : internal/rules/... internal/sys/... wire do fields # routes by channel: knows no game and no role
 stateserver/...     : messagedirector internal/stored/... internal/rules/... internal/sys/... wire do fields # siblings meet on channels, never by import
 clientagent/...     : messagedirector internal/transport internal/rules/... internal/sys/... wire do do/dc fields # the same
