@@ -35,7 +35,7 @@ func (r *Repository) DoCommit(ctx context.Context, fn func(ctx context.Context) 
 }
 
 // FlushRows, for otpd's own packages, waits until the database has all changes that the state servers have accepted.
-// postponed includes those of fields with save=. It reports false if the daemon is too old for that.
+// postponed includes those of fields with save=.
 func (r *Repository) FlushRows(ctx context.Context, postponed bool) (bool, error) {
-	return r.core.FlushRows(ctx, postponed)
+	return true, r.core.FlushRows(ctx, postponed)
 }

@@ -141,20 +141,11 @@ func askRows[T any](ctx context.Context, r *Repository, ask func(context uint32)
 
 // askClass asks the database about the rows of exactly one class, after those that earlier handlers insert or remove.
 func (r *Repository) askClass(ctx context.Context, class *do.Class, ask func(context uint32) wire.Body) (wire.Body, error) {
-	reading := repository.Reading{Class: class, New: ask(0).Type() == wire.TypeDBSelect}
-	if err := r.core.AwaitRows(ctx, "query "+class.Name(), reading); err != nil {
+	if err := r.core.AwaitRows(ctx, "query "+class.Name(), repository.Reading{Class: class}); err != nil {
 		return nil, err
-	}
-	if q, ok := ask(0).(*wire.DBSelect); ok && r.core.Shards.Before(3) && slices.ContainsFunc(q.Where, isPrefix) {
-		return nil, fmt.Errorf("ai: query: %w", &wire.Error{Code: wire.CodeNotReady, Text: "the daemon is of a release without Prefix: upgrade it"})
-	}
-	if q, ok := ask(0).(*wire.DBSelect); ok && r.core.Shards.Before(3) && q.Keyed {
-		return nil, fmt.Errorf("ai: query: %w", &wire.Error{Code: wire.CodeNotReady, Text: "the daemon is of a release that cannot order subclasses by a nocase field: upgrade it"})
 	}
 	return r.Request(ctx, do.Control(do.RoleDatabase), ask)
 }
-
-func isPrefix(c wire.DBCondition) bool { return c.Is == wire.Prefix }
 
 func selectOf[T any](r *Repository, o Order, last *Row[T], where []Condition) (*wire.DBSelect, error) {
 	class, err := classOf[T](r)

@@ -179,9 +179,6 @@ func (s Session) Set(ctx context.Context, name, text string) error {
 	return s.ask(ctx, func(c uint32) wire.Body { return &wire.SetSessionData{Context: c, Name: name, Value: text} })
 }
 
-// budgetProtocol is the first wire.BusProtocol with SetBudget.
-const budgetProtocol = 4
-
 // SetBudget limits the traffic to the client to so many bytes a second, at least 1,000. Beyond that, latest values come
 // less often, far ones first. Nothing else waits, and neither do the objects that the client owns. It replaces the
 // daemon's setting budget for this session, and 0 restores that.
@@ -189,9 +186,6 @@ func (s Session) SetBudget(ctx context.Context, bytes int) error {
 	if bytes != 0 && bytes < wire.MinBudget {
 		return fmt.Errorf("ai: budget of %d bytes a second: %w: the least is %d",
 			bytes, fields.ErrRange, wire.MinBudget)
-	}
-	if s.r.core.Shards.Before(budgetProtocol) {
-		return fmt.Errorf("ai: budget of %s: this daemon is too old for SetBudget: upgrade it", s.channel)
 	}
 
 	limit := uint32(min(bytes, math.MaxInt32))

@@ -72,7 +72,7 @@ type Config struct {
 	// HelloTimeout is how long a new connection may take to say Hello. Default 10 s.
 	HelloTimeout time.Duration
 	// Linger is how long a session goes on after its connection was lost, so that its client can come back. Default 30 s;
-	// negative means not at all. Clients of the first release cannot come back.
+	// negative means not at all.
 	Linger time.Duration
 	// OpeningTimeout is how long an opening waits for partitions that do not answer. Default 3 s.
 	OpeningTimeout time.Duration

@@ -31,7 +31,7 @@ type slowTick struct {
 
 // sessionIntervals is what a session needs to keep its client's intervals current.
 type sessionIntervals struct {
-	complete bool           // as the client was last told
+	complete bool           // the client has been told that it gets all intervals
 	thinned  bool           // detail or a budget has given some of its objects an interval
 	listed   bool           // in env.intervals.sessions
 	objects  []*knownObject // whose intervals may have changed
@@ -39,7 +39,6 @@ type sessionIntervals struct {
 
 // agentIntervals is the part of env for intervals.
 type agentIntervals struct {
-	olderAIs bool       // some slow ticks may not be told
 	sessions []*session // whose intervals may have changed
 }
 
@@ -91,7 +90,7 @@ func (k *knownObject) entrySent() {
 	}
 	k.checkInterval()
 
-	if t := k.t; t.intervals.complete == t.env.intervals.olderAIs && k.o.hasPosition() {
+	if t := k.t; !t.intervals.complete && k.o.hasPosition() {
 		t.checkIntervals()
 	}
 }
@@ -152,9 +151,8 @@ func (t *session) tellIntervals() {
 		return cmp.Or(cmp.Compare(a.interval, b.interval), cmp.Compare(a.o.alias, b.o.alias))
 	})
 
-	complete := !t.env.intervals.olderAIs
-	for len(changed) > 0 || t.intervals.complete != complete {
-		f := wire.ClientIntervals{Complete: complete}
+	for len(changed) > 0 || !t.intervals.complete {
+		f := wire.ClientIntervals{Complete: true}
 		if len(changed) > 0 {
 			f.Interval = changed[0].interval
 		}
@@ -164,7 +162,7 @@ func (t *session) tellIntervals() {
 		}
 
 		t.conn.send(&f)
-		t.intervals.complete = complete
+		t.intervals.complete = true
 	}
 }
 
@@ -195,33 +193,10 @@ func (o *object) expireSlowTick(now int64) {
 	}
 }
 
-func (s *State) setOlderAIs(present bool) {
-	s.intervals.olderAIs = present
-	for _, t := range s.sessions.order {
-		t.checkIntervals()
-	}
-}
-
 // inputsWait tells the owner of an object that its inputs are queued.
 func (s *State) inputsWait(m *wire.Message, b *wire.InputsWait) {
 	t, o := s.sessions.addressed(m.To), s.objects.byID[b.DO]
 	if t != nil && t.readsTiming() && o.ownedBy(t) && !o.owner.awaited && !t.conn.paused && !t.conn.away() {
 		t.conn.send(&wire.ClientInputsWait{Alias: o.alias, Wait: b.Wait})
-	}
-}
-
-// olderAIsEvery is how often the agent looks for processes of earlier releases.
-const olderAIsEvery = 250 * time.Millisecond
-
-// findOlderAIs tells the State when the first process of an earlier release has joined, or the last one has left.
-func (a *Agent) findOlderAIs() {
-	if time.Since(a.sought) < olderAIsEvery {
-		return
-	}
-
-	a.sought = time.Now()
-	present := a.cfg.Director.HasOlderPeer(interval.Protocol)
-	if present != a.state.intervals.olderAIs {
-		a.step(wire.Message{Body: &wire.OlderAIs{Present: present}})
 	}
 }

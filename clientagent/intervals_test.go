@@ -112,26 +112,6 @@ func TestSlowTickEndsWhenItsObjectMovesWithoutIt(t *testing.T) {
 	require.Zero(t, c.intervalOf(w))
 }
 
-func TestIntervalsAreIncompleteWhileAnOlderAIRuns(t *testing.T) {
-	g := newThrong(t, Config{}, 1, 1)
-	g.populate(3, 0, 0)
-	first := g.join(readsTiming, false)
-	g.join(readsSmall, false)
-	g.run(throngTick)
-	require.True(t, first.complete)
-
-	g.step(g.s.self, &wire.OlderAIs{Present: true})
-	second := g.join(readsTiming, false)
-	g.run(throngTick)
-	require.False(t, first.complete)
-	require.False(t, second.complete)
-
-	g.step(g.s.self, &wire.OlderAIs{})
-	g.run(throngTick)
-	require.True(t, first.complete)
-	require.True(t, second.complete)
-}
-
 func TestOnlyAnOwnerThatReadsItIsToldOfItsQueue(t *testing.T) {
 	g := newThrong(t, Config{}, 1, 1)
 	g.populate(3, 0, 0)

@@ -1,12 +1,9 @@
 package clientagent
 
 import (
-	"bytes"
 	"cmp"
-	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
-	"regexp"
 	"slices"
 
 	"github.com/otpd/otpd/do"
@@ -22,8 +19,7 @@ type schemas struct {
 	declared *do.Schema // current with the keywords of its retired fields, which clients compare with theirs
 	record   *wire.SchemaRecord
 	json     []byte     // current for clients that read JSON; nil until one needs it
-	earlier  [][32]byte // fingerprints of current as earlier releases read it; nil until a client needs them
-	skipping [][32]byte // the same for later releases, which skip only guarded keywords; made with earlier
+	skipping [][32]byte // fingerprints of current without keywords that a client may not know; nil until needed
 	uberdogs map[do.ID]binding
 	askedAt  int64 // when the last request was sent
 	zoned    bool  // a class has a grid, edges, or zones to open, or is private
@@ -63,7 +59,7 @@ func (s *State) schemaRecord(r *wire.SchemaRecord) error {
 	first := s.schema.current == nil
 	sameSecrets := slices.Equal(secretFields(s.schema.current), secretFields(schema))
 	s.schema.current, s.schema.record, s.hooks = schema, r, hooksOf(schema)
-	s.schema.json, s.schema.earlier = nil, nil
+	s.schema.json, s.schema.skipping = nil, nil
 	for _, t := range s.sessions.order {
 		s.schema.tellChange(t) // before anything that uses the new classes
 	}
@@ -128,8 +124,8 @@ func (sc *schemas) class(number uint32) *do.Class {
 	return nil
 }
 
-// Superseded has the schemas that an incompatible change has replaced. Clients compare schemas themselves, but the first
-// TypeScript client only claims to. The agent therefore refuses these fingerprints (reason 125).
+// Superseded has the schemas that an incompatible change has replaced. A client that does not know longer types may
+// take one of them for compatible, so the agent refuses these fingerprints (reason 125).
 type Superseded struct {
 	// Differences has the first difference from the present schema, by the fingerprint in hex.
 	Differences map[string]string
@@ -164,49 +160,23 @@ func (sc *schemas) agreeOnSchema(t *session, f *wire.ClientHello) bool {
 		return false
 	}
 	t.offered, t.firstSchema = true, string(f.Schema)
-	if f.Enters && f.Reads == 0 { // the hello of the first release
-		t.conn.send(&wire.ClientSchema{Text: withFirstTicket(sc.current.TextFor(nil))})
-		return false
-	}
 
 	sc.tell(t, f.Reads)
 	return false
 }
 
-// withFirstTicket returns a schema's text with the limit that auth.Ticket had in the first release. The clients of that
-// release take any other limit for an incompatible change, and would leave each game that has accounts.
-func withFirstTicket(text []byte) []byte {
-	const head = "{Issuer string(max 32), Text string(max "
-	return bytes.ReplaceAll(text, []byte(head+"16384)}"), []byte(head+"4096)}"))
-}
-
-// laterWords match the comments of a schema's text that each earlier release skips: the third, the second and the first.
-var laterWords = [...]*regexp.Regexp{commentsOf("43"), commentsOf("432"), commentsOf("432!")}
-
-// commentsOf matches the comments that begin with one of the marks, behind other text or as a line of their own.
-func commentsOf(marks string) *regexp.Regexp {
-	return regexp.MustCompile(fmt.Sprintf(`(?m)^/\*[%[1]s] .*? \*/\n| /\*([%[1]s] .*?| secret| tightened) \*/`, marks))
-}
-
-// fingerprintFor returns the fingerprint of the cluster's schema as the client of a hello computes it. One of an earlier release
-// skips the words that it does not know, and would take the full fingerprint for that of another schema.
+// fingerprintFor returns the fingerprint of the cluster's schema as the client of a hello computes it. A client skips
+// the keywords that came after its release, and would take the full fingerprint for that of another schema.
 func (sc *schemas) fingerprintFor(f *wire.ClientHello) []byte {
 	ours := sc.current.Fingerprint()
 	if string(f.Schema) == string(ours[:]) {
 		return ours[:]
 	}
-	if sc.earlier == nil {
-		for _, words := range laterWords {
-			text := words.ReplaceAll(sc.current.TextFor(nil), nil)
-			sc.earlier = append(sc.earlier, sha256.Sum256(text), sha256.Sum256(withFirstTicket(text)))
-		}
+	if sc.skipping == nil {
 		sc.skipping = sc.current.SkippingFingerprints()
 	}
 
 	isTheirs := func(sum [32]byte) bool { return string(f.Schema) == string(sum[:]) }
-	if f.Reads&wire.ReadsLonger == 0 && slices.ContainsFunc(sc.earlier, isTheirs) {
-		return f.Schema
-	}
 	if f.Reads&wire.ReadsSchemaJSON == 0 && slices.ContainsFunc(sc.skipping, isTheirs) {
 		return f.Schema
 	}

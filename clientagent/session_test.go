@@ -257,16 +257,3 @@ func TestSupersededSchemaIsRefused(t *testing.T) {
 	l.connect(&wire.ClientHello{Schema: old[:]}) // it has no session yet
 	require.Equal(t, map[string]int{string(old[:]): 1, string(compatible[:]): 1}, l.s.ClientSchemas())
 }
-
-// A client of an earlier release skips keywords that it does not know. It is welcomed with the fingerprint that it computes.
-func TestEarlierReleaseIsWelcomedWithItsOwnFingerprint(t *testing.T) {
-	l := newLobby(t, Config{}, "inputs.dc")
-	ours := l.schema.Fingerprint()
-	theirs := sha256.Sum256([]byte(strings.NewReplacer(" /*2 predicted */", "", " /*2 input */", "").Replace(string(l.schema.Text()))))
-	require.NotEqual(t, ours, theirs)
-	for reads, want := range map[wire.Reads][32]byte{0: theirs, wire.ReadsLonger: ours} {
-		id, _ := l.connect(&wire.ClientHello{Schema: theirs[:], Reads: reads})
-		answer := l.say(id, &wire.ClientHello{Schema: theirs[:], Reads: reads, Early: true})
-		require.Equal(t, want[:], answer[0].(*wire.ClientWelcome).Schema)
-	}
-}

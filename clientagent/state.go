@@ -138,8 +138,6 @@ func (s *State) step(m *wire.Message) error {
 		s.moving.handOver()
 	case *wire.LocalAIs:
 		s.setLocalAIs(b.AIs)
-	case *wire.OlderAIs:
-		s.setOlderAIs(b.Present)
 	case *wire.AgentSynced:
 		s.handovers.synced(int(b.Waits))
 

@@ -72,8 +72,6 @@ const (
 	MaxBatch = 10000
 	// MaxConditions is the most conditions of a query.
 	MaxConditions = 32
-	// Deprecated: a transaction has no limit of objects.
-	MaxParts = 64
 	// OutcomeLife is how long at least the outcome of a transaction is kept.
 	OutcomeLife = 24 * time.Hour
 )
@@ -197,10 +195,6 @@ type Op struct {
 	Expect uint64          // row version, 0 for any
 	Equals fields.Map      // set: fields that must have these values; an absent field does not
 	Empty  []fields.Number // set: fields that must be absent
-	// Deprecated: Stamp has no effect.
-	Stamp uint64
-	// Deprecated: Copy has no effect.
-	Copy bool
 	// Initial says that Equals compares an absent field by its initial value, if it has one. The State that holds the object does
 	// the same.
 	Initial bool

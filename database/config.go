@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"time"
 
 	"github.com/otpd/otpd/do"
 )
@@ -30,10 +29,6 @@ type Config struct {
 	// Replace leaves a schema that contradicts the cluster's without an answer. Replacement returns it, and the world has to
 	// start over.
 	Replace bool `json:"replace,omitempty"`
-	// Deprecated: Cluster has no effect.
-	Cluster bool `json:"cluster,omitempty"`
-	// Deprecated: FreezeTimeout has no effect. A State coordinates a transaction, within its AnswerTimeout.
-	FreezeTimeout time.Duration `json:"freezeTimeout"`
 }
 
 // The defaults of Config.
@@ -41,9 +36,6 @@ const (
 	DefaultBatch   = 100
 	DefaultWorkers = 1
 	DefaultWaiting = 1 << 16
-
-	// Deprecated: Config.FreezeTimeout has no effect.
-	DefaultFreezeTimeout = 5 * time.Second
 )
 
 // ErrConfig is wrapped by errors about an invalid Config.

@@ -17,10 +17,8 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/rules/bypass"
 	"github.com/otpd/otpd/internal/sys/authority"
 	"github.com/otpd/otpd/internal/sys/rawio"
-	"github.com/otpd/otpd/wire"
 )
 
 // The times of this node's connections.
@@ -223,56 +221,4 @@ func closeAll(closing []func()) {
 	for i := len(closing) - 1; i >= 0; i-- {
 		closing[i]()
 	}
-}
-
-// ErrProtocol says that a process and its cluster are of releases that do not understand each other.
-var ErrProtocol = errors.New("the releases are incompatible")
-
-// helloProtocol is the bus protocol that a node announces. AI binaries of version 1 refuse a peer that announces more than 2, so later
-// versions are agreed on by wire.AskShard and BusHello.Speaks.
-const helloProtocol = 2
-
-// speaks checks a node's version of a protocol. Each release also understands the version before its own.
-func speaks(name, protocol string, theirs, own uint64) error {
-	if theirs+1 >= own && theirs <= own+1 {
-		return nil
-	}
-	return fmt.Errorf("%w: %s speaks version %d of the %s protocol, this process version %d; build both from the same release, or from two that follow each other",
-		ErrProtocol, name, theirs, protocol, own)
-}
-
-// HasOlderPeer reports whether the director is connected to a process from before a version of wire.BusProtocol.
-func (d *Director) HasOlderPeer(protocol uint64) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-
-	older := func(p *peer) bool { return p.speaks != 0 && p.speaks < protocol }
-	return d.node != nil && slices.ContainsFunc(d.node.peers, older)
-}
-
-// greeted handles the first packet of a peer. If the two do not understand each other, the one that joined later ends. Called
-// under the director's mu.
-func (n *Node) greeted(p *peer, hello *wire.BusHello) {
-	err := speaks(p.name, "bus", hello.Protocol, helloProtocol)
-	if err == nil {
-		err = checkLevels(n.hello(false), hello)
-	}
-	if err != nil {
-		n.log.Error("node is incompatible", "node", p.id, "name", p.name, "err", err)
-		if p.epoch < n.epoch {
-			n.end(fmt.Errorf("messagedirector: node %s: %w", label(n.config.Name, n.id), err))
-		}
-		return
-	}
-	p.speaks = max(hello.Speaks, 1)
-	if hello.Speaks >= bypass.Protocol && !p.member.readsSteps {
-		p.member.readsSteps = true
-	}
-	if hello.Speaks >= followProtocol {
-		n.greetFollower(p)
-	}
-	if hello.Protocol < stampProtocol {
-		n.greetOld(p)
-	}
-	p.compareClocks(hello.Clock, n.director.Now())
 }

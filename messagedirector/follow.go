@@ -18,12 +18,8 @@ import (
 //     a peer has answered, it is sent all such messages, and drops those to which it has not subscribed.
 //   - A node stops following what it has not needed for a whole period.
 
-const (
-	// followProtocol is the first bus protocol with wire.BusFollow.
-	followProtocol = 5
-	// followPeriod is the time between two looks at what a node still needs.
-	followPeriod = 30 * time.Second
-)
+// followPeriod is the time between two looks at what a node still needs.
+const followPeriod = 30 * time.Second
 
 // allParents stands for every parent in a set of them.
 var allParents do.ID
@@ -105,15 +101,13 @@ func (n *Node) follow(parent do.ID) {
 
 // greetFollower tells a new peer what this node follows. Called under the director's mu.
 func (n *Node) greetFollower(p *peer) {
-	p.selects = true
-
 	needed, all := slices.Collect(maps.Keys(n.needed)), []do.ID{allParents}
 	n.tellFollows(p, minus(needed, all), minus(all, needed))
 }
 
 // tellFollows tells a peer of a change in what this node follows. Called under the director's mu.
 func (n *Node) tellFollows(p *peer, add, remove []do.ID) {
-	if !p.selects || len(add)+len(remove) == 0 {
+	if p.speaks == 0 || len(add)+len(remove) == 0 {
 		return
 	}
 	p.queue(&wire.BusFollow{Add: add, Remove: remove})

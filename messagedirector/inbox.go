@@ -44,7 +44,6 @@ type Inbox struct {
 	err      error  // why the inbox has ended
 	next     *Inbox // gets everything instead, nil: this one does
 	repeats  Repeats
-	plain    bool // stamps are removed: the reader does not know them
 	delays   bool // later messages overtake these, so they lose the stamps for which the next inbox would drop them
 }
 
@@ -141,7 +140,7 @@ func (in *Inbox) put(m *wire.Message, weight int, clock *clock, from *Member) bo
 			in.mu.Unlock()
 			return false
 		}
-		if in.plain || in.delays && !LeftToSession(m) {
+		if in.delays && !LeftToSession(m) {
 			m = &wire.Message{To: m.To, From: m.From, Body: m.Body, Trace: m.Trace}
 		}
 	}

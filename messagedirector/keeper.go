@@ -229,8 +229,7 @@ func (k *keeper) serve() {
 		}
 	case k.term == 0:
 		requests, _ := n.leases.ChanSubscribe(n.registry.subject, k.messages)
-		first, _ := n.leases.Subscribe(firstRelease, refuseFirst)
-		k.serving = []*nats.Subscription{requests, first}
+		k.serving = []*nats.Subscription{requests}
 	}
 	n.director.time.lead(term != 0)
 	switch k.term = term; {
@@ -417,7 +416,6 @@ func (k *keeper) measure(now time.Duration) (v registry.Vitals) {
 			v.Blocked = max(v.Blocked, time.Duration(p.blocked.Load()))
 		}
 		n.logPauses(n.id, n.config.Name, n.vitals.Pauses, v.Pauses)
-		n.noteClock(n.vitals, v)
 		k.pollClocks()
 		n.vitals = v
 	})
@@ -432,7 +430,6 @@ func (n *Node) noteVitals(p *peer, v registry.Vitals) {
 			n.log.Warn("the loop of a game is stuck: the log of its process says where", "node", p.id, "name", p.name)
 		}
 	}
-	n.noteClock(p.vitals, v)
 	p.vitals = v
 }
 

@@ -6,41 +6,100 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/messagedirector/registry"
 	"github.com/otpd/otpd/wire"
 )
 
-func TestDaemonsFitIfEachReadsWhatTheOtherWrites(t *testing.T) {
-	at := func(level, oldest, newest uint64) *wire.BusHello {
-		return &wire.BusHello{Name: "beta", Daemon: level, Oldest: wire.Level(oldest), Speaks: newest}
+func TestWhichReleasesWorkTogether(t *testing.T) {
+	daemon := func(name string, level, oldest, newest uint64) *wire.BusHello {
+		return &wire.BusHello{Name: name, Daemon: level, Oldest: wire.Level(oldest), Speaks: newest}
 	}
+	game := func(oldest, newest uint64) *wire.BusHello { return daemon("game", 0, oldest, newest) }
 
 	for name, c := range map[string]struct {
-		a, b *wire.BusHello
-		fit  bool
+		a, b    *wire.BusHello
+		refusal string
 	}{
-		"one release":                     {at(6, 6, 6), at(6, 6, 6), true},
-		"neighbours":                      {at(6, 6, 6), at(6, 6, 7), true},
-		"one has not heard of the finish": {at(7, 6, 7), at(6, 6, 7), true},
-		"the upgrade is finished":         {at(6, 6, 6), at(7, 6, 7), false},
-		"the last one is not":             {at(6, 6, 7), at(7, 7, 8), false},
-		"a game":                          {at(7, 6, 7), at(0, 0, 1), true},
+		"one release":                     {daemon("a", 6, 6, 6), daemon("b", 6, 6, 6), ""},
+		"neighbours":                      {daemon("a", 6, 6, 6), daemon("b", 6, 6, 7), ""},
+		"one has not heard of the finish": {daemon("a", 7, 6, 7), daemon("b", 6, 6, 7), ""},
+		"a game of 0.7.0":                 {daemon("a", 6, 6, 6), game(0, 6), ""},
+		"a game one level behind":         {daemon("a", 7, 6, 7), game(0, 6), ""},
+		"a game one level ahead":          {daemon("a", 6, 6, 6), game(6, 7), ""},
+		"two games":                       {game(0, 6), game(6, 7), ""},
+
+		"the upgrade is finished": {
+			daemon("a", 6, 6, 6), daemon("b", 7, 6, 7),
+			`the daemon "a" speaks level 6, and "b" is at level 7: start it with the release of the others`,
+		},
+		"the last upgrade is not finished": {
+			daemon("a", 6, 6, 7), daemon("b", 7, 7, 8),
+			`the world of "a" is at level 6, and "b" speaks levels 7 to 8: finish the last upgrade first`,
+		},
+		"a game ahead of an unfinished upgrade": {
+			daemon("a", 6, 6, 7), game(7, 8),
+			`the world of "a" is at level 6, and "game" speaks levels 7 to 8: finish the last upgrade first`,
+		},
+		"a game two levels behind": {
+			daemon("a", 7, 7, 8), game(0, 6),
+			`"game" is too old for "a", which speaks levels 7 to 8: rebuild "game" with the newer otpd`,
+		},
+		"a game from before levels": {
+			daemon("a", 6, 6, 6), game(0, 5),
+			`"game" is too old for "a", which speaks level 6: rebuild "game" with the newer otpd`,
+		},
+		"a daemon from before levels": {
+			daemon("a", 4, 0, 5), game(6, 6),
+			`the daemon "a" is too old for "game", which speaks level 6: upgrade the daemon`,
+		},
 	} {
 		for _, err := range []error{checkLevels(c.a, c.b), checkLevels(c.b, c.a)} {
-			require.Equal(t, c.fit, err == nil, "%s: %v", name, err)
+			if c.refusal == "" {
+				require.NoError(t, err, name)
+				continue
+			}
+			require.ErrorIs(t, err, ErrProtocol, name)
+			require.ErrorContains(t, err, c.refusal, name)
 		}
 	}
-
-	require.ErrorContains(t, checkLevels(at(6, 6, 6), at(7, 6, 7)),
-		"beta is at level 7 and speaks levels 6 to 7, and this daemon is at level 6 and speaks level 6")
 }
 
-func TestDaemonGreetsWithTheLevelOfItsWorld(t *testing.T) {
+func TestOfTwoThatDoNotFitTheLaterOneEnds(t *testing.T) {
+	earlier, later, _, _ := pair(t)
+	for _, n := range []*Node{earlier, later} {
+		n.locked(func() { n.greeted(n.peers[0], &wire.BusHello{Name: "shop", Speaks: uint64(wire.OldestLevel) - 1}) })
+	}
+
+	<-later.Done()
+	require.ErrorIs(t, later.Err(), ErrProtocol)
+	require.ErrorContains(t, later.Err(), `rebuild "shop"`)
+	require.NoError(t, earlier.Err())
+}
+
+func TestNodesGreetWithTheirLevels(t *testing.T) {
 	d, daemon := serve(t, time.Second)
 	_, game := connect(t, daemon, "game")
 	require.Equal(t, wire.NewestLevel, d.Level())
 
 	d.SetLevel(99)
-	require.EqualValues(t, 99, daemon.hello(false).Daemon)
-	require.Equal(t, wire.Spoken(), levelsOf(daemon.hello(false)))
-	require.Zero(t, game.hello(false).Daemon)
+	require.EqualValues(t, 99, daemon.hello().Daemon)
+	require.Equal(t, wire.Spoken(), levelsOf(daemon.hello()))
+	require.Zero(t, game.hello().Daemon)
+	require.Equal(t, wire.Spoken(), levelsOf(game.hello()))
+}
+
+// Up to 0.7.0, a process accepts the peers that announce a protocol from 1 to 3, and ends otherwise.
+func TestProcessFromBeforeLevelsIsMadeToEnd(t *testing.T) {
+	_, daemon := serve(t, time.Second)
+	announcedTo := func(rec registry.Record) (protocol uint64) {
+		daemon.locked(func() {
+			p := daemon.addPeer(&rec)
+			defer daemon.part(p, "the test is over")
+			protocol = p.member.inbox.packets[0].packet.(*wire.BusHello).Protocol
+		})
+		return protocol
+	}
+
+	require.Equal(t, helloProtocol, announcedTo(registry.Record{SharesTime: true}))
+	require.Greater(t, announcedTo(registry.Record{}), uint64(3))
 }

@@ -81,7 +81,7 @@ type Node struct {
 	syncs     uint64                           // the last BusSync
 	leaving   []*transit                       // what is about to move to another node
 	failovers []failover                       // shards that wait for a standby's promotion
-	swaps     map[*Member]*wire.BusSync        // shards that are about to be swapped, and what old peers are told of that
+	swaps     map[*Member]*wire.BusSync        // shards that are about to be swapped, and what peers are told afterwards
 	deaths    uint64                           // how many nodes were declared dead
 	expels    uint64                           // how many nodes were too far behind
 	vitals    registry.Vitals                  // of this node
@@ -219,7 +219,7 @@ func willOf(m *Member, key do.Channel) *wire.BusWill {
 // director's mu.
 func (n *Node) snapshot(p *peer) {
 	covered := n.director.table.Covered()
-	p.queue(n.hello(len(covered.AddRanges) > 0))
+	n.greet(p, len(covered.AddRanges) > 0)
 	for _, q := range n.director.participants {
 		for _, key := range q.member.posts.sorted() {
 			n.tellWill(p, q.member, key)
@@ -332,7 +332,7 @@ func (n *Node) addPeer(rec *registry.Record) *peer {
 		bus: &n.bus, id: rec.Node, epoch: rec.Epoch, name: rec.Name, daemon: rec.Daemon, subject: n.subject(rec.Node), replaceable: rec.Replaceable, line: newLine(),
 		role: rec.Role, stop: make(chan struct{}), goodbyeAcked: make(chan struct{}), wake: make(chan struct{}, 1), wills: map[uint64]postRemoves{},
 		adopters: map[do.Channel]adopter{}, program: wire.Program(rec.Program), follows: parents{allParents: true},
-		sharesTime: rec.SharesTime, vitals: rec.Vitals,
+		beforeLevels: !rec.SharesTime, vitals: rec.Vitals,
 	}
 	if _, came := n.strangers[rec.Node]; came {
 		delete(n.strangers, rec.Node)

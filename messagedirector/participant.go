@@ -100,7 +100,6 @@ type sending struct {
 
 	stamp   wire.Stamp   // of the last message that was numbered
 	stamped bool         // the messages have their stamps: they are a shard's, or come from a peer
-	again   bool         // they may have been sent before
 	scratch wire.Message // a message with another stamp
 }
 
@@ -130,9 +129,6 @@ func (s *sending) send(m *wire.Message, sender *Member) bool {
 	}
 	unhurried := s.unhurried(m, found)
 	for _, r := range found {
-		if s.again && r.old {
-			continue // it cannot tell whether it has had the message, and hears LinkLost
-		}
 		if b, ok := m.Body.(*wire.Steps); ok {
 			if full := s.putSteps(r, m, b, sender); full {
 				s.overflow = append(s.overflow, r)

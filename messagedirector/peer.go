@@ -3,7 +3,6 @@ package messagedirector
 import (
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/otpd/otpd/do"
@@ -21,19 +20,17 @@ type peer struct {
 	role         string // see NodeConfig
 	program      wire.Program
 	daemon       bool // it serves a bus
-	sharesTime   bool // see registry.Record
+	beforeLevels bool // it is older than 0.7.0, and has to be refused
 	subject      string
 	member       *Member
 	stop         chan struct{} // closed when the writer must end
 	goodbyeAcked chan struct{} // closed when the peer has acknowledged this node's goodbye
 	wake         chan struct{} // capacity 1: the writer has something to do besides the queue
 
-	otherTime atomic.Bool // its time may not be the world's: see timeolder.go
-
 	scratch []byte // Owned by write. Packets are encoded here, so that their bytes are allocated once.
 
 	// Guarded by the director's mu.
-	speaks      uint64                 // its BusProtocol, at least 1; 0: it has not said hello
+	speaks      wire.Level             // the newest level that it reads; 0: it has not said hello
 	acked       uint64                 // the last change of this node's subscriptions that it has applied
 	told        bool                   // it has acknowledged a change, so it knows this node
 	synced      bool                   // all its subscriptions and its will have come
@@ -53,7 +50,6 @@ type peer struct {
 
 	// Guarded by the director's mu, too. See follow.go.
 	follows parents // below which it is told this node's subscriptions
-	selects bool    // it understands wire.BusFollow
 	knownAt uint64  // the BusSync with whose answer this node has all of its subscriptions
 
 	// Guarded by the director's mu, too. See heirs.go.

@@ -131,7 +131,6 @@ func (n *Node) sender(src *wire.Source) *peer {
 
 // deliver routes messages of a peer to the participants of this node, never to other nodes (rule 9).
 func (n *Node) deliver(p *peer, messages []wire.Message, in *sending) {
-	p.liftDeadlines(messages)
 	for i := range messages {
 		if will, ok := messages[i].Body.(*wire.AdoptSession); ok {
 			n.locked(func() { messages[i].Body = n.newest(will) })

@@ -1,7 +1,6 @@
 package messagedirector
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -49,17 +48,6 @@ const (
 	timeSteps = ".time"
 )
 
-// Processes of the first release look for the registry in JetStream, at firstRelease. They quote older in an error and end.
-const (
-	firstRelease = "$JS.API.>"
-	older        = "this process is older than the otpd of its cluster: build it from the same release"
-)
-
-// refuseFirst tells a process of the first release that it is too old, by an error of the kind that it expects.
-func refuseFirst(m *nats.Msg) {
-	_ = m.Respond([]byte(`{"error":{"code":400,"err_code":10023,"description":"` + older + `"}}`)) // an error means that it did not ask
-}
-
 // publish sends what may be lost.
 func (r *registrar) publish(subject string, v any) {
 	if b, err := json.Marshal(v); err == nil {
@@ -91,8 +79,8 @@ func (r *registrar) exchange(ctx context.Context, q registry.Request) (a timedAn
 func (n *Node) open(ctx context.Context) (election uint64, err error) {
 	pauses := backoff.Doubling{First: time.Millisecond, Max: reconnectWait}
 	for wait := pauses.First; ; wait = pauses.Next(wait) {
-		if err := n.registry.probe(ctx); err == nil || errors.Is(err, ErrProtocol) {
-			return 0, err
+		if n.registry.probe(ctx) == nil {
+			return 0, nil
 		}
 		n.goElsewhere()
 		switch {
@@ -112,17 +100,11 @@ func (n *Node) open(ctx context.Context) (election uint64, err error) {
 	}
 }
 
-// probe returns an error if nobody answers for the registry. Only a cluster of the first release has it in JetStream.
+// probe returns an error if nobody answers for the registry.
 func (r *registrar) probe(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, registry.Silence)
 	defer cancel()
 	_, err := r.get(ctx, do.ID{})
-	if errors.Is(err, nats.ErrNoResponders) {
-		m, err := r.conn.RequestWithContext(ctx, "$JS.API.INFO", nil)
-		if err == nil && !bytes.Contains(m.Data, []byte(older)) {
-			return fmt.Errorf("messagedirector: join: %w: the otpd of the cluster is older than this process; build both from the same release", ErrProtocol)
-		}
-	}
 	return err
 }
 

@@ -14,11 +14,6 @@ import (
 //   - Each node gives the standby a copy of what it sends to the shard, and numbers its messages by sender.
 //   - A shard numbers its own messages. A promoted standby sends some of them again, and inboxes or sessions drop those that they have had.
 //   - The loss of a shard's host is announced only when no standby is left.
-//
-// Nodes of bus protocol 1 do none of that. They hear LinkLost at a failover, and keep their messages during a swap.
-
-// stampProtocol is the first bus protocol with stamps.
-const stampProtocol = 2
 
 // number returns a copy of m with the next stamp of this sender. It is valid until the next call.
 func (s *sending) number(m *wire.Message) *wire.Message {
@@ -47,11 +42,11 @@ func (s *sending) unhurried(m *wire.Message, found []*Member) *Member {
 	return found[1]
 }
 
-// RouteStamped is Route for a shard that numbers its messages. again says that its last owner may have sent them already.
-func (p *Participant) RouteStamped(messages []wire.Message, again bool) {
-	p.stamped, p.again = true, again
+// RouteStamped is Route for a shard that numbers its messages.
+func (p *Participant) RouteStamped(messages []wire.Message) {
+	p.stamped = true
 	p.Route(messages)
-	p.stamped, p.again = false, false
+	p.stamped = false
 }
 
 // Repeats finds the messages of shards that one receiver has had. The zero value has had none.
@@ -157,31 +152,9 @@ func (p *Participant) BeginSwap(ctx context.Context) error {
 			n.swaps = map[*Member]*wire.BusSync{}
 		}
 		n.swaps[p.member] = swap
-		for _, q := range n.peers {
-			q.holdFor(swap)
-		}
 	}
 	d.mu.Unlock()
 	return p.Sync(ctx)
-}
-
-// holdFor has an old peer keep what it sends to a shard until that has a new host.
-func (p *peer) holdFor(swap *wire.BusSync) {
-	if p.member.old {
-		p.queue(&wire.BusSync{Leaves: swap.Leaves})
-		p.queue(&wire.BusSync{Leaves: swap.Leaves, Next: swap.Next})
-	}
-}
-
-// greetOld is called at the first packet of a peer that reads no stamps. Called under the director's mu.
-func (n *Node) greetOld(p *peer) {
-	p.member.old = true
-	p.member.inbox.mu.Lock()
-	p.member.inbox.plain = true
-	p.member.inbox.mu.Unlock()
-	for _, swap := range n.swaps {
-		p.holdFor(swap)
-	}
 }
 
 // EndSwap ends what BeginSwap has begun. If swapped is true the participant hosts the shard no more, and the shard is lost unless a standby
@@ -197,15 +170,12 @@ func (p *Participant) EndSwap(swapped bool) {
 	swap := n.swaps[p.member]
 	delete(n.swaps, p.member)
 	if !swapped {
-		n.tell(Delta{AddRanges: rangesOf(swap.Leaves)}) // old peers send what they have kept
 		return
 	}
 	delta, _ := d.table.Apply(p.member, &wire.RemoveRanges{Ranges: rangesOf(swap.Leaves)}) // an error means that it has left already
 	n.tell(delta)
 	for _, q := range n.peers {
-		if !q.member.old {
-			q.queue(&wire.BusSync{Leaves: swap.Leaves, Next: swap.Next})
-		}
+		q.queue(&wire.BusSync{Leaves: swap.Leaves, Next: swap.Next})
 	}
 	n.awaitPromotion(&wire.LinkLost{Node: n.id, Epoch: n.epoch, Dead: true}, n.withoutHost(swap.Leaves))
 }

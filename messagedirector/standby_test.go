@@ -29,7 +29,7 @@ func TestRepeatsAreDroppedAfterARejoin(t *testing.T) {
 	d, node := connect(t, bus, "ai")
 	before := d.Join("ai")
 	settled(t, before, ai)
-	shard.RouteStamped(ofShard(ai, 1, 2), false)
+	shard.RouteStamped(ofShard(ai, 1, 2))
 	require.Equal(t, []int{1, 2}, numbers(next(t, before, 2)))
 
 	node.Abandon()
@@ -38,7 +38,7 @@ func TestRepeatsAreDroppedAfterARejoin(t *testing.T) {
 	defer node.Abandon()
 	after := d.Join("ai")
 	settled(t, after, ai)
-	shard.RouteStamped(ofShard(ai, 1, 2, 3), true)
+	shard.RouteStamped(ofShard(ai, 1, 2, 3))
 	require.Equal(t, []int{3}, numbers(next(t, after, 1)))
 }
 
@@ -52,26 +52,10 @@ func TestMessagesForOneSessionKeepTheirStampsDuringAMove(t *testing.T) {
 	old.Route([]wire.Message{subscribe(moving)})
 	require.NoError(t, old.DepartFrom(t.Context(), []do.Channel{moving}))
 	kept := ofShard(moving, 1)
-	shard.RouteStamped(append(kept, ofShard(other, 2)...), false)
+	shard.RouteStamped(append(kept, ofShard(other, 2)...))
 	require.Equal(t, []int{2}, numbers(next(t, host, 1)))
 	host.Route([]wire.Message{subscribe(moving)})
 	require.Equal(t, kept[0].Stamp, next(t, host, 1)[0].Stamp)
-}
-
-// A peer of bus protocol 1 could neither decode a stamp nor tell a repeated message.
-func TestOldPeerGetsNoStampsAndNoRepeats(t *testing.T) {
-	daemon, bus := serve(t, 10*time.Second)
-	shard, ai := daemon.Join("shard"), do.AI(do.WellKnown(7))
-	hosting(shard)
-	d, node := connect(t, bus, "ai")
-	p := d.Join("ai")
-	settled(t, p, ai)
-	bus.locked(func() { bus.greeted(bus.named(node.ID()), &wire.BusHello{Protocol: 1, Clock: time.Now().UnixNano()}) })
-	shard.RouteStamped(ofShard(ai, 1), true)
-	shard.RouteStamped(ofShard(ai, 2), false)
-	got := next(t, p, 1)[0]
-	require.Equal(t, 2, number(got))
-	require.Zero(t, got.Stamp)
 }
 
 // Senders look a shard up while its standby is promoted. They must find it as the one or the other.

@@ -10,8 +10,8 @@ import (
 )
 
 // One wire.Steps stands for the updates of many objects in many locations. Agents and AIs of this process get it as it
-// is. Another node gets only the steps that it has subscribed to. Any other receiver, such as an AI process of an
-// earlier release, gets what it always did: an Update for each value that a State has stored.
+// is. Another node gets only the steps that it has subscribed to. Any other receiver, such as the admin API, gets
+// an Update for each value that a State has stored.
 
 // ReadSteps says that a participant understands wire.Steps. It must be called before the first subscription.
 func (p *Participant) ReadSteps() { p.member.readsSteps = true }
@@ -21,9 +21,9 @@ func (s *sending) putSteps(r *Member, m *wire.Message, b *wire.Steps, sender *Me
 	put := func(m *wire.Message) bool { return r.inbox.put(m, weight(&s.scale, m), &s.clock, sender) }
 
 	switch {
-	case slices.Contains(s.unsure, r), r.readsSteps && !r.peer:
+	case slices.Contains(s.unsure, r), r.readsSteps:
 		return put(m)
-	case r.readsSteps:
+	case r.peer:
 		part := *m
 		steps := s.stepsFor(r, m.To, b.Steps)
 		if len(steps) == 0 {

@@ -98,6 +98,4 @@ func TestSlowStepsGoToTheAgentsThatWatchTheirLocations(t *testing.T) {
 
 	require.Equal(t, &wire.SlowSteps{Steps: steps[1:]}, next(t, near, 1)[0].Body)
 	require.Empty(t, received(t, far))
-	require.False(t, d.HasOlderPeer(wire.BusProtocol))
-	require.True(t, d.HasOlderPeer(wire.BusProtocol+1))
 }

@@ -56,11 +56,10 @@ type Member struct {
 	slot   uint32       // small number, reused after Leave; the router marks receivers by it
 	peer   bool         // another node: its subscriptions are not passed on (rule 9)
 	moving bool         // keeps messages for what is on the move: see transit
-	old    bool         // a peer of bus protocol 1, which reads no stamps. Set before its first subscription
 	inbox  *Inbox       // nil in a table without a director
 	owner  *Participant // nil for a peer, and in a table without a director
 
-	readsSteps bool // it understands wire.Steps. Set before its first subscription
+	readsSteps bool // a participant that understands wire.Steps. Set before its first subscription
 
 	// Owned by the goroutine that changes the table.
 	channels map[do.Channel]struct{}

@@ -13,7 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/messagedirector/worldtime"
-	"github.com/otpd/otpd/wire"
 )
 
 func TestNowIsTheTime(t *testing.T) {
@@ -106,7 +105,7 @@ func TestRenewalBringsTheTime(t *testing.T) {
 func TestRegistrarCountsTheClocksOfDaemons(t *testing.T) {
 	var off atomic.Int64
 	d, _ := withClock(t, &off)
-	daemon, game := &peer{daemon: true, sharesTime: true}, &peer{sharesTime: true}
+	daemon, game := &peer{daemon: true}, &peer{}
 	game.vitals.ClockAhead = time.Hour
 	k := &keeper{term: 1, node: &Node{director: d, peers: []*peer{daemon, game}}}
 
@@ -117,34 +116,6 @@ func TestRegistrarCountsTheClocksOfDaemons(t *testing.T) {
 	daemon.vitals.ClockAhead = time.Hour
 	k.pollClocks()
 	require.Equal(t, time.Hour, hoursAhead(d))
-}
-
-func TestOlderProcessWithAnotherTimeGetsNoDeadlines(t *testing.T) {
-	log, now := &logged{}, time.Now()
-	p := &peer{name: "later", bus: &bus{log: slog.New(slog.NewTextHandler(log, nil))}}
-	call := &wire.Call{Deadline: 1}
-	messages := []wire.Message{{Body: call}, {Body: &wire.HTTPRequest{Deadline: 1}}}
-
-	p.compareClocks(now.UnixNano(), now)
-	p.liftDeadlines(messages)
-	require.Same(t, call, messages[0].Body)
-	require.False(t, log.says("clocks differ"))
-
-	p.compareClocks(now.Add(time.Hour).UnixNano(), now)
-	p.liftDeadlines(messages)
-	require.Equal(t, &wire.Call{}, messages[0].Body)
-	require.Greater(t, messages[1].Body.(*wire.HTTPRequest).Deadline, now.AddDate(100, 0, 0).UnixNano())
-	require.EqualValues(t, 1, call.Deadline, "other receivers have the same body")
-	require.True(t, log.says("clocks differ") && log.says("ahead=1h") && log.says("name=later"))
-}
-
-func TestCallOfAnOlderProcessArrivesWithoutDeadline(t *testing.T) {
-	d, p := newDirector(t), &peer{}
-	p.otherTime.Store(true)
-	messages := []wire.Message{{Body: &wire.Call{Deadline: 1}}}
-
-	(&Node{director: d}).deliver(p, messages, &sending{router: router{table: d.table, local: true}})
-	require.Equal(t, &wire.Call{}, messages[0].Body)
 }
 
 func TestNextRegistrarLeadsTheTime(t *testing.T) {

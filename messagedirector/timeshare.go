@@ -138,7 +138,7 @@ func (k *keeper) pollClocks() {
 
 	var others []time.Duration
 	for _, p := range k.node.peers {
-		if p.daemon && p.sharesTime {
+		if p.daemon {
 			others = append(others, p.vitals.ClockAhead)
 		}
 	}

@@ -91,7 +91,6 @@ func (p *peer) write() {
 					return
 				}
 				if ok {
-					p.liftDeadlines(out.messages)
 					packet = out.next()
 				}
 			}

@@ -26,9 +26,6 @@ func FailOnAdviceOf(release string) Option {
 	}
 }
 
-// FailOnAdvice is FailOnAdviceOf("0.6.0").
-func FailOnAdvice() Option { return FailOnAdviceOf("0.6.0") }
-
 // release is the number of a release of otpd: major, minor and patch. Its zero value gives no advice.
 type release [3]uint
 

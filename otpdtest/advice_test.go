@@ -40,8 +40,8 @@ func TestAdviceFailsATestOnRequest(t *testing.T) {
 	const advice = "has set Shed.Wood of a copy"
 
 	require.Empty(t, failure(t, func(t testing.TB) { getAdvice(t, "") }))
-	require.Contains(t, failure(t, func(t testing.TB) { getAdvice(t, "", FailOnAdvice()) }), advice)
-	require.Empty(t, failure(t, func(t testing.TB) { getAdvice(t, advice, FailOnAdvice()) }))
+	require.Contains(t, failure(t, func(t testing.TB) { getAdvice(t, "", FailOnAdviceOf("0.7.0")) }), advice)
+	require.Empty(t, failure(t, func(t testing.TB) { getAdvice(t, advice, FailOnAdviceOf("0.7.0")) }))
 }
 
 func TestNewAdviceFailsOnlyTestsThatNameItsRelease(t *testing.T) {
@@ -53,11 +53,11 @@ func TestNewAdviceFailsOnlyTestsThatNameItsRelease(t *testing.T) {
 		})
 	}
 
-	require.Empty(t, advise("0.7.0"))
-	require.Empty(t, advise("0.7.0", FailOnAdvice()))
-	require.Empty(t, advise("0.10.0", FailOnAdviceOf("0.7.0")))
-	require.Contains(t, advise("0.7.0", FailOnAdviceOf("0.7.0")), "think again")
-	require.Contains(t, advise("0.7.0", FailOnAdviceOf("v0.7.0"), FailOnAdvice()), "think again")
+	require.Empty(t, advise("0.8.0"))
+	require.Empty(t, advise("0.8.0", FailOnAdviceOf("0.7.0")))
+	require.Empty(t, advise("0.10.0", FailOnAdviceOf("0.8.0")))
+	require.Contains(t, advise("0.8.0", FailOnAdviceOf("0.8.0")), "think again")
+	require.Contains(t, advise("0.8.0", FailOnAdviceOf("v0.8.0"), FailOnAdviceOf("0.7.0")), "think again")
 	require.Contains(t, advise("", FailOnAdviceOf("0.7.0")), "think again")
 
 	for _, bad := range []string{"", "latest", "0.7", "0.7.0.1"} {

@@ -35,7 +35,6 @@ func TestAIMoveIsAdvisedWhereAClientCanAvoidTheHook(t *testing.T) {
 	player := do.Channel{Kind: do.KindAccount, ID: do.NewID(1, 1, 1)}
 
 	require.Contains(t, create(&FreeDrover{}, player, "0.7.0"), "aimove")
-	require.Empty(t, create(&FreeDrover{}, player, "0.6.0"))
 	require.Empty(t, create(&FreeDrover{}, do.Channel{}, "0.7.0"))
 	require.Empty(t, create(&LedDrover{}, player, "0.7.0"))
 	require.Empty(t, create(&Mule{}, player, "0.7.0"))

@@ -52,7 +52,6 @@ func TestQueryThatNoIndexServesIsNamed(t *testing.T) {
 	require.Contains(t, advice, "no index serves the query of Ladder where Season = ?, by Rating at ")
 	require.Regexp(t, `queryadvice_test.go:\d+:`, advice)
 	require.Contains(t, advice, "Add thenby=Rating to the tag of Ladder.Season")
-	require.Empty(t, adviceOn(t, "0.6.0", selecting[Ladder](best, season)))
 
 	for want, query := range map[string]func(context.Context, *ai.Repository) error{
 		"thenby=Wins to the tag of Ladder.Rating": selecting[Ladder](ai.Order{By: "Rating", Then: "Wins"}),

@@ -31,11 +31,11 @@ type Crypt struct{ do.Object }
 var inCrypt = ai.Place{At: do.Location{Parent: do.WellKnown(1), Zone: 1}}
 
 // crypt returns a world with two processes, of which the first runs the crypt.
-func crypt(t testing.TB, release string) (w *World, game, other *ai.Repository) {
+func crypt(t testing.TB, options ...Option) (w *World, game, other *ai.Repository) {
 	r := do.NewRegistry()
 	require.NoError(t, errors.Join(r.Class(Crypt{}), r.Behave(func() *CasketAI { return new(CasketAI) })))
 
-	w = New(t, r, FailOnAdviceOf(release))
+	w = New(t, r, options...)
 	game = w.AI("game", func(ctx context.Context, repo *ai.Repository) error {
 		return repo.CreateWait(ctx, new(Crypt), ai.Place{ID: inCrypt.At.Parent})
 	})
@@ -150,7 +150,7 @@ func TestLoopThatKeepsItsObjectsCostsByItsWaits(t *testing.T) {
 	t.Parallel()
 	for name, body := range waitingRounds {
 		t.Run(name, func(t *testing.T) {
-			w, game, other := crypt(t, "0.7.0")
+			w, game, other := crypt(t, FailOnAdviceOf("0.7.0"))
 			own, remote := newCaskets(1), newCaskets(220)
 			w.Do(game, func(ctx context.Context) error { return createEach(ctx, game, own) })
 			w.Do(other, func(ctx context.Context) error { return createAll(ctx, other, remote) })
@@ -177,7 +177,7 @@ func TestLoopThatKeepsItsObjectsCostsByItsWaits(t *testing.T) {
 func TestPagesOfNewObjectsCostByTheirNumber(t *testing.T) {
 	t.Parallel()
 	cost := func(n int) (visits int) {
-		w, game, _ := crypt(t, "0.7.0")
+		w, game, _ := crypt(t, FailOnAdviceOf("0.7.0"))
 		w.Do(game, func(ctx context.Context) error {
 			for page := range slices.Chunk(newCaskets(n), 100) {
 				require.NoError(t, inHandler(ctx, game, func(ctx context.Context) error {
@@ -201,7 +201,7 @@ func TestPagesOfNewObjectsCostByTheirNumber(t *testing.T) {
 
 func TestErrorOfAPageEndsTheLoop(t *testing.T) {
 	t.Parallel()
-	w, game, _ := crypt(t, "0.7.0")
+	w, game, _ := crypt(t, FailOnAdviceOf("0.7.0"))
 	caskets := newCaskets(300)
 	caskets[150] = caskets[0]
 
@@ -216,7 +216,7 @@ func TestLoopThatUsesEverMoreObjectsGetsAdvice(t *testing.T) {
 	t.Parallel()
 	adviceOn := func(release string, objects, sleeps int) string {
 		return failure(t, func(t testing.TB) {
-			w, game, _ := crypt(t, release)
+			w, game, _ := crypt(t, FailOnAdviceOf(release))
 			w.Do(game, func(ctx context.Context) error {
 				err := createEach(ctx, game, newCaskets(objects))
 				for i := 0; i < sleeps && err == nil; i++ {
@@ -231,7 +231,6 @@ func TestLoopThatUsesEverMoreObjectsGetsAdvice(t *testing.T) {
 	require.Regexp(t, `keeps waiting at \S+waitloops_test.go:\d+ after`, advice)
 	require.Contains(t, advice, "handlers-in-depth.md#loops-that-wait")
 
-	require.Empty(t, adviceOn("0.6.0", 500, 0), "it must not fail the tests of released games")
 	require.Empty(t, adviceOn("0.7.0", 250, 3), "few waits")
 	require.Empty(t, adviceOn("0.7.0", 100, 1200), "few objects")
 }
@@ -239,7 +238,7 @@ func TestLoopThatUsesEverMoreObjectsGetsAdvice(t *testing.T) {
 // This is why a wait cannot forget the objects that the handler has used before.
 func TestChangeThroughAPointerFromBeforeManyWaitsCounts(t *testing.T) {
 	t.Parallel()
-	w, game, other := crypt(t, "0.6.0")
+	w, game, other := crypt(t)
 	caskets, errFull := newCaskets(500), errors.New("the crypt is full")
 
 	err := game.DoWait(t.Context(), func(ctx context.Context) error {

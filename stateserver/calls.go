@@ -190,7 +190,7 @@ func (cs *calls) take(ops []wire.Op) (taken []*call) {
 
 // reply forwards the answer to a call that take returned; c may be nil. If the AI was replaced before it started the call, it
 // answers that it does not run the object. Then the current AI is asked. A handler's own error can have the same code,
-// so the AI marks the reply as final if the call may have had an effect. AIs before bus protocol 4 mark none.
+// so the AI marks the reply as final if the call may have had an effect.
 func (cs *calls) reply(c *call, op *wire.Op, out *wire.Outbox) {
 	if c == nil {
 		return

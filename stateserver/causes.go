@@ -74,8 +74,7 @@ func involveParts(notes []wire.Note, p *wire.Prepare) {
 	}
 }
 
-// causeOf returns the cause that a request names, completed by what the State knows. AIs before bus protocol 4 name
-// none.
+// causeOf returns the cause that a request names, completed by what the State knows.
 func (cs *causes) causeOf(o *origin) wire.Cause {
 	cause := wire.CauseOf(o.request)
 	switch b := o.request.(type) {

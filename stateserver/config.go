@@ -25,15 +25,11 @@ type Config struct {
 	Schema *do.Schema `json:"-"`
 	// NoDatabase is set if there is no database role. Then objects that are not in memory do not exist, and Activate fails.
 	NoDatabase bool
-	// Deprecated: Cluster has no effect.
-	Cluster bool `json:",omitempty"`
 
 	// WriteInterval is the longest time for which changes of db fields are collected before they are written; default 10 ms.
 	WriteInterval time.Duration
 	// AnswerTimeout is how long the State waits for the database before it treats a request as lost; default 5 s.
 	AnswerTimeout time.Duration
-	// Deprecated: DigestInterval has no effect.
-	DigestInterval time.Duration
 	// CallTimeout applies to calls without a deadline; default 30 s.
 	CallTimeout time.Duration
 	// ProbeTimeout is how long a move waits for other States to check the chain of its new parents; default 5 s.

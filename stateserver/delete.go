@@ -162,7 +162,7 @@ func (s *State) deleteChildren(m *wire.Message, b *wire.DeleteChildren, out *wir
 	return nil
 }
 
-// deletion is what becomes of the rows of children that the game deletes. Where there are no such rows, older AIs may share the channel of the order.
+// deletion is what becomes of the rows of children that the game deletes.
 func (s *State) deletion() wire.RowFate {
 	if s.hasPlaces {
 		return wire.RowsErased

@@ -146,5 +146,4 @@
 //	run.go          Server, the goroutine that owns a State
 //	standby.go      Standby, which follows a Server and can take its place
 //	observer.go     how operators look in
-//	deprecated.go   names that only released programs use
 package stateserver

@@ -54,7 +54,7 @@ func (hs *handBacks) announced(ai do.Channel, b *wire.HandsBack, out *wire.Outbo
 func (hs *handBacks) aiChanged(o *object, old do.Channel, out *wire.Outbox) {
 	switch h := hs.byID[o.id]; {
 	case !hs.able[o.ai] && hs.state.resting[o.ai] == nil:
-		// An AI of an earlier release would handle a kept event twice if it watches the object's zone.
+		// An AI that has not sent HandsBack could handle a kept event twice if it watches the object's zone.
 		hs.forget(h)
 	case h != nil: // the AI in between has been sent nothing
 	case hs.able[old] && o.class.takesRequests:

@@ -269,7 +269,7 @@ func (im *Images) appendOpenRole(img *wire.Image) {
 	case !x.process.IsZero():
 		add(x.process, &wire.TakeRole{Role: ai, Turn: x.turn, Joins: x.joins})
 		for _, r := range x.next {
-			add(r.From, &wire.TakeRole{Role: ai, Context: r.logged, Joins: r.joins, Rank: r.rank})
+			add(r.From, &wire.TakeRole{Role: ai, Context: r.Context, Joins: r.joins, Rank: r.rank})
 		}
 	case x.vacant: // otherwise its process is not known, and those that wait ask again
 		leave := &wire.LeaveRole{Role: ai, Grace: -1}

@@ -27,7 +27,7 @@ func TestStateAnswersWithTheLevelOfItsWorld(t *testing.T) {
 
 	ai := newPeer(t, d, do.AI(do.WellKnown(7)))
 	answer := func() wire.Level {
-		ai.send(wire.ShardsChannel(), &wire.AskShard{Protocol: wire.BusProtocol})
+		ai.send(wire.ShardsChannel(), &wire.AskShard{Protocol: uint64(wire.NewestLevel)})
 		return wire.Level(ai.until(is[*wire.Shard]).Body.(*wire.Shard).Protocol)
 	}
 	require.Equal(t, wire.NewestLevel-1, answer())

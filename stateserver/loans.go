@@ -74,7 +74,7 @@ func (ls *loans) allows(o *object, ai do.Channel, f *do.Field, paced bool) bool 
 		return false
 	case o.ai != ai, len(ls.resting) > 0 && ls.resting[ai] != nil: // the AI is being replaced
 		return false
-	case o.class.amongHidden && (!paced || o.mayBeHidden()): // an older AI keeps its loans when it moves an ancestor
+	case o.class.amongHidden && (!paced || o.mayBeHidden()): // level 6 allows a loan without paced
 		return false
 	}
 	return o.place != nil && !o.hasWatchers() // steps go only to the location

@@ -207,7 +207,7 @@ func packValues(values [][]byte) []byte {
 // entry returns the object as an audience may see it. It does not share memory with the object.
 func (o *object) entry(a audience) (e wire.Entry) {
 	if a == ownerView && o.class.retires && o.owner() == o.ai {
-		a = aiView // an older AI would take the fields that are missing for unset
+		a = aiView // an older build of the game would take the fields that are missing for unset
 	}
 	o.fillEntry(&e, nil, a)
 	return e

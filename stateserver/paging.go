@@ -29,7 +29,7 @@ type paging struct {
 	loading  int     // zones of paged parents in that phase
 	repeatAt int64   // no order is repeated before
 	due      agenda.List[*zone]
-	askers   map[do.ID]do.Channel // who has asked for news of a parent, which an older AI could not decode
+	askers   map[do.ID]do.Channel // who has asked for news of a parent
 }
 
 // zone is a zone of a paged parent that is not asleep. Other parents have one for all of their zones, while their children are loaded or
@@ -273,7 +273,7 @@ func (p *paging) resume(state wire.ZoneState) {
 		z = p.add(state.At, state.Whole)
 	}
 	z.outdated, z.waking = state.Outdated, state.Waking
-	state.Outdated, state.Waking = false, 0 // an AI of an earlier release could not decode them
+	state.Outdated, state.Waking = false, 0 // only an image has them
 	z.ZoneState, z.heldUntil, p.byID[state.DO] = state, p.now+2*wire.HoldEvery, z
 	switch {
 	case z.Phase == wire.ZoneSweeping:

@@ -189,19 +189,3 @@ func TestInstancesWaitForAProcessThatIsStillStarting(t *testing.T) {
 	require.NotNil(t, p.objects[id])
 	require.Equal(t, seatAt(1), p.objects[id].ai)
 }
-
-// A process of 0.6.0 sends no PoolClasses.
-func TestEarlierReleaseSharesTheLoadIfItHasTheSameClasses(t *testing.T) {
-	for rank, heir := range map[string]byte{"00000020a": 1, "0000001fa": 2} {
-		p := newSeats(t, 1)
-		p.give(processAt(1), do.ID{}, &wire.TakeRole{Context: 1, Role: seatAt(1), Rank: rank})
-		p.give(processAt(2), do.ID{}, &wire.TakeRole{Context: 1, Role: seatAt(2), Rank: "00000020b"})
-		p.give(seatAt(2), do.ID{}, &wire.PoolClasses{Sizes: slices.Repeat([]uint32{100}, len(p.classes))})
-		p.report(2, 9)
-		p.report(1, 0)
-
-		id := p.create(0, 1, do.ID{})
-		p.end(0)
-		require.Equal(t, seatAt(heir), p.objects[id].ai)
-	}
-}

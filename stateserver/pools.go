@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/otpd/otpd/do"
@@ -30,8 +29,7 @@ type seat struct {
 	load    wire.PoolLoad
 	classes wire.PoolClasses
 	known   knowledge.Classes // the same by name
-	tells   bool              // its process sends PoolClasses, which one of an earlier release does not
-	rank    string            // with which that has asked for the seat
+	tells   bool              // PoolClasses have come. An AI of 0.7.0 can report its load before them
 	picked  uint64            // instances that it was given since the last report
 	offered uint64            // how often it was named in place of the picked seat since then
 	since   int64             // time of the first report
@@ -64,17 +62,6 @@ func (st *seat) sizeOf(class uint32) uint32 {
 		return 0
 	}
 	return st.classes.Sizes[class]
-}
-
-// rankCountLength is the length of the count of declarations with which a rank begins.
-const rankCountLength = 8
-
-// learnFrom gives a seat that does not tell its classes those of one that does, if both have as many declarations.
-func (st *seat) learnFrom(other *seat) {
-	same := len(st.rank) > rankCountLength && strings.HasPrefix(other.rank, st.rank[:rankCountLength])
-	if same && other.tells && !st.tells {
-		st.classes.Sizes, st.known = other.classes.Sizes, other.known
-	}
 }
 
 // samePool reports whether two roles are seats of one pool.
@@ -150,7 +137,7 @@ func leastWith(seats []*roleState, unreported func(*seat) uint64) (least *roleSt
 	return least
 }
 
-// pick chooses the seat for a new instance. It answers PickSeats, and the PickAI of earlier releases.
+// pick chooses the seat for a new instance. It answers PickSeats, and PickAI, which level 6 still has.
 func (rs *roles) pick(m *wire.Message, pool do.Channel, visitors []uint32, out *wire.Outbox) error {
 	s, r := rs.state, requestOf(m)
 	seats := seatsThat(rs.poolOf(pool), rs.works)
@@ -226,7 +213,6 @@ func (rs *roles) reported(from do.Channel, b *wire.PoolLoad, out *wire.Outbox) {
 	}
 
 	for _, other := range rs.poolOf(from) {
-		st.learnFrom(&other.seat)
 		if other.vacant && other.process.IsZero() {
 			rs.findHeirs(other, out)
 		}

@@ -39,7 +39,7 @@ func (z *zone) heldAt(now int64) bool {
 	return z.holds.lasting(now).Held() || z.why&(wire.ForPlayer|wire.ForKeyword) != 0
 }
 
-// reasonOf returns the reason of a hold. Agents and older AIs give none.
+// reasonOf returns the reason of a hold. Agents give none, and neither does a game for its own.
 func reasonOf(b *wire.HoldZones) wire.WakeReasons {
 	switch {
 	case b.Why != 0:

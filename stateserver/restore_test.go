@@ -2,7 +2,6 @@ package stateserver
 
 import (
 	"errors"
-	"math"
 	"testing"
 	"time"
 
@@ -183,17 +182,4 @@ func TestNothingExpiresBeforeTheLastPart(t *testing.T) {
 	step(t, s, &wire.Tick{Unix: int64(2 * time.Hour)})
 	step(t, s, &wire.Replica{Before: 1})
 	require.Len(t, bodiesOf[*wire.EnterAI](step(t, s, &wire.AskHeld{AI: tester})), 1)
-}
-
-// Programs of an earlier release hand a State over in parts. There is always one, and the first has the schema.
-func TestDeprecatedPartsStillWork(t *testing.T) {
-	b := newBench(t, 2)
-	images := b.state.Images()
-	images.Follow()
-	for number, objects := range []int{3, 0} {
-		part := images.Part(uint32(number), math.MaxInt)
-		require.Equal(t, uint32(number), part.Before)
-		require.Len(t, part.Images, objects)
-		require.Equal(t, number == 0, len(part.Schema) > 0)
-	}
 }

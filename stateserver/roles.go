@@ -42,12 +42,10 @@ type candidate struct {
 	joins uint32
 	rank  string // see wire.Program
 	again bool   // it waits only to learn whether the role is free
-
-	logged uint32 // the context in its image: that of the last request that changed something
 }
 
 func candidateOf(m *wire.Message, b *wire.TakeRole) candidate {
-	return candidate{request: requestOf(m), joins: b.Joins, rank: b.Rank, again: b.Again, logged: b.Context}
+	return candidate{request: requestOf(m), joins: b.Joins, rank: b.Rank, again: b.Again}
 }
 
 // take gives the role to the sender, at once or when its turn comes.
@@ -77,9 +75,6 @@ func (rs *roles) take(m *wire.Message, b *wire.TakeRole, out *wire.Outbox) error
 
 // enqueue has a process wait for a role. Each waiting process repeats its request once a second, so a repeat that
 // changes nothing stays out of the log.
-//
-// An AI before BusProtocol 6 repeats with a new context. It ignores the next State's answer to an earlier one, and
-// learns with its next request that it has the role.
 func (rs *roles) enqueue(x *roleState, c candidate) {
 	i := slices.IndexFunc(x.next, func(o candidate) bool { return o.From == c.From })
 	if i < 0 {
@@ -88,9 +83,7 @@ func (rs *roles) enqueue(x *roleState, c candidate) {
 		return
 	}
 
-	if before := x.next[i]; before.rank == c.rank && before.joins == c.joins {
-		c.logged = before.logged
-	} else {
+	if before := x.next[i]; before.rank != c.rank || before.joins != c.joins || before.Context != c.Context {
 		rs.state.note(x.ai.ID)
 	}
 	x.next[i] = c
@@ -132,7 +125,7 @@ func (rs *roles) give(x *roleState, to candidate, out *wire.Outbox) {
 	rs.ends.Remove(x)
 	if x.process != to.From {
 		x.process, x.turn = to.From, max(uint64(rs.state.now), x.turn+1, rs.state.turns[x.ai]+1)
-		x.seat = seat{rank: to.rank}
+		x.seat = seat{}
 	}
 	x.joins, x.vacant = to.joins, false
 	to.Done(rs.state.self, out).Version.Inc = do.Incarnation(x.turn)

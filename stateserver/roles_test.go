@@ -90,7 +90,7 @@ func TestStandbyKnowsWhoWaitsForARoleWithoutHearingOfRepeats(t *testing.T) {
 		require.True(t, logs(n, wire.TakeRole{Context: 1, Rank: "1"}))
 	}
 	require.False(t, logs(1, wire.TakeRole{Context: 1, Rank: "1"}))
-	require.False(t, logs(1, wire.TakeRole{Context: 2, Rank: "1"}), "an AI of 0.6.0 repeats with a new context")
+	require.True(t, logs(1, wire.TakeRole{Context: 2, Rank: "1"}), "the standby has to answer with this context")
 	require.True(t, logs(1, wire.TakeRole{Context: 3, Rank: "1", Joins: 1}))
 	require.True(t, logs(2, wire.TakeRole{Context: 1, Rank: "2"}))
 	l.requireEqualStandby(t)

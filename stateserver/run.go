@@ -45,14 +45,12 @@ type Server struct {
 	batch    []wire.Message
 	record   func(wire.Message) error
 	handed   error              // set by Retire: Run ends with it
-	parts    uint32             // that were taken
 	unrouted int                // outputs that were held when route was last called
 	end      context.CancelFunc // of life
 	protection
 
 	standbys atomic.Pointer[standbysAt] // as of the last batch, for any goroutine
 	counters atomic.Pointer[Counters]   // as of the last batch, for any goroutine
-	metrics  Metrics                    // the same, for programs that use the deprecated Metrics
 }
 
 // NewServer makes a State and its Server for a participant that has just joined. It subscribes to the partitions, so messages
@@ -65,11 +63,12 @@ func NewServer(cfg Config, p *messagedirector.Participant, options Options) (*Se
 	s := newServer(NewLog(state), p, options)
 	s.tellLevel()
 	s.log.Start()
-	if options.World == nil {
-		s.route()
-		return s, nil
+	if options.World != nil {
+		s.tick()
+		s.step(wire.Message{To: []do.Channel{s.state.self}, Body: options.World})
 	}
-	return s, s.Take(options.World)
+	s.route()
+	return s, nil
 }
 
 func newServer(log *Log, p *messagedirector.Participant, options Options) *Server {
@@ -84,20 +83,6 @@ func newServer(log *Log, p *messagedirector.Participant, options Options) *Serve
 	}
 	s.life, s.end = context.WithCancel(context.Background())
 	return s
-}
-
-// Take takes in the next part of Options.World, before Run. With the last one the server subscribes to the partitions. The error wraps ErrHole.
-func (s *Server) Take(b *wire.Replica) error {
-	if b.Before != s.parts {
-		return fmt.Errorf("stateserver: part %d after %d: %w", b.Before, s.parts, ErrHole)
-	}
-	s.parts++
-	s.tick()
-	s.step(wire.Message{To: []do.Channel{s.state.self}, Body: b})
-	if !b.More {
-		s.route()
-	}
-	return nil
 }
 
 // Leave ends a server that will not run.
@@ -243,8 +228,6 @@ func (s *Server) take() error {
 	}
 	s.tick()
 	s.stepAll(s.batch)
-	s.metrics.Batches.Add(1)
-	s.metrics.Messages.Add(uint64(len(s.batch)))
 	s.participant.Inbox().Worked()
 	s.route()
 	return nil
@@ -310,7 +293,6 @@ func (s *Server) route() {
 	}
 	c := s.state.Counters() // first, so that whoever has an answer finds it counted
 	s.counters.Store(&c)
-	s.metrics.store(&c)
 	if s.log.Stamps() {
 		s.routeRecords()
 	} else {

@@ -96,7 +96,6 @@ func TestServer(t *testing.T) {
 	require.ErrorIs(t, server.Inspect(t.Context(), func(*State) {}), ErrStopped)
 	require.Equal(t, uint64(1), server.Counters().Objects)
 	require.Equal(t, uint64(2), server.Counters().Updates)
-	require.Equal(t, uint64(2), server.Metrics().Updates.Load(), "what the released version had")
 	require.NoError(t, rec.Flush())
 	requireReplay(t, &file, before)
 }
@@ -153,17 +152,6 @@ func requireReplay(t *testing.T, file *bytes.Buffer, want []Scanned) {
 		got = append(got, o)
 	})
 	require.Equal(t, want, got)
-}
-
-// A server that was handed a part of the objects does not go on as if it were all.
-func TestServerNoticesAMissingPart(t *testing.T) {
-	d, err := messagedirector.New(messagedirector.Config{})
-	require.NoError(t, err)
-	cfg := Config{Instance: do.WellKnown(1), Partitions: []do.Partition{1}, Epoch: 1, Schema: readSchema(t, "testdata/world.dc")}
-	server, err := NewServer(cfg, d.Join("state"), Options{World: &wire.Replica{Partitions: cfg.Partitions, Epoch: 1, More: true}})
-	require.NoError(t, err)
-	require.NoError(t, server.Take(&wire.Replica{Partitions: cfg.Partitions, Epoch: 1, More: true, Before: 1}))
-	require.ErrorIs(t, server.Take(&wire.Replica{Partitions: cfg.Partitions, Epoch: 1, Before: 3}), ErrHole)
 }
 
 // When a large world comes back, its AI hears of the first objects while others are still on their way. Each is there once, and in order.

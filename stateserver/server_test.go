@@ -214,7 +214,7 @@ func TestServerHandlesARepeatedMessageOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, id := newDaemon(t, firstShard(t, "world.dc"), Options{}), do.NewID(1, 1, 1)
 		m := wire.Message{To: []do.Channel{do.ObjectChannel(id)}, From: tester, Body: &wire.GetActivated{Context: 1, DO: id}, Stamp: wire.Stamp{Sender: 5, Number: 1}}
-		d.ai.p.RouteStamped([]wire.Message{m, m}, true)
+		d.ai.p.RouteStamped([]wire.Message{m, m})
 		require.Len(t, d.ai.received(), 1)
 	})
 }

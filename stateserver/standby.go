@@ -181,7 +181,7 @@ func (s *Standby) promote(epoch uint32, options Options) (*Server, error) {
 		server.recordInput(wire.Message{Body: &wire.Tick{Unix: state.now}})
 		server.recordInput(wire.Message{To: []do.Channel{state.self}, Body: state.Images().All()})
 	}
-	s.participant.RouteStamped(p.Again, true)
+	s.participant.RouteStamped(p.Again)
 	server.tellLevel()
 	p.Log.Start()
 	server.route()
@@ -266,7 +266,7 @@ func (s *Server) routeRecords() {
 	if len(records) > 0 {
 		s.link.Route(records)
 	}
-	s.participant.RouteStamped(outputs, false)
+	s.participant.RouteStamped(outputs)
 	s.log.Advance()
 	s.standbys.Store(&standbysAt{s.log.Standbys(now), now, s.link})
 	if s.idle != nil && s.log.Idle() {

@@ -67,7 +67,6 @@ type Counters struct {
 	Writes   uint64 // rows written
 	Lost     uint64 // writes that the database refused for good
 	Calls    uint64 // calls that wait for their AI
-	Digests  uint64 // Deprecated: always 0
 
 	Zones       uint64 // of paged parents, that are not asleep. Another parent counts as one while its children are loaded or removed
 	ZonesWaking uint64 // those that are being read, or wait for their turn
@@ -265,7 +264,7 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 		return s.bundles.handle(m, b, out)
 	case *wire.AskShard:
 		out.SendTo(m.From, s.self, &wire.Shard{
-			Protocol: uint64(s.level), Partitions: s.cfg.Partitions, Reasons: b.Protocol >= 4 && !s.cfg.NoDatabase,
+			Protocol: uint64(s.level), Partitions: s.cfg.Partitions, Reasons: !s.cfg.NoDatabase,
 		})
 	case *wire.GetField:
 		return s.queries.getField(m, b, out)

@@ -10,7 +10,7 @@ import (
 )
 
 // sweepKind says which rows go with a deleted parent. A sweep is about all zones, so its orders and its image have the
-// kind in place of a zone. Its tombstone has do.ParentField if it spares. Earlier releases ignore both.
+// kind in place of a zone. Its tombstone has do.ParentField if it spares.
 type sweepKind do.Zone
 
 const (

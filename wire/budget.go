@@ -5,7 +5,7 @@ package wire
 // MinBudget is the least budget of a session, in bytes a second.
 const MinBudget = 1000
 
-// SetBudget limits the traffic to a client. Beyond the limit, latest values come less often. Since BusProtocol 4.
+// SetBudget limits the traffic to a client. Beyond the limit, latest values come less often.
 //
 //	UberDOG, AI → the session
 type SetBudget struct {

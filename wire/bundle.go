@@ -11,7 +11,6 @@ import (
 //
 // A deletion with Within spares the rows below the object that name an account, with their contents: they only lose
 // their location. With Final, too, the objects in memory below it are announced as unloaded instead of deleted.
-// States before BusProtocol 5 ignore both.
 type Op struct {
 	Kind     OpKind
 	DO       do.ID
@@ -24,11 +23,11 @@ type Op struct {
 	AI       do.Channel  // OpCreate
 	Owner    do.Channel  // OpCreate
 	Within   bool        // OpMove: refused unless the object has the parent of Location already
-	Final    bool        // OpReply: the call may have had an effect, so no other AI is asked; since BusProtocol 4
-	Mark     do.ID       // OpZone: the id of the mark, if that is not DO; since BusProtocol 4
+	Final    bool        // OpReply: the call may have had an effect, so no other AI is asked
+	Mark     do.ID       // OpZone: the id of the mark, if that is not DO
 
-	Listeners []Listener // OpSet of one event: each gets a HoldEvent; since BusProtocol 5
-	Secrecy   []Secrecy  // OpSet of one event: at most one, for the agents; since BusProtocol 6
+	Listeners []Listener // OpSet of one event: each gets a HoldEvent
+	Secrecy   []Secrecy  // OpSet of one event: at most one, for the agents
 }
 
 func (m *Op) code(c *coder) {
@@ -75,7 +74,7 @@ const (
 	OpDelete OpKind = 6 // the object is deleted with everything below it, as with DeleteRAM. A persistent one loses its row
 	OpZone   OpKind = 7 // the hook of a ZoneState has run. Had is its Turn, Location its zone, and Class that of the mark if it has generated the zone
 	OpReset  OpKind = 8 // Rows has rows of the sleeping zone Location, with Final its last. Had is its Ticket
-	OpLeave  OpKind = 9 // the last step, in answer to AskLeave: the object leaves memory. Since BusProtocol 5
+	OpLeave  OpKind = 9 // the last step, in answer to AskLeave: the object leaves memory
 )
 
 // String is "set", "move", "reply", "unset", "create", "delete", "zone", "reset" or "leave".
@@ -107,7 +106,7 @@ type Bundle struct {
 	Ops     []Op
 	After   []Earlier
 	Rows    []DBWrite  // rows to create, delete or, with Row, set, each once; a deletion with Row may have AnyClass
-	Expect  []Expected // what the sender has seen of the objects that the bundle deletes; since BusProtocol 4
+	Expect  []Expected // what the sender has seen of the objects that the bundle deletes
 	By      []Cause
 }
 

@@ -24,15 +24,6 @@ type Packet interface {
 // PacketType is a packet's number.
 type PacketType uint16
 
-// The versions of what processes say to each other.
-const (
-	// BusProtocol is the version of the packets, and of the messages that AI processes send or receive. These only grow, and an
-	// addition is sent only to a process that is known to understand it: see AskShard. It is NewestLevel.
-	BusProtocol = newestLevel
-	// DaemonProtocol is the version of the messages that only daemons exchange. It is NewestLevel, too.
-	DaemonProtocol = newestLevel
-)
-
 // packet returns the spec of a struct.
 func packet[T any, P interface {
 	*T
@@ -83,13 +74,13 @@ func (m *Source) code(c *coder) {
 // releases may add members, which are skipped, so that two releases that do not fit can still find that out.
 type BusHello struct {
 	Source
-	Protocol   uint64 // the version of the packets. It stays 2: released processes refuse a peer that is two versions ahead
+	Protocol   uint64 // Speaks minus 4. A process of 0.7.0 refuses a peer whose number differs from its own by two
 	Name       string // for people: the process and its host
 	Partitions bool   // it hosts partitions, so openings wait for its acknowledgements
 	Clock      int64  // the host's clock, unix nanoseconds
-	Daemon     uint64 // the level that a daemon writes; 0: it is no daemon, or one from before DaemonProtocol
-	Speaks     uint64 // the node's BusProtocol, which is the newest level that it reads; 0: one before 5
-	Oldest     Level  // the oldest level that a daemon reads; 0: it is no daemon, or one from before levels
+	Daemon     uint64 // the level that a daemon writes; 0: it is no daemon
+	Speaks     uint64 // the newest level that it reads
+	Oldest     Level  // the oldest level that it works with; 0: it is an AI program of 0.7.0
 }
 
 func (*BusHello) PacketType() PacketType { return 1 }
@@ -248,8 +239,8 @@ type BusSync struct {
 	Source
 	Number   uint64
 	Answer   bool
-	Leaves   []do.Partition // the sender hosts these no more. A node of bus protocol 1 keeps what is sent to them until another node hosts them
-	Channels []do.Channel   // the same of sessions, for which every node does that
+	Leaves   []do.Partition // the sender hosts these no more
+	Channels []do.Channel   // sessions that leave. Each node keeps what is sent to them until their next host subscribes
 	Next     do.ID          // if set, the node whose standby gets Leaves. There is no answer
 }
 
@@ -266,7 +257,7 @@ func (m *BusSync) code(c *coder) {
 
 // BusFollow says below which parents the sender needs the receiver's subscriptions to locations and children. The zero
 // id stands for all parents, and is followed from the start. The receiver answers with a BusSubscribe that makes up
-// the difference. Since BusProtocol 5.
+// the difference.
 type BusFollow struct {
 	Source
 	Add    []do.ID
@@ -351,16 +342,15 @@ func SourceOf(packet []byte) (src Source, ok bool) {
 
 // How an AI process learns what the States are and what they understand.
 
-// ShardsChannel returns the channel on which States hear AskShard. Those of BusProtocol 1 do not subscribe to it, so the question
-// never reaches a daemon that could not decode it.
+// ShardsChannel returns the channel on which States hear AskShard.
 func ShardsChannel() do.Channel { return do.ControlOf(do.RoleStateServer, do.WellKnown(1<<16)) }
 
-// AskShard asks every State for its Shard. An AI process sends a State nothing that is newer than BusProtocol 1 until that State has
-// answered. A State sends an AI something newer only in answer to a message that is as new.
+// AskShard asks every State for its Shard. An AI process sends nothing of a new level until a State has answered
+// that the world has it. A State sends an AI something new only in answer to a message that is as new.
 //
 //	AI → ShardsChannel
 type AskShard struct {
-	Protocol uint64 // the asker's BusProtocol
+	Protocol uint64 // the newest level that the asker speaks
 }
 
 func (*AskShard) Type() Type       { return 5061 }
@@ -373,9 +363,9 @@ func (m *AskShard) code(c *coder) { num(c, "protocol", &m.Protocol) }
 //
 //	state server → sender of AskShard
 type Shard struct {
-	Protocol   uint64 // the world's level, which is the newest BusProtocol that the asker may use
+	Protocol   uint64 // the world's level, which is the newest that the asker may use
 	Partitions []do.Partition
-	Reasons    bool // it has a database, and knows why zones are awake. Only for an asker of BusProtocol 4 or later
+	Reasons    bool // it has a database. Without this, an AI of 0.7.0 does not say why it holds zones
 }
 
 func (*Shard) Type() Type       { return 5062 }

@@ -6,7 +6,7 @@ import (
 )
 
 // How steps and inputs bypass a State. It lends the field in which an object moves to the object's AI, which asks for
-// that in a Set. docs/development/consistency.md has the rules. All of this is since BusProtocol 5.
+// that in a Set. docs/development/consistency.md has the rules.
 
 // Steps has values of lent fields. An AI sends them as it makes them, and a State once it has stored them. A director
 // gives a receiver that does not know this message an Update for each stored value instead.

@@ -3,17 +3,15 @@ package wire
 import "github.com/otpd/otpd/do"
 
 // Durable messages are rows, which AI processes deliver. What they tell each other here only saves time and work:
-// without it each would find the rows by itself. Older processes do not subscribe to the channel.
+// without it each would find the rows by itself.
 
 // CouriersChannel returns the channel of the AI processes whose games declare durable messages.
 func CouriersChannel() do.Channel { return do.ControlOf(do.RoleStateServer, do.WellKnown(1<<16+5684)) }
 
 // Dispatching names the classes whose durable messages its sender looks for in the database. It is repeated each
-// second, and has no classes when the sender starts or ends, which the others answer. Since BusProtocol 5.
+// second, and has no classes when the sender starts or ends, which the others answer.
 //
 // Further entries, whose names have a dot, claim single methods. Of several senders with one claim, the oldest goes on.
-// A sender of BusProtocol 5 has no such entries. It keeps a whole class if it has more methods, or as many and is
-// older.
 //
 //	AI → CouriersChannel
 type Dispatching struct {
@@ -36,7 +34,7 @@ func (m *Dispatching) code(c *coder) {
 // DispatchedClass is a class that declares durable messages.
 type DispatchedClass struct {
 	Name    string
-	Methods uint32 // for how many of these messages the process has an On method
+	Methods uint32 // not used
 }
 
 func (m *DispatchedClass) code(c *coder) {
@@ -44,7 +42,7 @@ func (m *DispatchedClass) code(c *coder) {
 	num(c, "methods", &m.Methods)
 }
 
-// MessagesDue says that the database has durable messages for some objects. Since BusProtocol 5.
+// MessagesDue says that the database has durable messages for some objects.
 //
 //	AI, daemon → CouriersChannel
 type MessagesDue struct {

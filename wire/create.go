@@ -174,7 +174,7 @@ type DeleteRAM struct {
 	Owned   bool // only if the sender is still the owner
 	Erase   bool // the game deletes a persistent object, so its row goes, too
 	By      []Cause
-	Logout  bool // its player leaves, as if a session had sent this: see LeaveHook. Since BusProtocol 5
+	Logout  bool // its player leaves, as if a session had sent this: see LeaveHook
 }
 
 func (*DeleteRAM) Type() Type       { return 2032 }

@@ -321,9 +321,9 @@ type DBSelect struct {
 
 	// Backward reverses the whole order, that of ids included, for the page before After. Without After it gives the last page.
 	Backward bool
-	// Keyed asks for DBFound.Keys. The member may be missing; since BusProtocol 3.
+	// Keyed asks for DBFound.Keys. The member may be missing.
 	Keyed bool
-	// Survey asks for DBFound.Vacant, in a select of a place. The member may be missing; since BusProtocol 4.
+	// Survey asks for DBFound.Vacant, in a select of a place. The member may be missing.
 	Survey bool
 }
 
@@ -373,7 +373,7 @@ const (
 	LessOrEqual    Comparison = 3
 	Greater        Comparison = 4
 	GreaterOrEqual Comparison = 5
-	Prefix         Comparison = 6 // the string begins with the value; since BusProtocol 3
+	Prefix         Comparison = 6 // the string begins with the value
 )
 
 // String is the operator of SQL: "=", "<", "<=", ">" or ">=". It is "prefix" for Prefix, and empty for any other number.
@@ -414,7 +414,7 @@ type DBTransact struct {
 	Context uint32
 	Tx      do.ID
 	Parts   []DBPart
-	Rows    []DBWrite // inserted and removed with the parts, as by a Bundle. Since bus protocol 4
+	Rows    []DBWrite // inserted and removed with the parts, as by a Bundle
 	By      []Cause
 }
 

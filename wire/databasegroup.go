@@ -38,7 +38,7 @@ func (m *DBWriteAll) code(c *coder) {
 	notes(c, &m.Notes)
 }
 
-// DBWrite is the write of one row. Epoch and Row are as in DBSet. Only db fields are stored. Since BusProtocol 6, the
+// DBWrite is the write of one row. Epoch and Row are as in DBSet. Only db fields are stored. The
 // Row of a put or an ensure is the version with which a new row begins, unless it is 0.
 type DBWrite struct {
 	Kind   DBWriteKind
@@ -74,7 +74,7 @@ const (
 	DBWriteDelete DBWriteKind = 3 // removes the row, like DBDelete
 	DBWritePut    DBWriteKind = 4 // makes the row of a persistent object, or replaces it, so it can be repeated
 	DBWriteErase  DBWriteKind = 5 // removes such a row if it is there
-	DBWriteEnsure DBWriteKind = 6 // makes the row unless it is there; since BusProtocol 6
+	DBWriteEnsure DBWriteKind = 6 // makes the row unless it is there
 )
 
 // String is "set", "create", "delete", "put", "erase" or "ensure".

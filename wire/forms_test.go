@@ -20,7 +20,7 @@ import (
 // So does Tick, because the image of an object can contain one.
 var localMessages = strings.Fields(`
 	LevelIs SessionOpened SessionFrames SessionClosed SessionDrained Flush Drain
-	Mute Maintenance OlderAIs LocalAIs AgentSynced`)
+	Mute Maintenance LocalAIs AgentSynced`)
 
 // levelStructs returns what processes exchange, by the names that testdata/levels uses: the messages that are not
 // local, all packets, and the structs inside of those.

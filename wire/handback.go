@@ -3,7 +3,7 @@ package wire
 import "github.com/otpd/otpd/do"
 
 // How calls and events keep their order when an object gets another AI. The State keeps new ones until the old AI has
-// handled or returned those that it was sent. All of these messages exist since BusProtocol 6.
+// handled or returned those that it was sent.
 
 // HandsBack says that the sender answers AskHandBack. It lasts until the sender's process ends.
 //

@@ -2,7 +2,7 @@ package wire
 
 import "github.com/otpd/otpd/do"
 
-// How single instances pass between the seats of a pool. All of these messages exist since BusProtocol 6.
+// How single instances pass between the seats of a pool.
 
 // PoolClasses says which instances a process of a pool can run. It comes before each PoolLoad.
 //
@@ -165,7 +165,7 @@ type PassTrees struct {
 	AI     do.Channel
 	Heir   do.Channel
 	Tops   []do.ID
-	Pass   uint32 // for Passing; 0: the heir is older than BusProtocol 6, and gets all entries at once
+	Pass   uint32 // for Passing; 0: the heir has not sent PoolClasses yet, and gets all entries at once
 	States uint32 // how many have some of the tops
 }
 

@@ -6,8 +6,7 @@ import "github.com/otpd/otpd/do"
 // then holds back the removal of a player's object of that AI, and sends AskLeave. The AI answers with a Bundle that
 // ends with OpLeave, so that the changes of the hook and the removal are applied together.
 
-// LeaveHook says that the sender wants AskLeave. It lasts until DeleteAIObjects, or a WakeAI with a later Turn. Since
-// BusProtocol 5.
+// LeaveHook says that the sender wants AskLeave. It lasts until DeleteAIObjects, or a WakeAI with a later Turn.
 //
 //	AI → a state server, or all of them
 type LeaveHook struct {
@@ -20,7 +19,7 @@ func (m *LeaveHook) Facts() Facts   { return Facts{} }
 func (m *LeaveHook) code(c *coder)  { num(c, "turn", &m.Turn) }
 
 // AskLeave says that an object is to leave memory, and waits for an OpLeave. It is repeated each second until the State
-// gives up and removes the object. Since BusProtocol 5.
+// gives up and removes the object.
 //
 //	state server → the AI of the object, if that has sent LeaveHook
 type AskLeave struct {

@@ -6,9 +6,9 @@ import (
 )
 
 // What the ledger needs to know beyond the values in rows. None of this is sent unless the schema has the keyword
-// ledger, which older daemons refuse. AIs never receive it. docs/development/consistency.md has the steps.
+// ledger. AIs never receive it. docs/development/consistency.md has the steps.
 
-// Cause says who has asked for a change. The member By of a request has at most one, since BusProtocol 4.
+// Cause says who has asked for a change. The member By of a request has at most one.
 type Cause struct {
 	Handler  string     // as in "Hero.Buy"
 	Caller   do.Channel // of the handler; without a handler, the sender of the request

@@ -16,10 +16,8 @@ type Level uint64
 // The levels that this release speaks, for otpd's own packages.
 const (
 	OldestLevel Level = 6
-	NewestLevel Level = newestLevel
+	NewestLevel Level = 6
 )
-
-const newestLevel = 6
 
 // newKeywords has the keywords that each level above OldestLevel adds.
 var newKeywords = map[Level]fields.Words{}

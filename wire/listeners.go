@@ -7,8 +7,7 @@ import (
 
 // How an event waits for an object that has just been revealed.
 
-// Listener names clients that may see an object when its AI sends an event, but may not have been shown it yet. Since
-// BusProtocol 5.
+// Listener names clients that may see an object when its AI sends an event, but may not have been shown it yet.
 type Listener struct {
 	Owner do.Channel    // a session or an account; zero: all clients
 	Owns  do.ID         // with Owner, the object whose fields let them see. The AI may not know its present owner

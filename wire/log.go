@@ -143,7 +143,7 @@ type Replica struct {
 	Schema     []byte    // its text, if a standby may not have it: the images can only be read with it
 	More       bool      // others follow before the successor may act
 	Before     uint32    // how many came before
-	Unsaid     []Message // Deprecated: always empty
+	Unsaid     []Message // always empty. Saved worlds have the member
 }
 
 func (*Replica) Type() Type       { return 5060 }
@@ -205,7 +205,7 @@ func (m *Image) code(c *coder) {
 	list(c, "turns", &m.Turns, 2, nest[*Turn])
 }
 
-// typeFreeze was the message by which a transaction held an object. World files of earlier releases have it.
+// typeFreeze was the message by which a transaction held an object. Old world files have it.
 const typeFreeze = 5040
 
 // openMessage is plainMessage, but skips a Freeze: an object that comes back from a file gets its db fields from its row anyway.
@@ -255,7 +255,7 @@ type RowImage struct {
 	Row    uint64 // the row's version as last heard; 0: any
 	Fields fields.Map
 	Delete []fields.Number // fields to remove
-	Stamp  uint64          // Deprecated: always 0
+	Stamp  uint64          // always 0. Saved worlds have the member
 	Parent bool            // the row has do.ParentField
 	Notes  []Note          // for the ledger
 }

@@ -272,7 +272,6 @@ var messages = specs[Type, Body]{
 	of[RouteInputs](),
 	of[Inputs](),
 	of[SlowSteps](),
-	of[OlderAIs](),
 	of[InputsWait](),
 	of[Handover](),
 	of[LocalAIs](),

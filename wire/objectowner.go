@@ -65,7 +65,7 @@ func (m *EnterAI) code(c *coder)  { c.nested("entry", &m.Entry) }
 type GetAI struct {
 	Context uint32
 	DO      do.ID
-	How     bool // the answer is to say whether the AI is inherited. Only for a State of BusProtocol 4 or later
+	How     bool // the answer is to say whether the AI is inherited
 }
 
 func (*GetAI) Type() Type       { return 2054 }

@@ -93,7 +93,7 @@ type ZoneState struct {
 	Hooked bool   // OnZoneWake has run, and OnZoneSleep has not
 
 	Outdated bool   // only in an image: it has to be read again when it has been generated
-	Waking   uint32 // only in an image: the Turn of an OnZoneWake that is being committed; since BusProtocol 6
+	Waking   uint32 // only in an image: the Turn of an OnZoneWake that is being committed
 }
 
 func (*ZoneState) Type() Type       { return 5501 }
@@ -171,7 +171,7 @@ type AwaitRows struct {
 	Context uint32
 	DO      do.ID
 	All     bool    // of all objects of its State
-	Changed []do.ID // instead: all changes so far of these objects. Only for a State of BusProtocol 4 or later
+	Changed []do.ID // instead: all changes so far of these objects
 }
 
 func (*AwaitRows) Type() Type       { return 5504 }

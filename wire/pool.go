@@ -3,7 +3,7 @@ package wire
 import "github.com/otpd/otpd/do"
 
 // How the processes of a pool share instances. Each process has a role of its own, its seat. The ids of a pool's seats
-// differ only in their last two bytes. All of these messages exist since BusProtocol 5.
+// differ only in their last two bytes.
 
 // PoolLoad says how much a process of a pool runs, and that it can take more. It is repeated each second.
 //
@@ -62,7 +62,7 @@ func (m *PassAI) code(c *coder) {
 //	state server → the heir
 type Passing struct {
 	Done   bool
-	Pass   uint32 // as in PassTrees. If it is not 0, the entries come in pages. Since BusProtocol 6
+	Pass   uint32 // as in PassTrees. If it is not 0, the entries come in pages
 	States uint32 // as in PassTrees
 }
 

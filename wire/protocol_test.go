@@ -259,7 +259,7 @@ Ints are written in the smallest form and read in any.
     from      channel
     body      array of the members of the message
     trace     bin of 24 bytes: trace id (16), span id (8) of W3C Trace Context
-    stamp     bin of 16 bytes: sender (8) and number (8), big-endian. Only between directors of bus protocol 2
+    stamp     bin of 16 bytes: sender (8) and number (8), big-endian. Only in a cluster with standbys
 
     frame     [number, members...]: on the client link; its header is one byte
     packet    [number, members...]: between directors
@@ -308,7 +308,7 @@ func protocol(t *testing.T) string {
 			}
 		}
 	}
-	p.printf("# Packets between directors\n\n%s\n\n`BusProtocol` is %d.\n\n", p.heads["bus.go"], BusProtocol)
+	p.printf("# Packets between directors\n\n%s\n\nThis release speaks %v.\n\n", p.heads["bus.go"], Spoken())
 	for _, k := range packets {
 		p.printf("### %d %s\n\n", k.number, k.name)
 		p.entry(k.name, k.empty())

@@ -37,12 +37,12 @@ func (r WakeReasons) String() string {
 }
 
 // AskHeldZones subscribes the process that runs a paged parent to HeldZones. It is repeated like a hold, since the
-// successor of a State does not know who has asked. Only for a State whose Shard has Reasons.
+// successor of a State does not know who has asked.
 //
 //	AI → the parent
 type AskHeldZones struct {
 	Parent  do.ID
-	Process do.Channel // receives the answers. The next process of a role may be too old to decode them
+	Process do.Channel // receives the answers
 	All     bool       // it wants all zones, even if it has asked before
 }
 

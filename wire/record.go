@@ -20,8 +20,8 @@ import (
 const (
 	recordingMagic = "otpd recording\n"
 	// recordingFormat is raised after each release, because the cores of the next one behave differently. A test in
-	// internal/test/compat fails until it is. The first two releases both wrote format 1.
-	recordingFormat = 6
+	// internal/test/compat fails until it is.
+	recordingFormat = 7
 	// maxRecorded is the most bytes of one message in a recording.
 	maxRecorded = 64 << 20
 )
@@ -48,13 +48,9 @@ func (m *RecordingHeader) Older() bool { return m.Format < recordingFormat }
 func (m *RecordingHeader) code(c *coder) {
 	num(c, "format", &m.Format)
 	c.string("kind", &m.Kind)
-	if m.Format == 1 {
-		c.string("config", &m.Config)
-	} else { // a string would be cut at 64 KiB, and a configuration may contain a schema
-		config := []byte(m.Config)
-		c.bytes("config", &config)
-		m.Config = string(config)
-	}
+	config := []byte(m.Config) // a string would be cut at 64 KiB, and a configuration may contain a schema
+	c.bytes("config", &config)
+	m.Config = string(config)
 	c.int("start", &m.Start)
 }
 

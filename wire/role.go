@@ -22,7 +22,7 @@ type TakeRole struct {
 	Turn    uint64     // of the sender, if it has the role; only between State and State
 	Joins   uint32     // how often the process has joined the cluster again
 	Back    bool       // with Again: it was cut off since, so a State that does not know the role asks who has it
-	Rank    string     // see Program: the waiting process with the greatest is next. Only for a State of BusProtocol 3 or later
+	Rank    string     // see Program: the waiting process with the greatest is next
 }
 
 func (*TakeRole) Type() Type       { return 5030 }
@@ -62,7 +62,7 @@ func (m *LeaveRole) code(c *coder) {
 }
 
 // RestAI has the States keep the calls and events that are for an AI, until WakeAI. Each answers with StateDone.
-// If a process repeats it, that first gets what was kept from other leaving processes, since BusProtocol 6.
+// If a process repeats it, that first gets what was kept from other leaving processes.
 //
 //	AI process that is about to go; the role's state server → control stateserver
 type RestAI struct {
@@ -92,9 +92,9 @@ type WakeAI struct {
 	Context uint32
 	AI      do.Channel
 	Turn    uint64
-	Page    uint32 // FirstPage, or StateDone.Next; 0: all at once. Only for a State of BusProtocol 3 or later
-	Inherit bool   // asks for StateDone.Unanswered. Only for a State of BusProtocol 4 or later
-	Hold    bool   // the calls and events stay kept until BeginAI; since BusProtocol 6
+	Page    uint32 // FirstPage, or StateDone.Next; 0: all at once
+	Inherit bool   // asks for StateDone.Unanswered
+	Hold    bool   // the calls and events stay kept until BeginAI
 }
 
 // FirstPage is the Page with which WakeAI and AskHeld begin.
@@ -253,8 +253,8 @@ type Health struct {
 	Panics    uint64
 	Slow      []Incident // the slowest run of each slow handler
 	Panicked  []Incident // the last ones, oldest first
-	Program   Program    // only for a daemon of BusProtocol 3 or later
-	Retries   []Retries  // of the causes that have occurred; since BusProtocol 5
+	Program   Program    // the release of the game
+	Retries   []Retries  // of the causes that have occurred
 }
 
 func (*Health) Type() Type       { return 5186 }

@@ -2,7 +2,7 @@ package wire
 
 import "github.com/otpd/otpd/do"
 
-// How a role outlasts processes that get it, and then fail to start. Both messages exist since BusProtocol 6.
+// How a role outlasts processes that get it, and then fail to start.
 
 // BeginAI asks for the calls and events that WakeAI.Hold has left with the States. StateDone follows them. It may be
 // repeated.

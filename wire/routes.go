@@ -2,8 +2,7 @@ package wire
 
 import "github.com/otpd/otpd/do"
 
-// A game's HTTP routes: daemons take requests on the players' port, and AI processes answer them. Older processes
-// subscribe to none of these channels, so they never get a message that they could not decode.
+// A game's HTTP routes: daemons take requests on the players' port, and AI processes answer them.
 
 // RoutesChannel returns the channel on which AI processes with routes hear AskRoutes.
 func RoutesChannel() do.Channel { return do.ControlOf(do.RoleStateServer, do.WellKnown(1<<16+5680)) }

@@ -2,7 +2,7 @@ package wire
 
 // How a game reaches mutes, and the bans of logins that no account has.
 
-// DBSanctions reads or changes mutes and the former logins of accounts. DBSanctionsAre answers it. Since BusProtocol 5.
+// DBSanctions reads or changes mutes and the former logins of accounts. DBSanctionsAre answers it.
 //
 //	AI → control database
 type DBSanctions struct {

@@ -8,8 +8,7 @@ import (
 // How agents keep a secret from those who may see its object only before or afterwards.
 
 // Secrecy says what hid an object when something happened to it, for an agent that has to judge that later. It precedes
-// the Update of an event whose handler goes on to reveal the object, and messages in the record of a Handover. Since
-// BusProtocol 6.
+// the Update of an event whose handler goes on to reveal the object, and messages in the record of a Handover.
 //
 //	state server → all agents
 type Secrecy struct {

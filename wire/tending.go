@@ -4,7 +4,7 @@ import "github.com/otpd/otpd/do"
 
 // How zones are reset, and kept from overfilling. docs/development/consistency.md has the steps.
 
-// SurveyZones asks about some zones of a paged parent, and wakes none. ZonesSurveyed answers it. Since BusProtocol 4.
+// SurveyZones asks about some zones of a paged parent, and wakes none. ZonesSurveyed answers it.
 //
 //	AI → the parent
 type SurveyZones struct {
@@ -62,7 +62,7 @@ func (m *SurveyedZone) code(c *coder) {
 }
 
 // FlushPlaces has a State write the changes of its persistent objects now. PlacesFlushed answers it when the database
-// has them. Since BusProtocol 4.
+// has them.
 //
 //	AI → a partition
 type FlushPlaces struct {

@@ -57,10 +57,10 @@ type Set struct {
 	DO      do.ID
 	Fields  fields.Map
 	Had     uint32 // as in SetFields
-	After   uint32 // the context of an earlier set of the object, as in Bundle; 0: none. Since BusProtocol 4
-	Serial  uint16 // not 0: the set reports the step with this serial, under a loan. Since BusProtocol 5
-	Borrow  uint32 // not 0: the AI asks for a loan of the field, and gives it this number. Since BusProtocol 5
-	Paced   bool   // with Borrow: the AI reads ReportEvery, and ends loans below what it moves. Since BusProtocol 6
+	After   uint32 // the context of an earlier set of the object, as in Bundle; 0: none
+	Serial  uint16 // not 0: the set reports the step with this serial, under a loan
+	Borrow  uint32 // not 0: the AI asks for a loan of the field, and gives it this number
+	Paced   bool   // with Borrow: the AI reads ReportEvery, and ends loans below what it moves
 }
 
 func (m *Set) code(c *coder) {
@@ -151,7 +151,7 @@ func (m *SetDone) print(w *printing) {
 }
 
 // TickEnd follows the updates of a SetEach. The tick has gathered them already, so agents write to the sessions that watch these
-// locations at once, or, if it is spread, after the last part that a session sees. Since BusProtocol 5, a State also
+// locations at once, or, if it is spread, after the last part that a session sees. A State also
 // passes on that of an AI, whose Steps belong together with its writes.
 //
 //	state server → all agents

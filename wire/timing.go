@@ -3,7 +3,7 @@ package wire
 import "github.com/otpd/otpd/do"
 
 // What a client cannot tell from the values that it gets: why an object's positions are far apart, and whether its own
-// inputs are queued. The messages are since BusProtocol 6, and the frames only for clients with ReadsTiming.
+// inputs are queued. The frames are only for clients with ReadsTiming.
 
 // SlowSteps names the objects that a slow tick is about to move. Each such tick repeats it.
 //
@@ -32,21 +32,6 @@ func (m *SlowStep) code(c *coder) {
 	c.location("at", &m.At)
 	num(c, "period", &m.Period)
 }
-
-// OlderAIs says whether the cluster has a process that sends no SlowSteps, because it is of an earlier release.
-//
-//	an agent's shell → its core
-type OlderAIs struct {
-	Present bool
-}
-
-// Type implements Body.
-func (*OlderAIs) Type() Type       { return 5811 }
-func (m *OlderAIs) String() string { return text(m) }
-
-// Facts implements Body.
-func (*OlderAIs) Facts() Facts    { return Facts{} }
-func (m *OlderAIs) code(c *coder) { c.bool("present", &m.Present) }
 
 // InputsWait says that an object's inputs have come faster than its rate lets the AI use them.
 //

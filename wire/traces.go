@@ -5,7 +5,7 @@ import "github.com/otpd/otpd/do"
 // How the export and the deletion of a player reach what is not in rows.
 
 // DBTraces asks for what the database has of a player outside of the rows: values that migrations have set aside, and
-// entries of the ledger. DBTracesFound answers it. Since BusProtocol 4.
+// entries of the ledger. DBTracesFound answers it.
 //
 //	AI → control database
 type DBTraces struct {

@@ -38,7 +38,7 @@ func encodeFor(r *ai.Repository, name string, args any) (string, error) {
 
 	// Insert has no context of a handler. Do only fails when the repository is closed.
 	_ = r.Do(func(ctx context.Context) error {
-		repository.AdviseFrom(ctx, "0.7.0", advice)
+		repository.AdviseFrom(ctx, advice)
 		return nil
 	})
 	return text, nil

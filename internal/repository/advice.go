@@ -10,7 +10,7 @@ import (
 type Advice struct {
 	Text string
 
-	// Since is the first release that gives it, as in "0.7.0". It is empty for the advice that 0.6.0 had.
+	// Since is the first release that gives it, as in "0.8.0". It is empty for the advice that 0.7.0 had.
 	Since string
 }
 
@@ -27,20 +27,20 @@ func AdviceIn(ctx context.Context) (advice Advice, ok bool) {
 	return advice, ok
 }
 
-// Advise is AdviseSince for the advice that 0.6.0 had. Any other would fail the tests of released games.
+// Advise passes on advice in dev mode, once for each text. New advice must use AdviseSince.
 func (s *State) Advise(text string) { s.AdviseSince("", text) }
 
-// AdviseSince passes on advice in dev mode, once for each text. release is the first one that gives it.
+// AdviseSince is Advise for advice that came with a release, so that it fails no test that names an earlier one.
 func (s *State) AdviseSince(release, text string) {
 	if s.Config.Dev {
 		s.adviseOnce(Advice{Text: text, Since: release})
 	}
 }
 
-// AdviseFrom is AdviseSince for code that has only the context of the running handler.
-func AdviseFrom(ctx context.Context, release, text string) {
+// AdviseFrom is Advise for code that has only the context of the running handler.
+func AdviseFrom(ctx context.Context, text string) {
 	if a, ok := ctx.Value(handlerKey{}).(*Handler); ok {
-		a.s.AdviseSince(release, text)
+		a.s.Advise(text)
 	}
 }
 

@@ -20,9 +20,6 @@ import (
 // one that deletes a persistent object, and has used another that stays, expects what it has used. It does so only
 // while it can run again, so that a mere deletion never fails.
 
-// expectProtocol is the first bus protocol with wire.Expected.
-const expectProtocol = 4
-
 // noteListing notes that the running handler, if there is one, has asked for a list of objects.
 func (s *State) noteListing() {
 	if a := s.running(); a != nil {
@@ -51,7 +48,7 @@ type beforeWrite struct {
 
 // expectDeleted completes a write with deletions, if its handler may have paid out what it deletes.
 func (ws *writes) expectDeleted(w *Write) {
-	if w.by == nil || !ws.s.Shards.Since(expectProtocol) {
+	if w.by == nil {
 		return
 	}
 

@@ -114,7 +114,7 @@ func (a *Handler) lostObject() bool { return !a.Object.Runs || a.handsBack() }
 // It reports whether it has.
 func (a *Handler) passOn() bool {
 	o := a.Object
-	if !a.forAI || a.sent || !a.lostObject() || o.RanAtEnd || !a.s.Shards.Known(o.ID) || a.s.Scheduler.Closed.Load() {
+	if !a.forAI || a.sent || !a.lostObject() || o.RanAtEnd || a.s.Scheduler.Closed.Load() {
 		return false
 	}
 

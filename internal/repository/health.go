@@ -36,19 +36,13 @@ func (s *State) Health() *wire.Health {
 	h := &s.health
 	h.watchedUntil = s.now + watchedFor
 
-	var retries []wire.Retries
-	if s.Shards.SurelySince(retriesProtocol) {
-		retries = slices.DeleteFunc(s.Retries(), func(r wire.Retries) bool { return r.Count == 0 })
-	}
+	retries := slices.DeleteFunc(s.Retries(), func(r wire.Retries) bool { return r.Count == 0 })
 
 	return &wire.Health{
 		Ticks: s.TickCounts.Ticks.Load(), LateTicks: s.TickCounts.Late.Load(), Panics: h.panics,
 		Slow: slices.Clone(h.slow), Panicked: slices.Clone(h.panicked), Retries: retries,
 	}
 }
-
-// retriesProtocol is the first bus protocol whose daemons can read Health.Retries.
-const retriesProtocol = 5
 
 // run resumes a coroutine and times it. Reusable handlers come with each value of each moving object, and may take less time than the clock. So they
 // are only timed while somebody looks.

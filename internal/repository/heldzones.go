@@ -93,9 +93,7 @@ func (s *State) askHeld(parent do.ID, z *parentZones) {
 		return
 	}
 
-	if s.Shards.KnowReasons() {
-		s.port.(zoneHolder).AskHeldZones(parent, !z.told)
-	}
+	s.port.(zoneHolder).AskHeldZones(parent, !z.told)
 	s.Timers.After(time.Duration(wire.HoldEvery), func() { s.askHeld(parent, z) })
 }
 

@@ -170,8 +170,6 @@ func (o *Object) travelsWithHolder() bool {
 func (a *Handler) reasonFor(c cause) wire.WakeReasons {
 	s, home := a.s, c.zone()
 	switch {
-	case !s.Shards.reasons:
-		return wire.ForGame
 	case c.kind == byHeld:
 		return wire.ForNeighbor
 	case c.kind == byUnheld:

@@ -82,7 +82,7 @@ func (o *Object) AdviseOfClientMoves() {
 	if !s.Config.Dev || !s.leaveHooks.any || !o.ownedByClient() || !o.hearsLeave() || o.Class.Traits().AIMove {
 		return
 	}
-	s.AdviseSince("0.7.0", fmt.Sprintf("a client that owns an object of the class %[1]s can move it, and "+
+	s.Advise(fmt.Sprintf("a client that owns an object of the class %[1]s can move it, and "+
 		"OnBeforeLeave does not run then: give %[1]s the keyword aimove", o.Class.Name()))
 }
 

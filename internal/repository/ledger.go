@@ -42,7 +42,7 @@ func shortName(name string) string {
 func (a *Handler) AsCause() wire.Cause {
 	name := a.handlerName()
 	if a.Field != nil {
-		name = a.Field.Name // as a State names the calls that older AIs answer
+		name = a.Field.Name // as a State names a call
 	}
 	name = shortName(name)
 	if a.Object != nil && !strings.Contains(name, ".") {

@@ -15,9 +15,6 @@ import (
 // docs/development/consistency.md has the steps.
 
 const (
-	// listenersProtocol is the first bus protocol in which a step has listeners.
-	listenersProtocol = 5
-
 	// Each event looks for unsaved lists in the objects that its handler uses. If there are more than fewObjects, a run
 	// gets maxLooks in all, or a tick would take the time of its events multiplied by its objects.
 	fewObjects = 64
@@ -43,7 +40,7 @@ type hearing struct {
 
 // Listeners returns those for whom agents have to keep the op's event until they have loaded its object.
 func (p *Op) Listeners() []wire.Listener {
-	if p.hearing == nil || !p.Object.s.Shards.Since(listenersProtocol) {
+	if p.hearing == nil {
 		return nil
 	}
 	return p.hearing.listeners

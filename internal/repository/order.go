@@ -248,7 +248,7 @@ func (ws *writes) predecessorsOf(w *Write) []earlier {
 	if w.reads != nil {
 		ps.rowWrites(ws.rows, w.reads)
 	}
-	if !ws.s.Shards.answered && (w.reads != nil && w.reads.New || w.HasRows()) {
+	if !ws.s.Shards.answered && w.reads != nil && w.reads.Shards {
 		ps.list = append(ps.list, earlier{Write: ws.handshake()})
 	}
 	if a := w.by; a != nil && a.tick == nil {
@@ -325,20 +325,18 @@ func (ws *writes) follow(w *Write, list []earlier) {
 		switch {
 		case e.grants && !e.depends: // the answer decides who listens
 			f.waits, f.answer = true, true
-		case ws.sameShard(w, e.Write) && !(inDoubt && w.by != nil) && !(e.depends && ws.s.Shards.awaited(lead.ID)) &&
+		case ws.sameShard(w, e.Write) && !(inDoubt && w.by != nil) &&
 			!(w.by != nil && ws.locked(e.Lead()) && w.usesSeveral()): // what waits in the State cannot be withdrawn
-			if f.named = ws.s.Shards.Known(lead.ID) && (e.depends || !e.behind); f.named {
+			if f.named = e.depends || !e.behind; f.named {
 				w.After = append(w.After, wire.Earlier{DO: e.Lead().ID})
 				if e.depends {
 					w.After[len(w.After)-1].Context = e.Context
 				}
 			}
 			f.waits = e.Queued()
-		case e.Commit != nil && !e.spreads && ws.s.Shards.Known(e.Commit.ID):
+		case e.Commit != nil && !e.spreads:
 			commits = append(commits, e)
 			continue
-		case e.Commit != nil && !e.spreads && lead == nil:
-			continue // its State cannot be probed, and the database may be away
 		default:
 			f.waits, f.answer = true, true
 		}

@@ -282,7 +282,7 @@ type refusedCall struct{ at do.Location }
 const refusedCallText = "nothing was done, since the caller may not wake zone "
 
 // unknownZone is what that answer names if the handler has not run. No AI runs its parent, so no zone that wakes has
-// the caller repeat the call. AIs of 0.5.0 rely on that.
+// the caller repeat the call.
 var unknownZone = do.Location{Parent: do.NewID(0, 1, 1)}
 
 func (e refusedCall) Error() string { return refusedCallText + e.at.String() }
@@ -330,7 +330,7 @@ func refusedZone(err error) (do.Location, bool) {
 // parked. The refusal is never passed on: the handler's own caller would take it to mean that nothing was done.
 func (s *State) sendCall(ctx context.Context, callee *Object, f *do.Field, arg []byte) (any, error) {
 	a := s.running()
-	if a == nil || f.OwnerAnswers() || !s.Shards.reasons {
+	if a == nil || f.OwnerAnswers() {
 		return s.send(ctx, s.callRequest(ctx, callee, f, arg))
 	}
 

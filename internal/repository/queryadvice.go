@@ -23,7 +23,7 @@ func (s *State) AdviseOfQuery(class *do.Class, request wire.Body) {
 		return
 	}
 
-	s.AdviseSince("0.7.0", fmt.Sprintf("no index serves the query of %s%s%s: it may read all rows that have the same "+
+	s.Advise(fmt.Sprintf("no index serves the query of %s%s%s: it may read all rows that have the same "+
 		"%s. Add thenby=%s to the tag of %s", class, q, atGameLine(), first.Name, second.Name, first))
 }
 

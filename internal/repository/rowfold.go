@@ -1,12 +1,10 @@
 package repository
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/stored/messagerow"
-	"github.com/otpd/otpd/wire"
 )
 
 // The database takes each row once in a transaction. But a handler may cancel a message that it has sent, or change an
@@ -109,19 +107,4 @@ func (a *Handler) foldRows(ops []Op) []Op {
 		}
 	}
 	return slices.DeleteFunc(ops, func(p Op) bool { return p.Kind == opNone })
-}
-
-// alarmsProtocol is the first bus protocol in which a row can be ensured, and can begin with any version.
-const alarmsProtocol = 6
-
-var errNoAlarms = clusterError{&wire.Error{
-	Code: wire.CodeMalformed, Text: "the daemon is too old for alarms: upgrade it to 0.7.0",
-}}
-
-// CheckAlarms refuses ops on alarms that were made before the daemon turned out to be too old for them.
-func (s *State) CheckAlarms(ops []Op) error {
-	if s.Shards.Before(alarmsProtocol) && slices.ContainsFunc(ops, func(p Op) bool { return p.Mode != RowStrict }) {
-		return fmt.Errorf("repository: %w", errNoAlarms)
-	}
-	return nil
 }

@@ -94,8 +94,6 @@ func (s *State) WriteRow(id do.ID, class *do.Class, p Op) error {
 		return &wire.Error{Code: wire.CodeNoObject}
 	case s.Objects[id] != nil && !s.Does(with, id):
 		return clusterError{&wire.Error{Code: wire.CodeActive, Text: "its object is in the world: Delete it first, in the same handler"}}
-	case p.Mode != RowStrict && s.Shards.Before(alarmsProtocol):
-		return errNoAlarms
 	case a.HasRow(id) && !a.ops[a.lastOpOn(id)].foldsWith(&p):
 		a.message.noteClash()
 		return clusterError{&wire.Error{Code: wire.CodeConflict, Text: "this handler has inserted or removed it already"}}
@@ -185,7 +183,8 @@ func (a *Handler) AdviseOfLatest(f *do.Field) {
 type Reading struct {
 	ID    do.ID
 	Class *do.Class
-	New   bool // daemons of the first bus protocol cannot decode the request
+	// Shards makes the request wait until a State has said which partitions it has.
+	Shards bool
 }
 
 // AwaitRows waits until earlier handlers' insertions and removals of some rows are answered, so that a query finds what they did. If there
@@ -225,14 +224,12 @@ func (ps *predecessors) rowWrites(rows map[do.ID]*Object, r *Reading) {
 	}
 }
 
-// answerPatience is how long the States have to answer AskShard before the daemon counts as one of the first bus protocol.
+// answerPatience is how long a request waits for the first answer to AskShard.
 const answerPatience = 5 * time.Second
 
-var errOlderDaemon = clusterError{&wire.Error{
-	Code: wire.CodeNotReady, Text: "no state server has answered that it supports Insert, Remove, Select, Count and Rank: upgrade the daemon if it is of an earlier release",
-}}
+var errNoStateServer = clusterError{&wire.Error{Code: wire.CodeNotReady, Text: "no state server has answered"}}
 
-// handshake returns a write that stands for the first answer to AskShard. What an older daemon could not decode follows it.
+// handshake returns a write that stands for the first answer to AskShard. A request that goes to each shard follows it.
 func (ws *writes) handshake() *Write {
 	if ws.greeting == nil {
 		w := new(Write)
@@ -245,7 +242,7 @@ func (ws *writes) handshake() *Write {
 			ws.greeting = nil
 			for _, f := range w.followers {
 				if !f.Settled {
-					ws.Refuse(f.Write, Refusal{Err: fmt.Errorf("repository: %w", errOlderDaemon)})
+					ws.Refuse(f.Write, Refusal{Err: fmt.Errorf("repository: %w", errNoStateServer)})
 				}
 			}
 		})
@@ -258,11 +255,6 @@ func (s *State) LearnShard(b *wire.Shard) {
 	s.Shards.learn(b)
 	if w := s.Writes.greeting; w != nil {
 		s.Writes.greeting = nil
-		for _, f := range w.followers {
-			if err := s.CheckAlarms(f.Ops); err != nil && !f.Settled {
-				s.Writes.Refuse(f.Write, Refusal{Err: err})
-			}
-		}
 		s.Writes.Settle(w, nil)
 	}
 }

@@ -11,13 +11,10 @@ import (
 // A handler may send a secret event and then reveal its object by changing another one. Agents can hear of that change
 // first, if it is in another shard. So the event says what has hidden its object, and which rights came too late.
 
-// secrecyProtocol is the first bus protocol in which a step has a Secrecy.
-const secrecyProtocol = 6
-
 // Secrecy returns what agents need in order to keep the op's event from those to whom later ops reveal its object.
 func (p *Op) Secrecy() []wire.Secrecy {
 	h := p.hearing
-	if h == nil || !h.revealedLater || !p.Object.s.Shards.Since(secrecyProtocol) {
+	if h == nil || !h.revealedLater {
 		return nil
 	}
 	return []wire.Secrecy{{DO: p.Object.ID, Lineage: h.covers, Above: h.above, Later: h.later}}

@@ -12,7 +12,7 @@ import (
 // From its positions alone, a client cannot tell a walk in the steps of a slow tick from a series of pushes. It has to
 // draw the first late, and the second at once. So the AI says which objects such a tick walks.
 
-// timingPort is the port of an AI. It drops what the daemon is too old for.
+// timingPort is the port of an AI.
 type timingPort interface {
 	// TellSlowStep has the agents told of a step, before they get the step itself.
 	TellSlowStep(step wire.SlowStep)

@@ -109,7 +109,7 @@ func (a *Handler) noteUndone(retried bool) {
 	by.undone = a.handlerName()
 	by.retried = retried
 	if by.delivered { // a Do does not wait for the State's answer to its starter
-		by.advise("0.7.0", "a run of %s was undone after the repo.Do that it had started changed stored fields")
+		by.advise("a run of %s was undone after the repo.Do that it had started changed stored fields")
 	}
 }
 
@@ -117,24 +117,24 @@ func (a *Handler) noteUndone(retried bool) {
 // the retry has replaced never runs.
 func (a *Handler) adviseOfUnpaid() {
 	if by := a.cause.starter; by != nil && by.undone != "" {
-		by.advise("", "a run of %s was undone, but the repo.Do that it had started changes stored fields")
+		by.advise("a run of %s was undone, but the repo.Do that it had started changes stored fields")
 	}
 	if !a.timerOfUndone() {
 		return
 	}
 
 	if by := a.timer.starter; by.retried {
-		by.advise("0.7.0", "a run of %s was undone, but its timer, which the retry did not start again, changes "+
+		by.advise("a run of %s was undone, but its timer, which the retry did not start again, changes " +
 			"stored fields")
 	} else {
-		by.advise("", "%s has failed, but a timer that it had started changes stored fields")
+		by.advise("%s has failed, but a timer that it had started changes stored fields")
 	}
 	a.timer.starter = nil // a timer that repeats has nothing more to tell
 }
 
 // advise gives advice about the undone run, also in production. format has a verb for the name of the handler.
-func (by *starter) advise(since, format string) {
+func (by *starter) advise(format string) {
 	const remedy = ". Timers and repo.Do are not undone with their handler, but a message is: send goods by do.Message"
 
-	by.s.adviseOnce(Advice{Text: fmt.Sprintf(format, by.undone) + remedy, Since: since})
+	by.s.adviseOnce(Advice{Text: fmt.Sprintf(format, by.undone) + remedy})
 }

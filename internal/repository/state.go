@@ -445,14 +445,13 @@ func RequestsOf[T any](r *requests) (list []T) {
 	return list
 }
 
-// Shards is what an AI knows about which partitions share a State. A State of the first bus protocol tells nothing, and each of its
-// partitions counts as a shard of its own.
+// Shards is what an AI knows about which partitions share a State. Until a State has answered, each of its partitions
+// counts as a shard of its own.
 type Shards struct {
 	Ask        func()          // sends AskShard
 	partitions []partitionInfo // by number
-	protocol   uint64          // the world's level, by the last State that has answered. All daemons read what any says
-	answered   bool            // some State has. Daemons of the first protocol form no cluster with later ones
-	reasons    bool            // they know why zones are awake. With older ones, any handler wakes any zone
+	level      wire.Level      // the world's level, by the last State that has answered. All daemons read what any says
+	answered   bool            // some State has
 	doubted    bool            // see Doubt
 }
 
@@ -469,29 +468,20 @@ func (s *Shards) at(p do.Partition) *partitionInfo {
 	return &s.partitions[p]
 }
 
-// Known reports whether the State of an object has answered AskShard, and so understands version 2 of the bus protocol.
+// Known reports whether the State of an object has answered AskShard.
 func (s *Shards) Known(id do.ID) bool { return s.at(id.Partition()).known }
 
-// Answered reports whether any State has answered AskShard, so that all of them understand version 2 of the bus protocol.
+// Answered reports whether any State has answered AskShard.
 func (s *Shards) Answered() bool { return s.answered }
 
-// Before reports whether the States have answered AskShard with a bus protocol that is older than the given one.
-func (s *Shards) Before(protocol uint64) bool { return s.answered && s.protocol < protocol }
+// SurelySince reports whether the world has reached a level, so that the AI may send the forms that came with it. It
+// reports false from a loss of the link until the next answer.
+func (s *Shards) SurelySince(level wire.Level) bool {
+	return s.answered && !s.doubted && s.level >= level
+}
 
-// Since reports whether the States have answered AskShard with the given bus protocol, or a later one.
-func (s *Shards) Since(protocol uint64) bool { return s.answered && s.protocol >= protocol }
-
-// SurelySince is Since, except that it reports false from a loss of the link until the next answer.
-func (s *Shards) SurelySince(protocol uint64) bool { return s.Since(protocol) && !s.doubted }
-
-// KnowReasons reports whether the States understand messages about why zones are awake.
-func (s *Shards) KnowReasons() bool { return s.reasons && !s.doubted }
-
-// Doubt notes that the link has gone. The next daemon may be of an earlier release, which only its answer tells.
+// Doubt notes that the link has gone. The next daemon may have a lower level, which only its answer tells.
 func (s *Shards) Doubt() { s.doubted = true }
-
-// awaited reports whether the State of an object is yet to answer AskShard. Until then a write cannot name those that it depends on.
-func (s *Shards) awaited(id do.ID) bool { return s.answered && !s.Known(id) }
 
 // Of returns a partition that stands for the shard of an object.
 func (s *Shards) Of(id do.ID) do.Partition {
@@ -503,8 +493,7 @@ func (s *Shards) Of(id do.ID) do.Partition {
 
 // learn takes the answer of a State.
 func (s *Shards) learn(b *wire.Shard) {
-	s.answered, s.protocol = true, b.Protocol
-	s.reasons = b.Reasons
+	s.answered, s.level = true, wire.Level(b.Protocol)
 	s.doubted = false
 	for _, p := range b.Partitions {
 		*s.at(p) = partitionInfo{shard: b.Partitions[0], known: true}

@@ -31,7 +31,7 @@ func (zc *zoneClasses) noteSpawned(ops []Op) {
 
 // comesWithZones reports whether a zone that wakes may bring objects that are listed as a *T.
 func comesWithZones[T any](s *State) bool {
-	if len(s.zones) == 0 || !s.Shards.reasons {
+	if len(s.zones) == 0 {
 		return true
 	}
 

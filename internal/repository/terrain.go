@@ -13,9 +13,9 @@ import (
 // OnZoneGenerate creates ordinary objects, also in zones that sleep. When it has returned, those in sleeping zones
 // leave memory again, and only their rows are inserted. So generating a zone neither wakes nor generates another one.
 
-// generates reports whether the handler is an OnZoneGenerate whose daemon takes such rows, and the id of a mark.
+// generates reports whether the handler is an OnZoneGenerate.
 func (a *Handler) generates() bool {
-	return a.zone != nil && a.zone.Phase == wire.ZoneGenerating && a.s.Shards.Since(4)
+	return a.zone != nil && a.zone.Phase == wire.ZoneGenerating
 }
 
 // mayGenerateAsleep reports whether the running handler may put an object into a sleeping zone as a row. o is nil for

@@ -109,7 +109,7 @@ func (t *ticker) newHandler(task func(context.Context) error) *Handler {
 // announceDue adds the timetable of the running tick to its sets, so that agents can read inputs just before the next
 // part. That of a slow tick is of no use to them.
 func (s *State) announceDue(due, step int64) {
-	if s.Shards.Since(4) && step <= int64(time.Second) {
+	if step <= int64(time.Second) {
 		s.Phase.Due = due
 		s.Phase.Step = uint32(step)
 	}

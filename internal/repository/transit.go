@@ -28,8 +28,6 @@ import (
 // State is asked.
 
 const (
-	// transitProtocol is the first bus protocol whose States say whether an AI is inherited.
-	transitProtocol = 4
 	// transitAskEvery is how often the questions about a transit are repeated, since a failover may lose them.
 	transitAskEvery = time.Second
 	// transitRounds is after how many such rounds an object stays here, if the State has nothing more to say.
@@ -93,7 +91,7 @@ func (o *Object) checkTransit() {
 	switch {
 	case r.settled && r.parent == parent:
 		r.transit.end()
-	case o.OwnAI, s.runs(parent), !s.Shards.Answered(), s.Shards.Before(transitProtocol):
+	case o.OwnAI, s.runs(parent):
 		o.stay()
 	case r.transit == nil:
 		o.beginTransit()

@@ -62,7 +62,7 @@ func (ws *writes) untrack(w *Write) {
 			delete(ws.rows, o.ID)
 		}
 		if w.err != nil && !w.doomed && ws.s.port.Bundles() && slices.ContainsFunc(o.Unanswered, func(x *Write) bool {
-			return x.number > w.number && !x.doomed && len(x.Ops) > 0 && (x.by == nil || w.by == nil || !ws.s.Shards.Known(o.ID))
+			return x.number > w.number && !x.doomed && len(x.Ops) > 0 && (x.by == nil || w.by == nil)
 		}) {
 			o.awaitWrites(w.number)
 		}

@@ -7,7 +7,7 @@ import (
 	"github.com/otpd/otpd/messagedirector/stalls"
 )
 
-// The types of this file travel as JSON. Released AI processes send and read them.
+// The types of this file travel as JSON. They belong to the level.
 
 // The states of a Record.
 const (
@@ -32,7 +32,8 @@ type Record struct {
 	Hosts       bool   `json:"hosts,omitempty"`       // it has a shard
 	Role        string `json:"role,omitempty"`        // of its AI, for operators
 
-	SharesTime bool `json:"shares_time,omitempty"` // it takes the registrar's time, unlike releases up to 0.6
+	// SharesTime is true for each process that has levels. 0.7.0 lifts the deadlines of a peer without it.
+	SharesTime bool `json:"shares_time,omitempty"`
 
 	Program Program `json:"program,omitzero"` // of its AI, for operators
 	Vitals  Vitals  `json:"vitals,omitzero"`  // as of its last renewal

@@ -42,7 +42,7 @@ func TestAdviceAboutAStallIsExcused(t *testing.T) {
 		_, err := ai.Insert(h.repo, &Opened{})
 		return err
 	}}.test("act")
-	test.Options = []otpdtest.Option{otpdtest.FailOnAdvice()}
+	test.Options = []otpdtest.Option{otpdtest.FailOnAdviceOf("0.7.0")}
 
 	twice := step{Event: act.Event, Twice: true}
 	require.Empty(t, failureOf(t, test, cause(stallDatabase, 30*time.Second), twice, twice))

@@ -38,8 +38,7 @@ type AIConfig struct {
 	// Rank is called each time that the process asks for its role, once a second while it waits. It returns the rank to
 	// ask with, given that of Program. It may be nil.
 	Rank func(release string) string
-	// Trial says that the game may fail between AwaitStart and Begin, which must cost its role nothing. It needs States
-	// of bus protocol 6, as a game in a daemon's process has.
+	// Trial says that the game may fail between AwaitStart and Begin, which must cost its role nothing.
 	Trial bool
 	// Differs is told once of each difference between the cluster's schema and the game's that changes what the game can rely on. It may be nil.
 	Differs func(text string)
@@ -54,12 +53,10 @@ type AI struct {
 	repository.State
 	clusterLink
 	ac      AIConfig
-	ready   bool   // the schema is known
-	bus     uint64 // the BusProtocol of the States; 0 until one has told
+	ready   bool // the schema is known
 	failure error
 	onReady []func()
 
-	warnedOfLeaveHook bool // that the daemon is too old for it
 	leftHandBackOrder bool // its director has the post-remove of announceHandBacks
 	asksLevel         bool // the timer of awaitLevel is set
 
@@ -158,29 +155,18 @@ func (a *AI) enterCluster(channels []do.Channel) {
 }
 
 // askShards asks the States which partitions they have.
-func (a *AI) askShards() { a.send(wire.ShardsChannel(), &wire.AskShard{Protocol: wire.BusProtocol}) }
+func (a *AI) askShards() {
+	a.send(wire.ShardsChannel(), &wire.AskShard{Protocol: uint64(wire.NewestLevel)})
+}
 
 // learnShard takes the answer of a State.
 func (a *AI) learnShard(b *wire.Shard) {
-	before := a.Program()
-	a.bus = b.Protocol
 	a.LearnShard(b)
 	a.awaitLevel(b)
-	if a.ac.Pool && b.Protocol < poolProtocol {
-		a.fail(errNoPools)
-	}
-	if a.Program() != before && a.role.asked > 0 && !a.role.taken && !a.role.loaded {
-		a.role.join(false) // with its rank
-	}
 }
 
-// Program returns which release this process runs, or zero unless the daemons are known to understand that.
-func (a *AI) Program() wire.Program {
-	if a.bus < 3 {
-		return wire.Program{}
-	}
-	return a.ac.Program
-}
+// Program returns which release of the game this process runs.
+func (a *AI) Program() wire.Program { return a.ac.Program }
 
 // Ready reports whether the cluster's schema is known, so that objects can be made, and the AI has those of its role.
 func (a *AI) Ready() bool {
@@ -610,7 +596,7 @@ func (a *AI) Close() {
 		a.saveAll()
 		a.courier.Resign()
 	}
-	if open && a.role.leaving && a.Shards.Since(handOverProtocol) {
+	if open && a.role.leaving {
 		a.ReturnUnbegun()
 	}
 	a.State.Close()

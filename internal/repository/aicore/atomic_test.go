@@ -81,7 +81,6 @@ func TestHandlerWithOldValuesRunsAgain(t *testing.T) {
 	out := x.sent()
 	require.Len(t, out, 2, "the second goes on at once")
 	refuse(out[0].Body.(*wire.Bundle), 500)
-	require.Empty(t, x.sent(), "what was built on it comes first")
 	refuse(out[1].Body.(*wire.Bundle), 500)
 	out = x.sent()
 	require.Len(t, out, 2)
@@ -233,9 +232,7 @@ func TestCommitThatWaitsIsInNobodysWay(t *testing.T) {
 	x.one()
 	for range 2 {
 		refused := x.do(commit)
-		set, ok := x.one().(*wire.SetFields)
-		require.True(t, ok)
-		x.step(&wire.Failed{Context: set.Context, DO: a.ID(), Code: wire.CodeReadOnly})
+		x.step(&wire.Failed{Context: x.one().(*wire.Bundle).Context, DO: a.ID(), Code: wire.CodeReadOnly})
 		require.ErrorIs(t, *refused, wire.CodeReadOnly)
 	}
 }

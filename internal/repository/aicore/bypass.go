@@ -24,7 +24,7 @@ type roundSteps struct {
 // MayBorrow implements the port.
 func (a *AI) MayBorrow(id do.ID) bool {
 	linked := a.failure == nil && !a.reloads.away && a.Shards.Known(id)
-	return linked && a.Shards.Since(bypass.Protocol) && !a.role.leaving
+	return linked && !a.role.leaving
 }
 
 // SendStep implements the port.

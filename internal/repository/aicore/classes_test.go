@@ -45,6 +45,11 @@ func newAITest(t testing.TB, edit ...func(*repository.Config)) *aiTest {
 	return x
 }
 
+// shardOf returns the answer of a State that has the given partitions.
+func shardOf(partitions ...do.Partition) *wire.Shard {
+	return &wire.Shard{Protocol: uint64(wire.NewestLevel), Partitions: partitions}
+}
+
 func (x *aiTest) step(bodies ...wire.Body) { x.from(do.Channel{}, bodies...) }
 
 func (x *aiTest) from(from do.Channel, bodies ...wire.Body) {
@@ -59,7 +64,10 @@ func (x *aiTest) tick(ns int64) {
 }
 
 func (x *aiTest) sent() []wire.Message {
-	return slices.DeleteFunc(x.a.TakeOutput(), func(m wire.Message) bool { return m.To[0] == wire.ShardsChannel() })
+	return slices.DeleteFunc(x.a.TakeOutput(), func(m wire.Message) bool {
+		_, asksForZones := m.Body.(*wire.AskHeldZones)
+		return asksForZones || m.To[0] == wire.ShardsChannel()
+	})
 }
 
 // one gives the only message that was sent.

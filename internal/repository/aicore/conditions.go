@@ -27,8 +27,6 @@ const (
 	busyAfter = 2
 	// maxConditionBytes bounds the values that a request carries as conditions.
 	maxConditionBytes = 1 << 20
-	// conditionsProtocol is the first bus protocol whose daemons are known to answer a conflict with the row's values.
-	conditionsProtocol = 4
 )
 
 // attempts is what a transaction remembers from one attempt to the next.
@@ -74,7 +72,7 @@ func (ts *transactions) knows(p *transactionPart, f *do.Field) bool {
 func (ts *transactions) addConditions(h *repository.Handler, t *transaction) {
 	last := t.nextIsLast || t.failed == maxAttempts-1
 	changesOthers := h.HasChanges() // of objects that are not in the transaction, which another call would repeat
-	t.hasNext = !last && !changesOthers && ts.a.Shards.Since(conditionsProtocol)
+	t.hasNext = !last && !changesOthers
 	if !t.hasNext {
 		return
 	}

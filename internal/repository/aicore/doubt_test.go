@@ -28,10 +28,11 @@ func (x *aiTest) held(id do.ID, n uint32, kv ...any) *wire.EnterAI {
 	return &wire.EnterAI{Entry: x.is(&wire.GetAll{DO: id}, n, kv...).Entry}
 }
 
-// asked gives the GetAlls among what was sent, by object, and how many other messages there were.
+// asked gives the GetAlls among what was sent, by object, and the other messages. The States answer AskHeld with
+// an empty page, so that the AI asks for each of its objects.
 func (x *aiTest) asked() (map[do.ID]*wire.GetAll, []wire.Body) {
 	get, other := map[do.ID]*wire.GetAll{}, []wire.Body(nil)
-	for _, m := range x.sent() {
+	for _, m := range x.withEmptyPage(x.sent()) {
 		if b, ok := m.Body.(*wire.GetAll); ok {
 			get[b.DO] = b
 		} else {
@@ -39,6 +40,37 @@ func (x *aiTest) asked() (map[do.ID]*wire.GetAll, []wire.Body) {
 		}
 	}
 	return get, other
+}
+
+// withEmptyPage answers an AskHeld among some messages with no objects, and appends what the AI then sends.
+func (x *aiTest) withEmptyPage(out []wire.Message) []wire.Message {
+	asksHeld := func(m wire.Message) bool { _, ok := m.Body.(*wire.AskHeld); return ok }
+	if slices.ContainsFunc(out, asksHeld) {
+		x.step(&wire.StateDone{Partitions: []do.Partition{0, 1, 2, 3, 4}})
+	}
+	return append(out, x.sent()...)
+}
+
+// afterRoundTrips answers the questions with which Transact catches up with the States, and returns what else is sent.
+func (x *aiTest) afterRoundTrips() (others []wire.Message) {
+	for out := x.sent(); len(out) > 0; out = x.sent() {
+		for _, m := range out {
+			if b, ok := m.Body.(*wire.GetActivated); ok {
+				x.step(&wire.Activated{Context: b.Context, DO: b.DO, Active: true})
+			} else {
+				others = append(others, m)
+			}
+		}
+	}
+	return others
+}
+
+// transaction returns the only message that follows those round trips.
+func (x *aiTest) transaction() *wire.DBTransact {
+	x.t.Helper()
+	out := x.afterRoundTrips()
+	require.Len(x.t, out, 1)
+	return body[*wire.DBTransact](x, out)
 }
 
 // pay lets OnBuy move 5 gold to another avatar.
@@ -100,7 +132,7 @@ func TestChangeOfAnObjectInDoubtIsRefused(t *testing.T) {
 	x.pay(b)
 	x.step(lostLink)
 	get, _ := x.asked()
-	x.step(x.held(a.ID(), 2, "Name", "Flippy", "HP", 100, "Gold", 50))
+	x.step(x.is(get[a.ID()], 2, "Name", "Flippy", "HP", 100, "Gold", 50))
 	x.step(x.call(a, 77, "tea"))
 	bundle := x.one().(*wire.Bundle)
 	require.Equal(t, wire.CodeLinkLost, bundle.Ops[0].Reply.Code)
@@ -223,9 +255,7 @@ func (x *aiTest) trade(a, b *coretest.AvatarAI) (result *error, sent *wire.DBTra
 	result = x.do(func(ctx context.Context) error {
 		return x.a.Transact(ctx, func() error { a.Gold -= 5; b.Gold += 5; return nil }, []*do.Object{&a.Object, &b.Object})
 	})
-	sent, ok := x.one().(*wire.DBTransact)
-	require.True(x.t, ok)
-	return result, sent
+	return result, x.transaction()
 }
 
 // While a transaction is in flight handlers of its objects wait, and what it sets is not saved.
@@ -298,11 +328,11 @@ func TestTransactionsOfHandlersOverTheSameObjects(t *testing.T) {
 		return coretest.Receipt{}, err
 	}
 	x.step(x.call(a, 77, "tea"))
-	first := x.one().(*wire.DBTransact)
+	first := x.transaction()
 	x.step(x.call(b, 78, "tea"))
 	require.Empty(t, x.sent(), "the second begins when the first is over")
 	x.step(&wire.Done{Context: first.Context})
-	out := x.sent()
+	out := x.afterRoundTrips()
 	require.Len(t, out, 2)
 	var second *wire.DBTransact
 	for _, m := range out {
@@ -310,7 +340,8 @@ func TestTransactionsOfHandlersOverTheSameObjects(t *testing.T) {
 			second = tx
 		}
 	}
-	require.Equal(t, coretest.Values(t, x.class, "Gold", -5), second.Parts[0].Expect, "it sees what the first one did")
+	seen := coretest.Values(t, x.class, "Name", "Flippy", "Gold", -5)
+	require.Equal(t, seen, second.Parts[0].Expect, "it sees what the first one did")
 	x.step(&wire.Done{Context: second.Context})
 	require.Equal(t, []error{nil, nil}, ended)
 	require.EqualValues(t, -10, a.Gold)
@@ -329,7 +360,7 @@ func TestTransactionInDoubtIsResolved(t *testing.T) {
 				return coretest.Receipt{}, nil
 			}
 			result, tx := x.trade(a, b)
-			x.step(&wire.LinkLost{Alone: []do.Channel{do.Control(do.RoleDatabase)}})
+			x.step(&wire.Failed{Context: tx.Context, Code: wire.CodeUnknown})
 			require.Equal(t, tx.Tx, x.one().(*wire.DBOutcome).Tx)
 			x.step(&wire.LinkLost{Alone: []do.Channel{do.Control(do.RoleDatabase)}})
 			require.Empty(t, x.sent())
@@ -361,7 +392,7 @@ func TestTransactionInDoubtIsResolved(t *testing.T) {
 	}
 }
 
-// After a lost link, States say by themselves what an AI runs. Only one object of each partition is asked for, and then what they have not
+// After a lost link, States say by themselves what an AI runs. After their last page, the AI asks for what they have not
 // mentioned.
 func TestOnlyMissingObjectsAreAskedFor(t *testing.T) {
 	x := newAITest(t)
@@ -372,14 +403,14 @@ func TestOnlyMissingObjectsAreAskedFor(t *testing.T) {
 	slices.SortFunc(all, func(a, b *coretest.AvatarAI) int { return a.ID().Compare(b.ID()) })
 	x.Heard()
 	x.step(lostLink)
-	get, _ := x.asked()
-	require.Len(t, get, 2)
-	last := get[all[3].ID()]
-	require.NotNil(t, last, "%v", get)
+	require.IsType(t, &wire.AskHeld{}, x.one())
 
-	x.step(x.held(all[0].ID(), 2, "Name", "Flippy"), x.held(all[2].ID(), 2, "Name", "Goofy"), x.is(last, 2, "Name", "Minnie"))
+	for i, name := range map[int]string{0: "Flippy", 2: "Goofy", 3: "Minnie"} {
+		x.step(x.held(all[i].ID(), 2, "Name", name))
+	}
 	require.Equal(t, "Flippy Goofy Minnie", all[0].Name+" "+all[2].Name+" "+all[3].Name)
-	get, _ = x.asked()
+	x.step(&wire.StateDone{Partitions: []do.Partition{1}})
+	get, _ := x.asked()
 	require.Len(t, get, 1)
 	x.step(&wire.Failed{Context: get[all[1].ID()].Context, DO: all[1].ID(), Code: wire.CodeNoObject})
 	require.Equal(t, 2, x.a.State.LinksLost, "those of the other partition")

@@ -14,16 +14,14 @@ import (
 func TestTickThatTakesInputsSaysWhenItIsDue(t *testing.T) {
 	const period = 50 * time.Millisecond
 	for name, c := range map[string]struct {
-		protocol            uint64
 		spread, takes, says bool
 	}{
-		"Tick":           {protocol: wire.BusProtocol, takes: true, says: true},
-		"TickEach":       {protocol: wire.BusProtocol, spread: true, takes: true, says: true},
-		"without inputs": {protocol: wire.BusProtocol, spread: true},
-		"an older State": {protocol: 3, takes: true},
+		"Tick":           {takes: true, says: true},
+		"TickEach":       {spread: true, takes: true, says: true},
+		"without inputs": {spread: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			x, all, _ := carts(t, 1, c.protocol)
+			x, all, _ := carts(t, 1)
 			visit := func(_ context.Context, cart *CartAI, _ time.Duration) error {
 				cart.Body.X++
 				if c.takes {

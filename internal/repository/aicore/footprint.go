@@ -2,7 +2,6 @@ package aicore
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 
@@ -19,9 +18,6 @@ type Footprint struct {
 	losses    uint64 // AI.stateLosses when the handler began
 }
 
-// footprintProtocol is the first bus protocol with AwaitRows.Changed.
-const footprintProtocol = 4
-
 // RunForCommit runs fn in the present handler, and returns its footprint.
 func (a *AI) RunForCommit(ctx context.Context, fn func(context.Context) error) (Footprint, error) {
 	h, err := a.Scheduler.Handler()
@@ -29,11 +25,8 @@ func (a *AI) RunForCommit(ctx context.Context, fn func(context.Context) error) (
 		return Footprint{}, err
 	}
 
-	if err := a.State.AwaitRows(ctx, "commit", repository.Reading{New: true}); err != nil {
+	if err := a.State.AwaitRows(ctx, "commit", repository.Reading{Shards: true}); err != nil {
 		return Footprint{}, err
-	}
-	if a.Shards.Before(footprintProtocol) {
-		return Footprint{}, errors.New("repository: this daemon is too old for DoCommit: upgrade it")
 	}
 
 	losses := a.stateLosses
@@ -90,15 +83,15 @@ func (a *AI) awaitPlaces(ctx context.Context, f Footprint) error {
 }
 
 // FlushRows waits until the database has the insertions of this process, and the changes that all States have made.
-// postponed includes those of fields with save=. It reports false if the daemon is too old for that.
-func (a *AI) FlushRows(ctx context.Context, postponed bool) (bool, error) {
+// postponed includes those of fields with save=.
+func (a *AI) FlushRows(ctx context.Context, postponed bool) error {
 	for _, class := range a.ClusterSchema.Classes() {
 		if err := a.AwaitRows(ctx, "flush", repository.Reading{Class: class}); err != nil {
-			return false, err
+			return err
 		}
 	}
-	if !a.Shards.Since(footprintProtocol) {
-		return false, nil
+	if err := a.AwaitRows(ctx, "flush", repository.Reading{Shards: true}); err != nil {
+		return err
 	}
 
 	for _, shard := range a.Shards.All() {
@@ -106,8 +99,8 @@ func (a *AI) FlushRows(ctx context.Context, postponed bool) (bool, error) {
 			return &wire.FlushPlaces{Context: context, Postponed: postponed, All: true}
 		})
 		if err != nil {
-			return false, err
+			return err
 		}
 	}
-	return true, nil
+	return nil
 }

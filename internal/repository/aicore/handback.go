@@ -9,12 +9,9 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// handOverProtocol is the first bus protocol with hand-backs, and in which instances pass one by one.
-const handOverProtocol = 6
-
 // announceHandBacks tells one State, or all, that this AI answers AskHandBack.
 func (a *AI) announceHandBacks(to do.Channel) {
-	if !a.Shards.SurelySince(handOverProtocol) || (a.role.wanted() && !a.role.taken) {
+	if !a.Shards.Answered() || (a.role.wanted() && !a.role.taken) {
 		return
 	}
 

@@ -201,7 +201,7 @@ func (x *isleTest) join(t testing.TB, game *do.Registry, schema []byte, edit ...
 	x.a.Start(x.now)
 	x.step(&wire.SchemaRecord{Context: x.sent()[2].Body.Facts().Asked(), Version: 1, Text: schema, Partitions: 1})
 	require.NoError(t, x.a.Err())
-	x.step(&wire.Shard{Protocol: wire.BusProtocol, Partitions: []do.Partition{0, 1}})
+	x.step(shardOf(0, 1))
 	x.a.mistakes.parents = map[do.ID]int64{coretest.Street: math.MaxInt64}
 }
 

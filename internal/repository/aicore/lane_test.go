@@ -30,7 +30,7 @@ func (x *aiTest) refuseSet(set wire.Set, code wire.Code) {
 
 // threeSteps returns a cart that has made three steps without an answer.
 func threeSteps(t *testing.T) (x *aiTest, cart *CartAI, steps []wire.Set, round func()) {
-	x, all, round := carts(t, 1, wire.BusProtocol)
+	x, all, round := carts(t, 1)
 	for range 3 {
 		round()
 	}
@@ -65,15 +65,6 @@ func TestStepsBehindARefusedOneAreRepeatedAtOnce(t *testing.T) {
 	require.Equal(t, cartBody{X: 4, Input: 3}, cart.Body)
 	require.True(t, x.a.Quiet())
 	require.Empty(t, x.Errs)
-}
-
-func TestOlderStateGetsASecondStepAsABundle(t *testing.T) {
-	x, _, round := carts(t, 1, 3)
-	round()
-	first := x.laneSets()[0]
-
-	round()
-	require.Equal(t, []wire.Earlier{{DO: first.DO, Context: first.Context}}, x.one().(*wire.Bundle).After)
 }
 
 func TestHandlerThatHasReadAStepFailsWithIt(t *testing.T) {
@@ -135,7 +126,7 @@ func TestDeletingALeafLeavesTheLaneAlone(t *testing.T) {
 // Answers are always a round behind and in reverse order, and contexts wrap around meanwhile.
 func TestLaneThatIsNeverEmptyKeepsItsValues(t *testing.T) {
 	const rounds = 30
-	x, all, round := carts(t, 100, wire.BusProtocol)
+	x, all, round := carts(t, 100)
 	x.a.Requests.Last = repository.MaxContext - 1050
 
 	var open []wire.Set
@@ -156,7 +147,7 @@ func TestLaneThatIsNeverEmptyKeepsItsValues(t *testing.T) {
 
 // Its handler would be undone, and started again without end.
 func TestClosedRepositoryHandlesNoInput(t *testing.T) {
-	x, _, round := carts(t, 1, wire.BusProtocol)
+	x, _, round := carts(t, 1)
 	x.a.Close()
 
 	x.a.Scheduler.HoldBack = func(r repository.Runnable) bool {
@@ -184,17 +175,14 @@ func TestInputsStayFilled(t *testing.T) {
 	require.Equal(t, []pedal{{By: 2}}, cart.Pedal.Inputs, "a change is undone like any other")
 }
 
-// An earlier State could not decode the set.
-func TestOnlyAStateThatKnowsItIsAskedForTheIntervalOfReports(t *testing.T) {
-	for protocol, paced := range map[uint64]bool{5: false, 6: true} {
-		x, _, round := carts(t, 1, protocol)
-		x.a.Config.Borrowing = repository.EagerBorrowing()
-		round()
+func TestBorrowerAsksForTheIntervalOfReports(t *testing.T) {
+	x, _, round := carts(t, 1)
+	x.a.Config.Borrowing = repository.EagerBorrowing()
+	round()
 
-		set := x.laneSets()[0]
-		require.NotZero(t, set.Borrow)
-		require.Equal(t, paced, set.Paced)
-	}
+	set := x.laneSets()[0]
+	require.NotZero(t, set.Borrow)
+	require.True(t, set.Paced)
 }
 
 // The new parent may be hidden, and a step must not reach the agents before the move does.
@@ -224,7 +212,7 @@ func TestLoansBelowAnObjectEndWhenItGetsAnotherParent(t *testing.T) {
 		}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			x, all, _ := carts(t, 3, wire.BusProtocol)
+			x, all, _ := carts(t, 3)
 			x.a.Config.Borrowing = repository.EagerBorrowing()
 			ship, deck, passenger := all[0], all[1], all[2]
 			require.NoError(t, deck.Move(do.Location{Parent: ship.ID(), Zone: 1}))

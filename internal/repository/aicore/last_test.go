@@ -101,7 +101,7 @@ func (x *lastTest) written(code wire.Code) fields.Map {
 // row answers the question for an object's row: its version, and the gold in it.
 func (x *lastTest) row(n uint64, version uint32, gold int) {
 	x.t.Helper()
-	get := body[*wire.GetAll](&x.aiTest, x.sent())
+	get := body[*wire.GetAll](&x.aiTest, x.withEmptyPage(x.sent()))
 	require.Equal(x.t, coretest.PetID(n), get.DO)
 	x.step(&wire.GetAllResp{Context: get.Context, Entry: wire.Entry{
 		DO: get.DO, Class: x.class.Number(), Version: do.Version{N: version}, Fields: coretest.Values(x.t, x.class, "Gold", gold),

@@ -12,7 +12,7 @@ const askLevelEvery = 5 * time.Second
 // awaitLevel has the States asked again if one has answered with a lower level than this release speaks. Nobody tells
 // an AI when an operator raises the level.
 func (a *AI) awaitLevel(b *wire.Shard) {
-	if b.Protocol >= wire.BusProtocol || a.asksLevel {
+	if wire.Level(b.Protocol) >= wire.NewestLevel || a.asksLevel {
 		return
 	}
 

@@ -11,7 +11,9 @@ import (
 
 func TestAIAsksAgainUntilTheWorldHasItsLevel(t *testing.T) {
 	x := newIsleTest(t)
-	answer := func(level uint64) { x.step(&wire.Shard{Protocol: level, Partitions: []do.Partition{0, 1}}) }
+	answer := func(level wire.Level) {
+		x.step(&wire.Shard{Protocol: uint64(level), Partitions: []do.Partition{0, 1}})
+	}
 	questions := func() (count int) {
 		x.a.TakeOutput()
 		x.tick(int64(askLevelEvery))
@@ -25,15 +27,18 @@ func TestAIAsksAgainUntilTheWorldHasItsLevel(t *testing.T) {
 	require.Zero(t, questions())
 
 	for range 3 { // one answer of each State
-		answer(wire.BusProtocol - 1)
+		answer(wire.NewestLevel - 1)
 	}
-	require.False(t, x.a.Shards.Since(wire.BusProtocol))
+	require.False(t, x.a.Shards.SurelySince(wire.NewestLevel))
 	require.Equal(t, 1, questions())
 
-	answer(wire.BusProtocol - 1)
+	answer(wire.NewestLevel - 1)
 	require.Equal(t, 1, questions())
 
-	answer(wire.BusProtocol)
-	require.True(t, x.a.Shards.Since(wire.BusProtocol))
+	answer(wire.NewestLevel)
+	require.True(t, x.a.Shards.SurelySince(wire.NewestLevel))
 	require.Zero(t, questions())
+
+	x.a.Away(x.now)
+	require.False(t, x.a.Shards.SurelySince(wire.NewestLevel), "the next daemon may have a lower level")
 }

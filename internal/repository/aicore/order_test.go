@@ -15,7 +15,7 @@ import (
 // twoShards is an AI that knows that the partitions 1 and 2 share a State, and that 3 is in another one, with an object in each.
 func twoShards(t *testing.T) (x *aiTest, purse, door, far *coretest.AvatarAI) {
 	x = newAITest(t)
-	x.step(&wire.Shard{Protocol: wire.BusProtocol, Partitions: []do.Partition{1, 2}}, &wire.Shard{Protocol: wire.BusProtocol, Partitions: []do.Partition{3}})
+	x.step(shardOf(1, 2), shardOf(3))
 	return x, x.made("Purse", Place{Partition: 1}), x.made("Door", Place{Partition: 2}), x.made("Far", Place{Partition: 3})
 }
 
@@ -183,25 +183,15 @@ func TestQueuedWriteDoesNotChangeTheNextObjectWithItsID(t *testing.T) {
 	require.ErrorIs(t, *queued, wire.CodeGone)
 }
 
-// A State of the first protocol does not answer AskShard, and could not decode a bundle that names others.
-func TestStateThatHasNotAnsweredIsSentNothingNew(t *testing.T) {
+// Unless the second write names the first, a refusal of both would let it run again first.
+func TestWriteNamesTheEarlierOneWhileItsShardIsUnknown(t *testing.T) {
 	x := newAITest(t)
-	a, b := x.made("A", Place{Partition: 1}), x.made("B", Place{Partition: 1})
-	for range 2 {
-		x.do(func(context.Context) error { x.find(a).Gold++; x.find(b).Gold--; return nil })
-		require.Empty(t, x.one().(*wire.Bundle).After)
-	}
-}
-
-// Sent at once, the second write could not name the first, and a refusal of both would let it run again first.
-func TestHandlerWaitsWhileItsShardIsUnknown(t *testing.T) {
-	x, _, _, _ := twoShards(t)
-	purse := x.made("Purse", Place{Partition: 4})
+	purse := x.made("Purse", Place{Partition: 1})
 	x.do(func(context.Context) error { x.find(purse).Gold = 1; return nil })
-	second := x.do(func(context.Context) error { x.find(purse).Gold++; return nil })
-	x.accept(x.one())
-	x.accept(x.one())
-	require.NoError(t, *second)
+	first := x.one()
+
+	x.do(func(context.Context) error { x.find(purse).Gold++; return nil })
+	require.Equal(t, []wire.Earlier{{DO: purse.ID(), Context: first.Facts().Context}}, x.one().(*wire.Bundle).After)
 }
 
 // The coordinator's answer and the messages of the other State come by different links.

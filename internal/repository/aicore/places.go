@@ -21,7 +21,7 @@ func (a *AI) HoldZones(parent do.ID, zones []do.Zone) {
 
 // HoldZonesFor implements the port.
 func (a *AI) HoldZonesFor(parent do.ID, zones []do.Zone, why wire.WakeReasons) {
-	if why == wire.ForGame || !a.Shards.KnowReasons() {
+	if why == wire.ForGame {
 		why = 0
 	}
 	a.send(do.ObjectChannel(parent), &wire.HoldZones{Parent: parent, Zones: zones, Why: why})

@@ -16,29 +16,20 @@ type substitutes map[do.Channel][]wire.ClassSeat
 
 // LeastLoaded waits for the AI of a pool that is to get the next instance.
 func (a *AI) LeastLoaded(ctx context.Context, name string) (do.Channel, error) {
-	if a.Shards.Before(poolProtocol) {
-		return do.Channel{}, errNoPools
-	}
-
 	first, what := RoleChannel(name), fmt.Sprintf("place in pool %q", name)
 	b, err := a.Request(ctx, what, do.ObjectChannel(first.ID), func(c uint32) wire.Body {
-		if !a.Shards.SurelySince(handOverProtocol) {
-			return &wire.PickAI{Context: c, Pool: first}
-		}
 		return &wire.PickSeats{Context: c, Pool: first, Visitors: a.visitors()}
 	})
 	if err != nil {
 		return do.Channel{}, err
 	}
 
-	switch picked := b.(type) {
-	case *wire.GetAIResp:
-		return picked.AI, nil
-	case *wire.SeatsPicked:
-		a.substitutes[picked.AI] = picked.Others
-		return picked.AI, nil
+	picked, ok := b.(*wire.SeatsPicked)
+	if !ok {
+		return do.Channel{}, fmt.Errorf("repository: %s: unexpected %s", what, b.Type())
 	}
-	return do.Channel{}, fmt.Errorf("repository: %s: unexpected %s", what, b.Type())
+	a.substitutes[picked.AI] = picked.Others
+	return picked.AI, nil
 }
 
 // visitors returns the classes of the players' objects that the running handler has used.
@@ -59,7 +50,7 @@ func (a *AI) visitors() (classes []uint32) {
 // checkInstance gives advice if an object will not stay in the pool that it is created for.
 func (a *AI) checkInstance(p Place, class *do.Class) {
 	if _, picked := a.substitutes[p.AI]; picked && class.ComesWithZone() && !p.At.IsZero() {
-		a.AdviseSince("0.7.0", fmt.Sprintf("a persistent %s with a parent is loaded with that parent, and run by its "+
+		a.Advise(fmt.Sprintf("a persistent %s with a parent is loaded with that parent, and run by its "+
 			"game: leave At empty in the Place from PlaceIn, so that it stays in the pool", class.Name()))
 	}
 }

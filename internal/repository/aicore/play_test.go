@@ -200,7 +200,7 @@ func (p *play) command(verb string, args []string, options map[string]string) {
 	}
 	task := func(ctx context.Context) error { return p.run(ctx, name, p.pawns[options["of"]]) }
 	switch verb {
-	case "start": // a b@a dog [shards=none] [mode=dev]: the objects, each in the street or below another one
+	case "start": // a b@a dog [mode=dev]: the objects, each in the street or below another one
 		p.start(args, options)
 	case "do": // NAME: STEPS
 		ctx, cancel := context.WithCancel(context.Background())
@@ -255,9 +255,7 @@ func (p *play) command(verb string, args []string, options map[string]string) {
 }
 
 func (p *play) start(objects []string, options map[string]string) {
-	if options["shards"] != "none" {
-		p.states.command("shards", nil, nil)
-	}
+	p.step(shardOf(1, 2), shardOf(3))
 	p.a.Config.Dev = options["mode"] == "dev"
 	for _, object := range objects {
 		if object == "dog" {

@@ -216,7 +216,7 @@ func (r *playRun) rowStep(verb, name string) error {
 	case "remove":
 		return r.a.RemoveRow(r.id(name), r.class, 0)
 	}
-	reading := repository.Reading{Class: r.a.Schema().Class(name), New: true}
+	reading := repository.Reading{Class: r.a.Schema().Class(name)}
 	if reading.Class == nil {
 		reading = repository.Reading{ID: r.id(name)}
 	}

@@ -103,8 +103,6 @@ func (s *playStates) command(verb string, args []string, options map[string]stri
 		partition := p.id(args[0]).Partition()
 		s.open = slices.DeleteFunc(s.open, func(r *playRequest) bool { return p.ids[r.to].Partition() == partition })
 		p.step(&wire.LinkLost{Hosts: []do.Range{do.PartitionRange(do.KindObject, partition)}})
-	case "shards": // the States answer AskShard
-		p.step(&wire.Shard{Protocol: wire.BusProtocol, Partitions: []do.Partition{1, 2}}, &wire.Shard{Protocol: wire.BusProtocol, Partitions: []do.Partition{3}})
 	default:
 		require.Fail(p.t, "unknown command", "%s: %s", p.pos, verb)
 	}

@@ -2,7 +2,6 @@ package aicore
 
 import (
 	"encoding/binary"
-	"errors"
 	"time"
 
 	"github.com/otpd/otpd/do"
@@ -11,14 +10,8 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-const (
-	// poolProtocol is the first bus protocol with pools.
-	poolProtocol = 5
-	// loadEvery is how often a process of a pool reports its load.
-	loadEvery = time.Second
-)
-
-var errNoPools = errors.New("repository: this daemon is too old for pools: upgrade it")
+// loadEvery is how often a process of a pool reports its load.
+const loadEvery = time.Second
 
 // pool makes this process one of several that run at once. Each has a role of its own, its seat: the first free one,
 // counting from the role that has the pool's name.
@@ -75,7 +68,7 @@ func (p *pool) begin() {
 // report tells the State of the seats how much this process runs.
 func (p *pool) report() {
 	a := p.a
-	if !a.role.taken || a.failure != nil || a.Scheduler.Closed.Load() || !a.Shards.Since(poolProtocol) {
+	if !a.role.taken || a.failure != nil || a.Scheduler.Closed.Load() {
 		return
 	}
 
@@ -93,9 +86,7 @@ func (p *pool) report() {
 		}
 	}
 
-	if a.Shards.SurelySince(handOverProtocol) {
-		a.send(do.ObjectChannel(a.channel.ID), classes)
-	}
+	a.send(do.ObjectChannel(a.channel.ID), classes)
 	a.send(do.ObjectChannel(a.channel.ID), load)
 }
 

@@ -59,7 +59,7 @@ func TestRejoin(t *testing.T) {
 	require.False(t, w.Closed())
 
 	x.a.Rejoin(x.now)
-	out := x.sent()
+	out := x.withEmptyPage(x.sent())
 	require.Equal(t, []do.Channel{x.a.Channel(), do.UberDOG(coretest.AuthID)}, out[0].Body.(*wire.AddChannels).Channels)
 	body[*wire.AddPostRemove](x, out)
 	body[*wire.AskHeld](x, out)

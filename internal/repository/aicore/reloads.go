@@ -55,29 +55,19 @@ func (l *reloads) doubtLink(o *repository.Object) {
 	d.LinkLost, d.Asked, d.Brought = true, 0, false
 }
 
-// inDoubt returns requests for the values of the objects in doubt, in the order of their ids. If AskHeld has just been sent, that brings
-// most of them. Then one object of each partition is asked for, whose answer comes behind them, and after it those that are missing.
-func (l *reloads) inDoubt(heldAsked bool) (list []*reload) {
-	last := make(map[do.Partition]*reload)
+// inDoubt returns the objects in doubt that have to be asked for, in the order of their ids. If AskHeld has just been
+// sent, its pages bring most of them, and lastPage asks for those that are missing.
+func (l *reloads) inDoubt(heldAsked bool) (list []*repository.Object) {
 	for _, o := range l.a.Objects {
-		switch p := o.ID.Partition(); {
-		case o.Doubt == nil || !o.Doubt.LinkLost, heldAsked && o.Doubt.Brought && l.a.firstPage() != 0: // see lastPage
-		case !heldAsked || !o.Doubt.Brought || last[p] == nil:
-			r := &reload{o: o}
-			if list = append(list, r); heldAsked && o.Doubt.Brought {
-				last[p] = r
-			}
-		default:
-			r := last[p]
-			if r.o.ID.Compare(o.ID) < 0 {
-				o, r.o = r.o, o
-			}
-			r.others = append(r.others, o)
+		if o.Doubt != nil && o.Doubt.LinkLost && (!heldAsked || !o.Doubt.Brought) {
+			list = append(list, o)
 		}
 	}
-	slices.SortFunc(list, func(a, b *reload) int { return a.o.ID.Compare(b.o.ID) })
+	slices.SortFunc(list, compareIDs)
 	return list
 }
+
+func compareIDs(a, b *repository.Object) int { return a.ID.Compare(b.ID) }
 
 // askAgain asks the States of objects in doubt for their values, and repeats that until all have answered: a State that is
 // starting may miss the request, and one without its database does not answer about objects that are not in memory. It also asks
@@ -92,9 +82,9 @@ func (l *reloads) ask(heldAsked bool) {
 	}
 	again := l.a.LinksLost > 0
 	if again {
-		for _, r := range l.inDoubt(heldAsked) {
-			l.a.Requests.Remove(r.o.Doubt.Asked)
-			r.o.Doubt.Asked = l.send(r)
+		for _, o := range l.inDoubt(heldAsked) {
+			l.a.Requests.Remove(o.Doubt.Asked)
+			o.Doubt.Asked = l.getAll(o)
 		}
 	}
 	for _, w := range repository.RequestsOf[*repository.Write](&l.a.Requests) {
@@ -134,13 +124,11 @@ func (l *reloads) look() {
 type reload struct {
 	o       *repository.Object // it may have gone since
 	context uint32
-	others  []*repository.Object // that AskHeld has brought when the answer comes, if they are still there
 }
 
 // getAll asks for all values of an object.
-func (l *reloads) getAll(o *repository.Object) (context uint32) { return l.send(&reload{o: o}) }
-
-func (l *reloads) send(r *reload) (context uint32) {
+func (l *reloads) getAll(o *repository.Object) (context uint32) {
+	r := &reload{o: o}
 	r.context = l.a.Requests.Add(r)
 	l.a.send(do.ObjectChannel(r.o.ID), &wire.GetAll{Context: r.context, DO: r.o.ID})
 	return r.context
@@ -166,16 +154,6 @@ func (l *reloads) brought(e *wire.Entry) *repository.Object {
 	return o
 }
 
-// askMissing asks for objects that AskHeld has not brought.
-func (l *reloads) askMissing(r *reload) {
-	missing := slices.DeleteFunc(r.others, func(o *repository.Object) bool { return o.Gone || o.Doubt == nil || !o.Doubt.Brought })
-	slices.SortFunc(missing, func(a, b *repository.Object) int { return a.ID.Compare(b.ID) })
-	for _, o := range missing {
-		o.Doubt.Asked, o.Doubt.Brought = l.getAll(o), false
-	}
-	r.others = nil
-}
-
 // ReloadNow implements the port.
 func (a *AI) ReloadNow(o *repository.Object) {
 	if d := o.Doubt; d.Asked == 0 {
@@ -187,7 +165,6 @@ func (a *AI) ReloadNow(o *repository.Object) {
 // received applies the answer to getAll.
 func (l *reloads) received(r *reload, b *wire.GetAllResp) {
 	l.a.Requests.Remove(r.context)
-	l.askMissing(r)
 	id := r.o.ID
 	o := l.a.Objects[id]
 	if o == nil || b.Entry.DO != id {
@@ -218,7 +195,6 @@ func (l *reloads) failed(r *reload, b *wire.Failed) {
 	if b.Code != wire.CodeNoObject {
 		return
 	}
-	l.askMissing(r)
 	o := r.o
 	if l.a.Objects[o.ID] != o { // it answers for an earlier life
 		return
@@ -291,26 +267,24 @@ func (l *reloads) doubtOtherStates(b *wire.LinkLost, lost func(*repository.Write
 
 // askHeld asks all States for the objects that this AI runs and owns.
 func (l *reloads) askHeld() {
-	l.a.send(do.Control(do.RoleStateServer), &wire.AskHeld{Owners: []do.Channel{l.a.channel}, AI: l.a.channel, Page: l.a.firstPage()})
+	ask := &wire.AskHeld{Owners: []do.Channel{l.a.channel}, AI: l.a.channel, Page: wire.FirstPage}
+	l.a.send(do.Control(do.RoleStateServer), ask)
 }
 
-// firstPage is the Page with which to ask for all objects. Older States send them at once.
-func (a *AI) firstPage() uint32 {
-	if a.bus < 3 {
-		return 0
-	}
-	return wire.FirstPage
-}
-
-// lastPage is called when a State has sent all objects of some partitions.
+// lastPage is called when a State has sent all objects of some partitions. It asks for those that have not come.
 func (l *reloads) lastPage(partitions []do.Partition) {
-	var rest reload
+	var missing []*repository.Object
 	for _, o := range l.a.Objects {
-		if o.Doubt != nil && o.Doubt.Asked == 0 && slices.Contains(partitions, o.ID.Partition()) {
-			rest.others = append(rest.others, o)
+		awaited := o.Doubt != nil && o.Doubt.Brought && o.Doubt.Asked == 0
+		if awaited && !o.Gone && slices.Contains(partitions, o.ID.Partition()) {
+			missing = append(missing, o)
 		}
 	}
-	l.askMissing(&rest)
+
+	slices.SortFunc(missing, compareIDs)
+	for _, o := range missing {
+		l.a.ReloadNow(o)
+	}
 }
 
 // askPage asks a State for the next page of objects.
@@ -377,7 +351,7 @@ func (l *reloads) withdraw(lost func(*repository.Write) bool) {
 func (ts *transactions) prepare(ctx context.Context, h *repository.Handler, t *transaction, fn func() error) error {
 	refused := ts.collect(h, t, fn)
 	// A wait would send what fn has changed of objects that are not in the transaction.
-	if ts.a.Shards.Answered() && !h.HasChanges() {
+	if !h.HasChanges() {
 		ts.doubt(t)
 		err := ts.catchUp(ctx, h, t, refused != nil)
 		ts.decided(t, false)

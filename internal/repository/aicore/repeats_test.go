@@ -25,7 +25,6 @@ func TestAnswerToTheFirstRequestForARoleStillCounts(t *testing.T) {
 	x.step(&wire.SchemaRecord{Context: offer.Context, Version: 1, Text: offer.Text, Partitions: 4})
 	first := body[*wire.TakeRole](x, x.sent())
 
-	x.a.bus = wire.BusProtocol
 	x.a.ac.Program.Rank = "7"
 	for _, nearness := range []string{"1", "2"} {
 		x.a.ac.Rank = func(release string) string { return release + nearness }

@@ -34,9 +34,6 @@ func (a *AI) Request(ctx context.Context, what string, to do.Channel, body func(
 	}
 }
 
-// sanctionsProtocol is the first bus protocol with DBSanctions.
-const sanctionsProtocol = 5
-
 func (a *AI) requestOnce(ctx context.Context, what string, to do.Channel, body func(context uint32) wire.Body) (wire.Body, error) {
 	if a.failure != nil {
 		return nil, a.failure
@@ -44,10 +41,7 @@ func (a *AI) requestOnce(ctx context.Context, what string, to do.Channel, body f
 
 	h, noHandler := a.Scheduler.Handler() // the request may leave later, while another one runs
 	x, err := a.SendRequest(ctx, what, to, a.Deadline(ctx), func(c uint32) (query bool, _ error) {
-		b := a.forDaemon(body(c))
-		if _, ok := b.(*wire.DBSanctions); ok && !a.Shards.Since(sanctionsProtocol) {
-			return false, &wire.Error{Code: wire.CodeNoField, Text: "the daemon is too old for this: upgrade it"}
-		}
+		b := body(c)
 		if noHandler == nil {
 			h.NoteRequest(b)
 			h.Credit(b)
@@ -70,7 +64,7 @@ func isQuery(request wire.Body) bool {
 	case *wire.GetAll, *wire.GetActivated, *wire.GetClass, *wire.GetLocation, *wire.GetOwner, *wire.GetAI:
 	case *wire.GetChildren, *wire.GetChildCount, *wire.GetZonesCount, *wire.GetActiveZones:
 	case *wire.GetNetworkAddress, *wire.GetSessionData:
-	case *wire.PickAI, *wire.PickSeats: // a pick reserves nothing, and counts only until the seat next reports its load
+	case *wire.PickSeats: // a pick reserves nothing, and counts only until the seat next reports its load
 	default:
 		return false
 	}
@@ -101,7 +95,7 @@ func (a *AI) Offline(ctx context.Context, accounts []do.ID) (offline []do.ID, er
 
 // Send sends a message without waiting. Within a handler it leaves when the handler returns nil.
 func (a *AI) Send(to do.Channel, b wire.Body) error {
-	return a.sendLater(to, func() { a.send(to, a.forDaemon(b)) })
+	return a.sendLater(to, func() { a.send(to, b) })
 }
 
 // sendLater calls send when the running handler's changes are applied, or at once if there is no handler.

@@ -52,13 +52,10 @@ func TestRetriesOfARefusedHandlerAndOfItsFollowerHaveDifferentCauses(t *testing.
 	require.Contains(t, (*said)[0], "at the same time: Gold of Avatar "+purse.ID().String())
 	require.Contains(t, (*said)[1], "which was refused: Gold of Avatar "+purse.ID().String())
 	require.Len(t, x.a.Health().Retries, 2)
-
-	x.step(&wire.Shard{Protocol: 4, Partitions: []do.Partition{1, 2}})
-	require.Empty(t, x.a.Health().Retries, "a daemon of 0.5.0 could not read them")
 }
 
 func TestRetryForASleepingZoneNamesTheZone(t *testing.T) {
-	x, isle := newIsle(t)
+	x, isle := newIsleWithCrabs(t)
 	said := x.explanations()
 	x.looksInto(isle.ID(), 20)
 

@@ -90,7 +90,7 @@ func (r *role) ask(to do.Channel, question func(context uint32) wire.Body) {
 		from = r.ai
 	}
 	b := question(r.context)
-	if w, ok := b.(*wire.WakeAI); ok && w.Page != 0 {
+	if w, ok := b.(*wire.WakeAI); ok {
 		r.wake = w
 	}
 	a.out.SendTo(to, from, b)
@@ -174,9 +174,8 @@ func (r *role) take(turn uint64) {
 	}
 	r.a.announceLeaveHook(do.Control(do.RoleStateServer))
 	r.askStates(func(context uint32) wire.Body {
-		inherit := !r.loaded && r.a.Shards.Since(4)
 		return &wire.WakeAI{
-			Context: context, AI: r.ai, Turn: turn, Page: r.a.firstPage(), Inherit: inherit, Hold: r.a.trial.holds(),
+			Context: context, AI: r.ai, Turn: turn, Page: wire.FirstPage, Inherit: !r.loaded, Hold: r.a.trial.holds(),
 		}
 	})
 	r.a.announceHandBacks(do.Control(do.RoleStateServer))

@@ -24,6 +24,19 @@ func newIsle(t *testing.T, awake ...do.Zone) (*isleTest, *IsleAI) {
 	return x, isle
 }
 
+// newIsleWithCrabs is newIsle after a zone elsewhere has spawned a crab. So a look for crabs wakes zones.
+func newIsleWithCrabs(t *testing.T, awake ...do.Zone) (*isleTest, *IsleAI) {
+	x, isle := newIsle(t, awake...)
+	reef := zoneOf(placed(x, "reef", do.Location{}, func(i *IsleAI) { i.Ground = threeCells }), 21)
+	x.hook = func(context.Context, do.Zone) error { return x.a.Create(do.New[CrabAI](), Place{At: reef}) }
+	x.phase(reef, wire.ZoneAwake, 1)
+	x.settle()
+
+	x.hook = nil
+	x.Heard()
+	return x, isle
+}
+
 // phase tells the phase of a zone. A turn asks for its hook.
 func (x *isleTest) phase(at do.Location, p wire.ZonePhase, turn uint32) {
 	x.step(&wire.ZoneState{DO: do.NewID(1, 2, uint64(at.Zone)), At: at, Phase: p, Turn: turn})
@@ -46,7 +59,7 @@ func tooManyZones() (zones []do.Zone) {
 }
 
 func TestHandlerRunsAgainWhenAllZonesThatItLookedIntoAreAwake(t *testing.T) {
-	x, isle := newIsle(t, 21)
+	x, isle := newIsleWithCrabs(t, 21)
 	x.crab("west", zoneOf(isle, 20))
 	middle := x.crab("middle", zoneOf(isle, 21))
 	x.crab("east", zoneOf(isle, 22))
@@ -74,7 +87,7 @@ func TestHandlerRunsAgainWhenAllZonesThatItLookedIntoAreAwake(t *testing.T) {
 }
 
 func TestHandlerWaitsFiveSecondsForAZone(t *testing.T) {
-	x, isle := newIsle(t)
+	x, isle := newIsleWithCrabs(t)
 	done := x.looksInto(isle.ID(), 20)
 	for range 5 {
 		x.sends("hold isle [20]")
@@ -87,7 +100,7 @@ func TestHandlerWaitsFiveSecondsForAZone(t *testing.T) {
 }
 
 func TestLooksThatWakeNoZone(t *testing.T) {
-	x, isle := newIsle(t)
+	x, isle := newIsleWithCrabs(t)
 	x.crab("crab", zoneOf(isle, 20))
 	require.ErrorIs(t, *x.looksInto(isle.ID(), tooManyZones()...), wire.CodeAsleep)
 
@@ -122,7 +135,7 @@ func TestLookAtAWholeParentWaitsOnlyForZonesThatAreReadAgain(t *testing.T) {
 }
 
 func TestNearWakesTheCellsThatItReaches(t *testing.T) {
-	x, isle := newIsle(t, 20)
+	x, isle := newIsleWithCrabs(t, 20)
 	west := x.crab("west", zoneOf(isle, 20))
 	x.crab("middle", zoneOf(isle, 21))
 	near := func(radius float64) {
@@ -140,7 +153,7 @@ func TestNearWakesTheCellsThatItReaches(t *testing.T) {
 }
 
 func TestWaitForAZoneEndsWhenItsParentGoesToAnotherAI(t *testing.T) {
-	x, isle := newIsle(t)
+	x, isle := newIsleWithCrabs(t)
 	done := x.looksInto(isle.ID(), 20)
 	x.sends("hold isle [20]")
 	x.handOver(isle)
@@ -326,7 +339,7 @@ func TestChildThatHasStayedIsFoundWhenItsParentComesBack(t *testing.T) {
 // The State has the database decide about such a write. What followed it there could not give way while the database is silent.
 func TestWriteIsQueuedBehindOneThatTakesAnObjectOutOfAnotherShard(t *testing.T) {
 	x := newIsleTest(t)
-	x.step(&wire.Shard{Protocol: wire.BusProtocol, Partitions: []do.Partition{2}})
+	x.step(shardOf(2))
 	parent := x.entryLike("palm", do.New[Palm](), coretest.StreetAt)
 	parent.DO = do.NewID(2, 1, 1)
 	child := x.entryLike("nut", do.New[Palm](), do.Location{Parent: parent.DO})

@@ -77,8 +77,8 @@ func TestAdviceOnUndoneStartersIsGivenOnceInAnyMode(t *testing.T) {
 	}{
 		"Do of a failed handler":    {fails: true, want: repository.Advice{Text: "but the repo.Do"}},
 		"timer of a failed handler": {timer: true, fails: true, want: repository.Advice{Text: "but a timer"}},
-		"Do before the conflict":    {want: repository.Advice{Text: "after the repo.Do", Since: "0.7.0"}},
-		"timer not started again":   {timer: true, want: repository.Advice{Text: "not start again", Since: "0.7.0"}},
+		"Do before the conflict":    {want: repository.Advice{Text: "after the repo.Do"}},
+		"timer not started again":   {timer: true, want: repository.Advice{Text: "not start again"}},
 	} {
 		for mode, dev := range map[string]bool{"dev mode": true, "production": false} {
 			t.Run(name+"/"+mode, func(t *testing.T) {

@@ -33,12 +33,12 @@ type CartAI struct{ Cart }
 func (c *CartAI) OnPedal(in pedal) { c.Body.X += int32(in.By) }
 
 // carts returns an AI with some carts, and a function that gives each its next input in one round.
-func carts(tb testing.TB, n int, protocol uint64) (x *aiTest, all []*CartAI, round func()) {
+func carts(tb testing.TB, n int) (x *aiTest, all []*CartAI, round func()) {
 	x = newAITest(tb, func(c *repository.Config) {
 		require.NoError(tb, c.Registry.Class(Cart{}))
 		require.NoError(tb, c.Registry.Behave(func() *CartAI { return new(CartAI) }))
 	})
-	x.step(&wire.Shard{Protocol: protocol, Partitions: []do.Partition{0, 1, 2, 3, 4}})
+	x.step(shardOf(0, 1, 2, 3, 4))
 	for range n {
 		c := do.New[CartAI]()
 		require.NoError(tb, x.a.Create(c, Place{At: coretest.StreetAt}))
@@ -63,7 +63,7 @@ func carts(tb testing.TB, n int, protocol uint64) (x *aiTest, all []*CartAI, rou
 }
 
 func TestStepsOfARoundShareOneMessage(t *testing.T) {
-	x, all, round := carts(t, 3, wire.BusProtocol)
+	x, all, round := carts(t, 3)
 	round()
 	first := x.one().(*wire.SetEach)
 	require.Len(t, first.Sets, 3)
@@ -85,15 +85,9 @@ func TestStepsOfARoundShareOneMessage(t *testing.T) {
 	require.Empty(t, x.Errs)
 }
 
-func TestOlderStateGetsEachStepAlone(t *testing.T) {
-	x, _, round := carts(t, 1, 2)
-	round()
-	require.IsType(t, &wire.SetFields{}, x.one())
-}
-
 // BenchmarkInputs measures what 400 inputs cost an AI, with the answer.
 func BenchmarkInputs(b *testing.B) {
-	x, _, round := carts(b, 400, wire.BusProtocol)
+	x, _, round := carts(b, 400)
 	for b.Loop() {
 		round()
 		x.acceptEach(x.one())

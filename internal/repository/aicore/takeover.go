@@ -100,11 +100,7 @@ func (v *zoneView) claim(e *wire.Entry, arrived bool) {
 	if x == nil || x.takers == 0 || e.AI == v.a.channel || !arrived && x.taken {
 		return
 	}
-	var claim wire.Body = &wire.ClaimObject{DO: e.DO, AI: v.a.channel, At: e.Location}
-	if !v.a.Shards.Known(e.DO) { // an older daemon cannot decode that, and takes the object wherever it is by now
-		claim = &wire.SetAI{DO: e.DO, AI: v.a.channel}
-	}
-	v.a.send(do.ObjectChannel(e.DO), claim)
+	v.a.send(do.ObjectChannel(e.DO), &wire.ClaimObject{DO: e.DO, AI: v.a.channel, At: e.Location})
 	if p := x.opening; p != nil && (!p.last || p.listed[e.DO]) { // later arrivals must not keep it open for ever
 		p.claims[e.DO] = true
 	}

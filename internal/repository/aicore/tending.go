@@ -2,7 +2,6 @@ package aicore
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/otpd/otpd/do"
@@ -17,12 +16,8 @@ func (a *AI) Tending(ctx context.Context, what string, parent do.ID) (*tending.M
 	if err := a.SavePoint(what); err != nil {
 		return nil, err
 	}
-	if err := a.AwaitRows(ctx, what, repository.Reading{ID: parent, New: true}); err != nil { // for the handshake
+	if err := a.AwaitRows(ctx, what, repository.Reading{ID: parent}); err != nil {
 		return nil, err
-	}
-	if !a.Shards.Since(4) {
-		older := &wire.Error{Code: wire.CodeNotReady, Text: "the daemon is of an earlier release: upgrade it"}
-		return nil, fmt.Errorf("repository: %s: %w", what, repository.ClusterError(older))
 	}
 
 	return &tending.Map{

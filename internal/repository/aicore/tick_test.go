@@ -511,7 +511,7 @@ func TestSetsOfATickDoNotOvertakeItsMoves(t *testing.T) {
 
 func TestTickAllocatesNothingForEachObject(t *testing.T) {
 	x, all := crowded(t, 1000)
-	x.step(&wire.Shard{Protocol: wire.BusProtocol, Partitions: []do.Partition{1}})
+	x.step(shardOf(1))
 	x.a.StartTicks(period, func(context.Context, time.Duration) error {
 		for _, a := range repository.FindAll[coretest.AvatarAI](&x.a.State) {
 			a.Look++

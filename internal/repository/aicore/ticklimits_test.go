@@ -115,6 +115,7 @@ func TestAtomicDoesNotBegin(t *testing.T) {
 	done := y.do(func(ctx context.Context) error {
 		return y.a.Transact(ctx, func() error { return repository.Atomic(ctx, never) }, []*do.Object{&stored.Object})
 	})
+	y.afterRoundTrips()
 	require.ErrorIs(t, *done, repository.ErrTransaction)
 }
 

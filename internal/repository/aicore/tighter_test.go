@@ -255,7 +255,7 @@ func TestOwnLimitsCountForTheAnswersOfOwners(t *testing.T) {
 
 // Another class of the game has tighter limits.
 func TestInputsOfAnUnchangedClassAreNotChecked(t *testing.T) {
-	x, all, round := carts(t, 1, wire.BusProtocol)
+	x, all, round := carts(t, 1)
 	type Avatar struct {
 		do.Object
 		Name string `do:"required,db,broadcast,clsend,airecv,max=99"`

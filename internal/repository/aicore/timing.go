@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/rules/interval"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -13,7 +12,7 @@ const maxSlowSteps = 1000
 
 // TellSlowStep implements the port.
 func (a *AI) TellSlowStep(step wire.SlowStep) {
-	if a.Shards.SurelySince(interval.Protocol) && !step.At.IsZero() {
+	if !step.At.IsZero() {
 		a.steps.slow = append(a.steps.slow, step)
 	}
 }
@@ -32,7 +31,5 @@ func (a *AI) sendSlowSteps() {
 
 // TellInputsWait implements the port.
 func (a *AI) TellInputsWait(session do.Channel, b *wire.InputsWait) {
-	if a.Shards.SurelySince(interval.Protocol) {
-		a.send(session, b)
-	}
+	a.send(session, b)
 }

@@ -165,15 +165,8 @@ func (ts *transactions) decided(t *transaction, committed bool) {
 
 // decide requests a transaction, and its outcome if there is no answer. CodeUnknown: there is still none.
 func (ts *transactions) decide(ctx context.Context, t *transaction) error {
-	if err := ts.checkDaemon(ctx, t); err != nil {
-		return err
-	}
-
-	// The State of the first object answers, so the request has to end when that is lost. With bus protocol 1 the database role does.
+	// The State of the first object answers, so the request has to end when that is lost.
 	to := do.ObjectChannel(t.parts[0].id)
-	if !ts.a.Shards.Answered() {
-		to = do.Control(do.RoleDatabase)
-	}
 	if ts.a.Delivery(to) == repository.NotSent {
 		return cmp.Or(ts.a.failure, errLinkLost)
 	}
@@ -192,25 +185,6 @@ func (ts *transactions) decide(ctx context.Context, t *transaction) error {
 		return ts.settle(ctx, t, err)
 	}
 	return err
-}
-
-// rowsProtocol is the first bus protocol in which a DBTransact has rows.
-const rowsProtocol = 4
-
-// checkDaemon refuses a transaction with rows that the daemon could not decode. It waits until that is known.
-func (ts *transactions) checkDaemon(ctx context.Context, t *transaction) error {
-	if len(t.rows.Ops) == 0 {
-		return nil
-	}
-
-	if err := ts.a.AwaitRows(ctx, "transact "+t.tx.String(), repository.Reading{New: true}); err != nil {
-		return err
-	}
-	if ts.a.Shards.Before(rowsProtocol) {
-		return fmt.Errorf("repository: transact: %w: this daemon is too old for Insert and Remove inside Transact: "+
-			"upgrade it", repository.ErrTransaction)
-	}
-	return ts.a.CheckAlarms(t.rows.Ops)
 }
 
 // begin sends what the handler and the objects have not sent yet, so that fn's changes stand alone.

@@ -84,9 +84,7 @@ func TestTransactionOnlyChangesFields(t *testing.T) {
 				}, []*do.Object{&a.Object, &b.Object})
 			})
 			require.ErrorIs(t, inside, repository.ErrTransaction)
-			out := x.sent()
-			require.Len(t, out, 1, "%v", out)
-			tx := out[0].Body.(*wire.DBTransact)
+			tx := x.transaction()
 			require.Len(t, tx.Parts, 2)
 			x.step(&wire.Failed{Context: tx.Context, Code: wire.CodeConstraint})
 			require.ErrorIs(t, *result, wire.CodeConstraint)
@@ -110,7 +108,7 @@ func TestTransactionOnlyChangesFields(t *testing.T) {
 // The State that coordinates a transaction is lost, and the database role lives on. The handler does not wait for its timeout.
 func TestTransactionEndsWithItsCoordinator(t *testing.T) {
 	x := newAITest(t)
-	x.step(&wire.Shard{Protocol: wire.BusProtocol, Partitions: []do.Partition{2}})
+	x.step(shardOf(2))
 	a, b := x.row(do.NewID(2, 1, 5), "Flippy", 10), x.row(do.NewID(2, 1, 6), "Goofy", 10)
 	x.sent()
 	result, tx := x.trade(a, b)

@@ -6,7 +6,6 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
-	"github.com/otpd/otpd/internal/rules/bypass"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -90,7 +89,7 @@ func (a *AI) SendWrite(w *repository.Write) {
 	if w.Reply != nil {
 		b.Ops = append(b.Ops, wire.Op{
 			Kind: wire.OpReply, DO: w.Owner.ID, Reply: *w.Reply, Caller: w.Call.Caller,
-			Final: w.Call.Acted && a.Shards.Since(4) && meansNotHere(w.Reply.Code),
+			Final: w.Call.Acted && meansNotHere(w.Reply.Code),
 		})
 	}
 	w.DropRefusedListeners(b) // a tick's write may have been held
@@ -144,7 +143,7 @@ func valueBefore(p *repository.Op, slot int) []byte {
 
 // patched returns the fields of a set with patches for its large maps and lists, if this side knows what they replace: had is not 0.
 func (a *AI) patched(p *repository.Op, had uint32) fields.Map {
-	if had == 0 || !a.Shards.Known(p.Object.ID) {
+	if had == 0 {
 		return p.Fields
 	}
 	return p.Object.Class.Diff(p.Fields, func(f *do.Field) []byte { return valueBefore(p, f.Slot) })
@@ -297,9 +296,6 @@ func (a *AI) SendInLane(context, after, borrow uint32, p *repository.Op, ofTick 
 	if a.failure != nil || a.reloads.away || !a.Shards.Known(id) {
 		return false
 	}
-	if (!ofTick && a.Shards.Before(3)) || (after != 0 && a.Shards.Before(4)) {
-		return false
-	}
 
 	phase := stepPhase
 	if ofTick {
@@ -308,7 +304,7 @@ func (a *AI) SendInLane(context, after, borrow uint32, p *repository.Op, ofTick 
 
 	sum := had(p, p.Fields)
 	set := wire.Set{Context: context, DO: id, Fields: a.patched(p, sum), Had: sum, After: after, Borrow: borrow}
-	set.Paced = borrow != 0 && a.Shards.SurelySince(bypass.PacedProtocol)
+	set.Paced = borrow != 0
 	a.sendInTick(a.Shards.Of(id), set, phase)
 	return true
 }
@@ -333,13 +329,13 @@ func (a *AI) receiveDoneEach(b *wire.DoneEach) {
 }
 
 // sharesMessage reports whether a write of the one set p joins others in a SetEach, and with which phase. Those of a tick do, and so do the
-// steps of inputs that change nothing but the predicted field. An older State would take these for a tick.
+// steps of inputs that change nothing but the predicted field.
 func (a *AI) sharesMessage(w *repository.Write, p *repository.Op) (wire.Phase, bool) {
 	if w.OfTick() {
 		return a.Phase, true
 	}
 	_, f := p.Object.Class.Inputs()
-	if f == nil || w.Commit != nil || a.Shards.Before(3) || p.Fields.Len() != 1 {
+	if f == nil || w.Commit != nil || p.Fields.Len() != 1 {
 		return wire.Phase{}, false
 	}
 	_, step := p.Fields.Get(f.Number)

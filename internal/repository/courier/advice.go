@@ -28,7 +28,7 @@ func (c *Courier) adviseOfMethod(kind *messagekind.Kind) {
 // adviseOfAlarm says in dev mode that each start of the game sends another message.
 func (c *Courier) adviseOfAlarm(h *repository.Handler, kind *messagekind.Kind, at time.Time) {
 	if c.repo.Config.Dev && h.AtStart && at.After(c.now()) {
-		c.repo.AdviseSince("0.7.0",
+		c.repo.Advise(
 			fmt.Sprintf("Start or Restore sends the message %s for later. It outlasts a restart, "+
 				"which then sends a second one. To have only one, make it a do.Alarm, and call SetIfUnset", kind))
 	}
@@ -37,7 +37,7 @@ func (c *Courier) adviseOfAlarm(h *repository.Handler, kind *messagekind.Kind, a
 // adviseOfWaking says in dev mode that an alarm would be moved each time that it is due.
 func (c *Courier) adviseOfWaking(h *repository.Handler, of do.ID, kind *messagekind.Kind, at time.Time) {
 	if c.repo.Config.Dev && h.FollowsWaking(of) && at.After(c.now()) {
-		c.repo.AdviseSince("0.7.0", fmt.Sprintf("OnGenerate sets the alarm %s. It also runs when that alarm wakes the "+
+		c.repo.Advise(fmt.Sprintf("OnGenerate sets the alarm %s. It also runs when that alarm wakes the "+
 			"object's zone, and would move it before it is delivered: call SetIfUnset", kind))
 	}
 }
@@ -103,7 +103,7 @@ func (c *Courier) adviseOfRemoval(o *repository.Object, removed map[do.ID]bool) 
 	}
 
 	if len(missing) > 0 {
-		c.repo.AdviseSince("0.7.0",
+		c.repo.Advise(
 			fmt.Sprintf("a %s was removed, so a message that is on its way to it would be stuck "+
 				"with what it carries. Add the methods that get it then: %s%s",
 				o.Class, strings.Join(missing, ", "), orClear))
@@ -126,7 +126,7 @@ func (c *Courier) adviseOfRowless(m messagerow.Row) {
 	}
 
 	if rowless {
-		c.repo.AdviseSince("0.7.0",
+		c.repo.Advise(
 			fmt.Sprintf("the message %s was sent to an object without a row, and would be stuck "+
 				"if that is deleted or lost in a crash. Store the object, or add a method On%sGone", m.Name(), m.Kind))
 	}

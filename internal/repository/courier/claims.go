@@ -38,8 +38,7 @@ type peer struct {
 	until   int64 // when its claims end
 	awaited int64 // until when their messages wait for it, or for its successor
 
-	claims map[string]bool // none: it is a program of 0.6.0, which claims whole classes
-	kinds  map[string]int  // by class: for how many of its messages it has a method
+	claims map[string]bool
 }
 
 // learn notes the methods of a behaviour, under the present and earlier names of their messages.
@@ -49,9 +48,6 @@ func (c *Courier) learn(b *do.Behaviour) {
 		for class, kind := range namesOf(m.Kind) {
 			q := c.queue(class)
 			q.claims = append(q.claims, claimOf(b.Class().Name(), kind))
-			if !c.known[class+"."+kind] {
-				q.kinds++
-			}
 			c.known[class+"."+kind], c.known[kind] = true, true
 		}
 	}
@@ -96,7 +92,7 @@ func (c *Courier) elect() {
 	for _, q := range c.ordered {
 		q.leads = false
 		for _, claim := range q.claims {
-			if !c.cfg.Guest && !slices.ContainsFunc(c.peers, func(p *peer) bool { return c.yields(p, q, claim) }) {
+			if !c.cfg.Guest && !slices.ContainsFunc(c.peers, func(p *peer) bool { return c.yields(p, claim) }) {
 				c.leads[claim] = true
 				q.leads = true
 			}
@@ -104,23 +100,16 @@ func (c *Courier) elect() {
 	}
 }
 
-// yields reports whether this process leaves a claim to a peer. One of 0.6.0 decides that by the number of methods, and
-// both have to come to the same result.
-func (c *Courier) yields(p *peer, q *classQueue, claim string) bool {
+// yields reports whether this process leaves a claim to a peer, which it does if the peer is older.
+func (c *Courier) yields(p *peer, claim string) bool {
 	age := cmp.Or(cmp.Compare(p.since, c.since), p.channel.Compare(c.host.Channel()))
-	switch {
-	case p.until <= c.repo.Now():
-		return false
-	case len(p.claims) == 0:
-		return p.kinds[q.class] > 0 && cmp.Or(cmp.Compare(q.kinds, p.kinds[q.class]), age) < 0
-	}
-	return p.claims[claim] && age < 0
+	return p.until > c.repo.Now() && p.claims[claim] && age < 0
 }
 
 // claim tells the other couriers what this one leads.
 func (c *Courier) claim() {
 	if !c.greeted { // all dispatchers answer an empty list, so a new process need not wait for their next claims
-		c.greeted = c.repo.Shards.Since(courierProtocol)
+		c.greeted = true
 		c.tell(&wire.Dispatching{Since: c.since})
 	}
 
@@ -132,7 +121,7 @@ func (c *Courier) claim() {
 	b := &wire.Dispatching{Since: c.since}
 	for _, q := range c.ordered {
 		if q.leads {
-			b.Classes = append(b.Classes, wire.DispatchedClass{Name: q.class, Methods: uint32(q.kinds)})
+			b.Classes = append(b.Classes, wire.DispatchedClass{Name: q.class})
 		}
 		for _, claim := range q.claims {
 			if c.leads[claim] {
@@ -187,7 +176,7 @@ func (c *Courier) peerAt(channel do.Channel) *peer {
 		return c.peers[i]
 	}
 
-	p := &peer{channel: channel, claims: make(map[string]bool), kinds: make(map[string]int)}
+	p := &peer{channel: channel, claims: make(map[string]bool)}
 	c.peers = append(c.peers, p)
 	return p
 }
@@ -195,13 +184,11 @@ func (c *Courier) peerAt(channel do.Channel) *peer {
 // readClaims replaces the claims of a peer.
 func (c *Courier) readClaims(p *peer, list []wire.DispatchedClass) {
 	clear(p.claims)
-	clear(p.kinds)
 	for _, entry := range list {
 		if isClaim(entry.Name) {
 			p.claims[entry.Name] = true
 			continue
 		}
-		p.kinds[entry.Name] = int(entry.Methods)
 		c.queue(entry.Name).hadPeer = true
 	}
 }

@@ -102,14 +102,9 @@ func (c *Courier) now() time.Time { return time.Unix(0, c.repo.Now()) }
 // rowClass returns the cluster's class of messages, or nil.
 func (c *Courier) rowClass() *do.Class { return messagerow.ClassIn(c.repo.ClusterSchema) }
 
-// courierProtocol is the first bus protocol with Dispatching and MessagesDue.
-const courierProtocol = 5
-
-// tell sends something to the other couriers. With an older daemon, each of them relies on its own sweeps.
+// tell sends something to the other couriers.
 func (c *Courier) tell(b wire.Body) {
-	if c.repo.Shards.Since(courierProtocol) {
-		c.host.SendNow(wire.CouriersChannel(), b)
-	}
+	c.host.SendNow(wire.CouriersChannel(), b)
 }
 
 // notify tells the other couriers of a target. Those of one round leave together.

@@ -65,7 +65,6 @@ type errand struct {
 // classQueue is the work for the messages that one class declares.
 type classQueue struct {
 	class   string
-	kinds   int      // how many of them have an On method here
 	claims  []string // of those methods
 	leads   bool     // this process leads one of the claims
 	hadPeer bool     // another process is, or has been, a dispatcher

@@ -18,7 +18,7 @@ func EncodeMessage(arg any) ([]byte, error) {
 	}
 
 	plain, arrived := tryPlain(arg)
-	if arrived.IsValid() && sameAsField(sent, arrived) && releasedDelivers(plain, sent) {
+	if arrived.IsValid() && sameAsField(sent, arrived) {
 		return plain, nil
 	}
 
@@ -63,12 +63,6 @@ func tryPlain(arg any) (plain []byte, arrived reflect.Value) {
 		return plain, reflect.Value{}
 	}
 	return plain, v.Elem()
-}
-
-// releasedDelivers reports whether otpd 0.6.0 gets a value from its plain form. It reads messages as it reads jobs.
-func releasedDelivers(plain []byte, sent reflect.Value) bool {
-	arrived, ok := messageRules.tryDecode(string(plain), sent.Type())
-	return ok && sameAsField(sent, arrived)
 }
 
 // DecodeMessage reads the result of EncodeMessage into the zero value that arg points to. A value that has no place in

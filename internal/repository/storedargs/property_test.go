@@ -102,7 +102,7 @@ func asField(t *testing.T, value any) []byte {
 	return codec.Append(nil, v.UnsafePointer())
 }
 
-// checkRandomArgument compares a message with a field, and with a message of 0.6.0.
+// checkRandomArgument compares a message with a field, and reads the plain form that old messages have.
 func checkRandomArgument(t *testing.T, seed uint64) {
 	r := rand.New(rand.NewPCG(seed, 0))
 	v := reflect.New(randomType(r, r.IntN(4))).Elem()
@@ -116,19 +116,15 @@ func checkRandomArgument(t *testing.T, seed uint64) {
 	require.Equal(t, asField(t, arg), asField(t, got), about)
 	require.True(t, json.Valid([]byte(argtext.Show(stored))), about)
 
-	if got, err := receiveAsReleased(stored, arg); err == nil {
-		require.Equal(t, asField(t, arg), asField(t, got), about)
-	}
-
-	released, _ := Encode(arg)
-	then, err := receiveAsReleased(string(released), arg)
+	plain, _ := Encode(arg)
+	then, err := receiveAsJob(string(plain), arg)
 	if err != nil {
 		return
 	}
-	_, err = receive(string(released), arg)
-	require.NoError(t, err, "%s, was %s", about, released)
+	_, err = receive(string(plain), arg)
+	require.NoError(t, err, "%s, was %s", about, plain)
 	if bytes.Equal(asField(t, arg), asField(t, then)) {
-		require.Equal(t, string(released), stored, about)
+		require.Equal(t, string(plain), stored, about)
 	}
 }
 

@@ -12,12 +12,6 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// Protocol is the first bus protocol with the bypass.
-const Protocol = 5
-
-// PacedProtocol is the first bus protocol in which a State says how often it wants reports.
-const PacedProtocol = 6
-
 // The time between two reports of an object that keeps moving. The shortest is the default. The longest leaves an AI
 // as much time before its loan is revoked as one has whose object rests.
 const (

@@ -4,9 +4,6 @@ package interval
 
 import "time"
 
-// Protocol is the first wire.BusProtocol in which AIs say what a slow tick moves.
-const Protocol = 6
-
 const (
 	// Frequent is the longest interval that the delay of a client's timeline covers.
 	Frequent = 240 * time.Millisecond

@@ -34,8 +34,8 @@ func (r *release) refusals(t *testing.T) (ofToday, ofRelease string) {
 
 	const speaks = "speaks version %d of the daemon protocol, this process version %d"
 	released := slices.Index(releases, r) - 1
-	ofToday = fmt.Sprintf(speaks+": stop all daemons", released, wire.DaemonProtocol)
-	return ofToday, fmt.Sprintf(speaks, wire.DaemonProtocol, released)
+	ofToday = fmt.Sprintf(speaks+": stop all daemons", released, wire.NewestLevel)
+	return ofToday, fmt.Sprintf(speaks, wire.NewestLevel, released)
 }
 
 func upgradedByStopping(t *testing.T, r *release) {

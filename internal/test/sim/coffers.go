@@ -291,7 +291,7 @@ func open(a *process, to *cofferAI, l letter) error {
 // letters asks the database for some.
 func (c *coffers) letters(ctx context.Context, a *process) (found []letter, err error) {
 	class := a.ai.Schema().Class("Letter")
-	if err := a.ai.AwaitRows(ctx, "letters", repository.Reading{Class: class, New: true}); err != nil {
+	if err := a.ai.AwaitRows(ctx, "letters", repository.Reading{Class: class}); err != nil {
 		return nil, err
 	}
 	b, err := a.ai.Request(ctx, "letters", do.Control(do.RoleDatabase), func(n uint32) wire.Body {
