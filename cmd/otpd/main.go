@@ -37,7 +37,7 @@ type cli struct {
 	Completion completionCmd `cmd:"" help:"Print the script for shell completion: bash, zsh or fish."`
 	Complete   completeCmd   `cmd:"" hidden:"" help:"List the words that can follow; for the scripts of completion."`
 	Replay     replayCmd     `cmd:"" help:"Replay recorded inputs and show the messages."`
-	Bench      benchCmd      `cmd:"" help:"Run end-to-end benchmarks."`
+	Bench      benchCmd      `cmd:"" help:"Measure parts of the daemon, or a database."`
 	Conform    conformCmd    `cmd:"" help:"Test a client library with the conformance suite."`
 	Gen        genCmd        `cmd:"" help:"Write the types and the client library for this game."`
 	Schema     schemaCmd     `cmd:"" help:"Print, compare and convert schemas and .dc files."`

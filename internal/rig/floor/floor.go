@@ -6,13 +6,11 @@ package floor
 import (
 	"context"
 	"errors"
-	"net"
 	"sync"
 	"time"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/sys/sleep"
 	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
@@ -25,7 +23,6 @@ const (
 // Config says what a Server does. What a player sets goes to all of its zone, and to itself in place of an acknowledgement.
 type Config struct {
 	Listen transport.ListenConfig
-	Flush  time.Duration // for which sets are gathered; 0: not at all
 
 	// Place returns the zone of the n-th player and those that it sees. nil: the zone that its first call names, and only that.
 	Place func(n int) (at do.Zone, sees []do.Zone)
@@ -43,8 +40,6 @@ type Server struct {
 	cfg      Config
 	listener transport.Listener
 	poller   *transport.Poller
-	cancel   context.CancelFunc
-	wg       sync.WaitGroup
 
 	mu sync.Mutex
 	// Guarded by mu.
@@ -68,7 +63,7 @@ type player struct {
 	alias, ack uint32
 }
 
-// Serve starts a server, which must be closed.
+// Serve starts a server, which runs until the process ends.
 func Serve(cfg Config) (_ *Server, err error) {
 	s := &Server{cfg: cfg, zones: map[do.Zone]*zone{}}
 	if s.listener, err = transport.Listen(cfg.Listen); err != nil {
@@ -77,50 +72,36 @@ func Serve(cfg Config) (_ *Server, err error) {
 	if s.poller, err = transport.NewPoller(); err != nil {
 		return nil, errors.Join(err, s.listener.Close())
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	s.cancel = cancel
-	s.wg.Go(func() { s.accept(ctx) })
-	s.wg.Go(func() {
+	go s.accept(context.Background())
+	go func() {
 		for more, err := s.poller.Poll(); err == nil; more, err = s.poller.Poll() {
 			if !more {
 				time.Sleep(readEvery)
 			}
 		}
-	})
-	s.every(ctx, cfg.Flush, func(int) { s.flush() })
-	s.every(ctx, cfg.Tick/parts, s.ticker())
+	}()
+	if cfg.Tick > 0 {
+		go s.every(cfg.Tick/parts, s.ticker())
+	}
 	return s, nil
 }
 
-// Addr returns where players connect.
-func (s *Server) Addr() net.Addr { return s.listener.Addr() }
-
-// Close ends all connections.
-func (s *Server) Close() error {
-	defer s.wg.Wait()
-	defer s.poller.Close()
-	s.cancel()
-	return s.listener.Close()
-}
-
-// every calls f with mu held and the number of the round, unless the period is 0.
-func (s *Server) every(ctx context.Context, period time.Duration, f func(n int)) {
-	s.wg.Go(func() {
-		for n, start := 0, time.Now(); period > 0 && ctx.Err() == nil; n++ {
-			sleep.For(ctx, time.Until(start.Add(time.Duration(n)*period)))
-			s.mu.Lock()
-			f(n)
-			s.mu.Unlock()
-		}
-	})
+// every calls f with mu held and the number of the round, once in each period.
+func (s *Server) every(period time.Duration, f func(n int)) {
+	for n, start := 0, time.Now(); ; n++ {
+		time.Sleep(time.Until(start.Add(time.Duration(n) * period)))
+		s.mu.Lock()
+		f(n)
+		s.mu.Unlock()
+	}
 }
 
 func (s *Server) accept(ctx context.Context) {
 	for conn, err := s.listener.Accept(ctx); err == nil; conn, err = s.listener.Accept(ctx) {
 		p := &player{Conn: conn}
 		if s.poller.Add(conn, wire.MaxClientFrame, func(b []byte, _ error) { s.take(p, b) }) == nil {
-			s.wg.Go(func() { s.read(p, transport.NewReader(p, wire.MaxClientFrame).Next) })
-			s.wg.Go(func() { s.read(p, func() ([]byte, error) { return p.ReceiveDatagram(ctx) }) })
+			go s.read(p, transport.NewReader(p, wire.MaxClientFrame).Next)
+			go s.read(p, func() ([]byte, error) { return p.ReceiveDatagram(ctx) })
 		}
 	}
 }
@@ -157,9 +138,7 @@ func (s *Server) take(p *player, b []byte) {
 			s.gather(p, f.Fields)
 		}
 	}
-	if s.cfg.Flush == 0 {
-		s.flush()
-	}
+	s.flush()
 }
 
 func (p *player) write(b []byte) {

@@ -58,7 +58,6 @@ type Conn struct {
 	came                ranges
 	owes                int       // packets that want to be acknowledged
 	ackAt               time.Time // when at the latest
-	traffic             transport.Traffic
 	buf, plain          []byte
 }
 
@@ -138,8 +137,6 @@ func (c *Conn) packet(b []byte) {
 		return
 	}
 	over := c.over
-	c.traffic.PacketsIn++
-	c.traffic.BytesIn += uint64(len(b))
 	c.mu.Unlock()
 	number, payload, err := c.open(b)
 	if err != nil || over {
@@ -263,8 +260,6 @@ func (c *Conn) send(frame []byte) {
 		b[at+i] ^= d.mask[1+i]
 	}
 	c.buf = b
-	c.traffic.PacketsOut++
-	c.traffic.BytesOut += uint64(len(b))
 	c.socket.queue(c.remote, b)
 }
 
@@ -344,13 +339,6 @@ func (c *Conn) Close(reason wire.Reason, text string) error {
 	}
 	c.closed, c.over = true, true
 	return nil
-}
-
-// Traffic implements transport.Counter.
-func (c *Conn) Traffic() transport.Traffic {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.traffic
 }
 
 func (c *Conn) TryWrite(p []byte) bool {

@@ -16,80 +16,46 @@ import (
 
 // Commands are the commands below `otpd bench`. The fields of each are its flags.
 type Commands struct {
-	Zone    zoneCmd    `cmd:"" help:"Clients that all see each other, against a server of its own."`
-	Players playersCmd `cmd:"" help:"How many players one core serves, in zones of a few."`
-	State   stateCmd   `cmd:"" help:"The state server: sets, creates, memory, openings, deletion."`
-	Route   routeCmd   `cmd:"" help:"The message director: within a process and over the bus."`
-	DB      dbCmd      `cmd:"" name:"db" help:"The database: durable updates, activation, lists."`
-	Login   loginCmd   `cmd:"" help:"A storm of logins: without accounts, by password, by token."`
-	Idle    idleCmd    `cmd:"" help:"Sessions that do nothing: their memory and CPU."`
-	Return  returnCmd  `cmd:"" help:"Sessions that lose their connection and come back."`
-	Mixed   mixedCmd   `cmd:"" help:"Clients that walk over a grid of zones, chat, and call an AI."`
-	Floor   floorCmd   `cmd:"" help:"What this machine can do at all: copy, TCP, QUIC, an echo."`
-	Show    showCmd    `cmd:"" help:"Show, compare or draw what a command has saved."`
-	Server  serverCmd  `cmd:"" help:"Serve clients of other processes: print where as one line of JSON, then serve."`
-	Clients clientsCmd `cmd:"" help:"The clients of bench zone against a bench server."`
+	State stateCmd `cmd:"" help:"The state server: sets, creates and deletion."`
+	Route routeCmd `cmd:"" help:"The message director: within a process and over the bus."`
+	DB    dbCmd    `cmd:"" name:"db" help:"The database: durable updates, activation, lists."`
+	Show  showCmd  `cmd:"" help:"Show or compare what a command has saved."`
 }
 
 // Run runs one of the Commands until it is done or ctx ends.
 func Run(ctx context.Context, command any, log *slog.Logger) error {
 	switch c := command.(type) {
-	case *zoneCmd:
-		return c.measure(ctx, "zone", zoneMethod, c.launcher(), c.jobs)
-	case *playersCmd:
-		return c.measure(ctx, "players", playersMethod, c.launcher(), c.jobs)
 	case *stateCmd:
-		return c.measure(ctx, "state", stateMethod, c.launcher(), c.jobs)
+		return c.measure(ctx, "state", stateMethod, c.jobs)
 	case *routeCmd:
-		return c.measure(ctx, "route", routeMethod, new(launcher), c.jobs)
+		return c.measure(ctx, "route", routeMethod, c.jobs)
 	case *dbCmd:
 		c.log = log
-		return c.measure(ctx, "db", dbMethod, new(launcher), c.jobs)
-	case *loginCmd:
-		return c.measure(ctx, "login", loginMethod, c.launcher(), c.jobs)
-	case *idleCmd:
-		return c.measure(ctx, "idle", idleMethod, c.launcher(), c.jobs)
-	case *returnCmd:
-		return c.measure(ctx, "return", returnMethod, c.launcher(), c.jobs)
-	case *mixedCmd:
-		return c.measure(ctx, "mixed", mixedMethod, c.launcher(), c.jobs)
-	case *floorCmd:
-		return c.measure(ctx, "floor", floorMethod, c.launcher(), c.jobs)
-	case *clientsCmd:
-		zone := zoneCmd{zoneFlags: c.zoneFlags, serverFlags: serverFlags{Agents: []int{1}}}
-		return c.measure(ctx, "clients", zoneMethod, &launcher{running: c.Server}, zone.jobs)
-	case *showCmd:
-		return c.run()
+		return c.measure(ctx, "db", dbMethod, c.jobs)
 	}
-	return command.(*serverCmd).run(ctx, log)
+	return command.(*showCmd).run()
 }
 
 // reportFlags say what becomes of a report.
 type reportFlags struct {
 	JSON    bool   `help:"One JSON object on standard output."`
 	Save    string `type:"path" placeholder:"FILE" help:"Write the JSON to a file, too."`
-	SVG     string `name:"svg" type:"path" placeholder:"FILE" help:"Draw how the values grow with what varies between the rows."`
 	Compare string `type:"path" placeholder:"FILE" help:"Show the change against JSON that was saved before."`
 }
 
 // check refuses, before the work, what would fail after it.
 func (o reportFlags) check() error {
-	if err := placeFor(o.Save, o.SVG); err != nil || o.Compare == "" {
+	if err := placeFor(o.Save); err != nil || o.Compare == "" {
 		return err
 	}
 	_, err := ReadReport(o.Compare)
 	return err
 }
 
-// placeFor refuses files whose directory does not exist. Empty names are skipped.
-func placeFor(files ...string) error {
-	for _, f := range files {
-		if f == "" {
-			continue
-		}
-		if info, err := os.Stat(filepath.Dir(f)); err != nil || !info.IsDir() {
-			return fmt.Errorf("%s: there is no such directory: %w", f, ErrConfig)
-		}
+// placeFor refuses a file whose directory does not exist. An empty name is accepted.
+func placeFor(file string) error {
+	if info, err := os.Stat(filepath.Dir(file)); err != nil || !info.IsDir() {
+		return fmt.Errorf("%s: there is no such directory: %w", file, ErrConfig)
 	}
 	return nil
 }
@@ -106,13 +72,6 @@ func (o reportFlags) print(r *Report) error {
 	}
 	if o.Save != "" {
 		errs = append(errs, r.Write(o.Save))
-	}
-	if o.SVG != "" {
-		if svg := r.SVG(); svg != "" {
-			errs = append(errs, os.WriteFile(o.SVG, []byte(svg), 0o644))
-		} else {
-			errs = append(errs, fmt.Errorf("--svg: nothing varies between the rows: %w", ErrConfig))
-		}
 	}
 	if o.Compare != "" {
 		before, err := ReadReport(o.Compare)
@@ -131,32 +90,20 @@ type runFlags struct {
 }
 
 // measure runs the jobs of a command and prints the report.
-func (o runFlags) measure(ctx context.Context, name, method string, start *launcher, jobs func(*launcher) ([]job, error)) error {
-	if err := errors.Join(o.check(), start.prepare()); err != nil {
+func (o runFlags) measure(ctx context.Context, name, method string, jobs func() ([]job, error)) error {
+	if err := o.check(); err != nil {
 		return err
 	}
-	list, err := jobs(start)
+	list, err := jobs()
 	if err != nil {
 		return err
 	}
-	r, err := measure(ctx, start, o.Runs, list, func(what string) { fmt.Fprintln(os.Stderr, what) })
+	r, err := measure(ctx, o.Runs, list, func(what string) { fmt.Fprintln(os.Stderr, what) })
 	if err != nil {
 		return err
 	}
 	r.Bench, r.Method, r.Command = name, method, strings.Join(append([]string{"otpd"}, os.Args[1:]...), " ")
 	return o.print(r)
-}
-
-// placeFlags say where server and clients run.
-type placeFlags struct {
-	Split bool `default:"true" negatable:"" help:"The server is a process of its own, so that its CPU can be told apart."`
-	Pin   bool `help:"Bind server and clients to a core each."`
-
-	Server string `type:"path" placeholder:"FILE" help:"The executable of the server, to measure another build."`
-}
-
-func (p placeFlags) launcher() *launcher {
-	return &launcher{split: p.Split, pin: p.Pin, executable: p.Server}
 }
 
 type showCmd struct {

@@ -37,7 +37,7 @@ type dbCmd struct {
 	log *slog.Logger
 }
 
-func (c *dbCmd) jobs(*launcher) (jobs []job, err error) {
+func (c *dbCmd) jobs() (jobs []job, err error) {
 	if err := cmp.Or(checkTimes(c.For, c.Warmup), checkCount("updates a second", 1_000_000, c.Rate...)); err != nil {
 		return nil, err
 	}
@@ -45,7 +45,8 @@ func (c *dbCmd) jobs(*launcher) (jobs []job, err error) {
 		return nil, fmt.Errorf("%d objects, %d to activate, %d to list: want 1 or more objects, and nothing negative: %w", c.Objects, c.Activate, c.List, ErrConfig)
 	}
 	add := func(name string, settings map[string]float64, run func(ctx context.Context, w *dbWorld) (sample, error)) {
-		jobs = append(jobs, job{name: name, settings: settings, run: func(ctx context.Context, _ Info) (sample, error) { return c.within(ctx, run) }})
+		measured := func(ctx context.Context) (sample, error) { return c.within(ctx, run) }
+		jobs = append(jobs, job{name: name, settings: settings, run: measured})
 	}
 	for _, rate := range c.Rate {
 		add(fmt.Sprintf("commit %d/s of %d objects", rate, c.Objects), map[string]float64{"rate": float64(rate), "objects": float64(c.Objects)},
@@ -217,7 +218,7 @@ func (c *dbCmd) commit(ctx context.Context, w *dbWorld, rate int) (s sample, err
 		return start.Add(time.Duration(float64(n) / float64(rate) * float64(time.Second)))
 	}
 	var h histogram
-	var before Usage
+	var before usage
 	var last time.Time
 	tick := time.Tick(slice)
 	for sent, done := 0, 0; done < total; {
@@ -248,8 +249,8 @@ func (c *dbCmd) commit(ctx context.Context, w *dbWorld, rate int) (s sample, err
 		}
 	}
 	took := last.Sub(intended(skip)).Seconds()
-	s.values = map[string]float64{"operations_per_s": float64(h.Count()) / took, "server_cores": (ownUsage().CPU() - before.CPU()) / took}
-	quantiles(&h, s.values, "")
+	s.values = map[string]float64{"operations_per_s": float64(h.Count()) / took, "server_cores": (ownUsage().cpu - before.cpu) / took}
+	quantiles(&h, s.values)
 	return s, nil
 }
 
@@ -301,5 +302,5 @@ func (c *dbCmd) list(ctx context.Context, w *dbWorld) (s sample, err error) {
 // heap is what is in use after a collection.
 func heap() uint64 {
 	runtime.GC()
-	return ownUsage().Heap
+	return ownUsage().heap
 }

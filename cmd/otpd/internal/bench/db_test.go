@@ -21,9 +21,9 @@ func TestDatabaseIsMeasured(t *testing.T) {
 		DB: address, Rate: []int{200}, Objects: 20, Activate: 30, List: 2500,
 		For: 300 * time.Millisecond, Warmup: 100 * time.Millisecond, log: slog.New(slog.DiscardHandler),
 	}
-	jobs, err := c.jobs(nil)
+	jobs, err := c.jobs()
 	require.NoError(t, err)
-	r, err := measure(t.Context(), together(t), 2, jobs, func(string) {}) // the second run finds the rows of the first
+	r, err := measure(t.Context(), 2, jobs, func(string) {}) // the second run finds the rows of the first
 	require.NoError(t, err)
 	require.Len(t, r.Rows, 3)
 	for _, row := range r.Rows {
@@ -59,7 +59,7 @@ func TestDatabaseIsMeasured(t *testing.T) {
 
 func TestWrongDatabaseMeasuresAreRefused(t *testing.T) {
 	for _, c := range []dbCmd{{}, {Objects: 1}, {For: time.Second}, {Objects: 1, For: time.Second, Rate: []int{0}}} {
-		_, err := c.jobs(nil)
+		_, err := c.jobs()
 		require.ErrorIs(t, err, ErrConfig)
 	}
 }

@@ -28,10 +28,8 @@ type Report struct {
 // Row is one load, measured some times.
 type Row struct {
 	Name     string             `json:"name"`
-	Settings map[string]float64 `json:"settings"` // what the load was: clients, hz, ...
+	Settings map[string]float64 `json:"settings"` // what the load was: receivers, rate, ...
 	Values   map[string]Stat    `json:"values"`   // by the names of metrics
-	Limited  bool               `json:"limited_by_clients,omitempty"`
-	Notes    []string           `json:"notes,omitempty"`
 }
 
 // Stat is one value of some runs.
@@ -51,21 +49,18 @@ func newStat(runs []float64) Stat {
 
 // sample is what one run of one row measured.
 type sample struct {
-	values  map[string]float64 // by the names of metrics
-	limited bool               // by the clients' side
-	notes   []string
+	values map[string]float64 // by the names of metrics
 }
 
 // job is a row to measure.
 type job struct {
 	name     string
 	settings map[string]float64
-	server   *ServerConfig // of the server that each run gets; nil: it needs none
-	run      func(ctx context.Context, server Info) (sample, error)
+	run      func(ctx context.Context) (sample, error)
 }
 
 // measure runs all jobs in turn, the given number of times, so that a change on the machine affects all of them.
-func measure(ctx context.Context, start *launcher, runs int, jobs []job, progress func(string)) (*Report, error) {
+func measure(ctx context.Context, runs int, jobs []job, progress func(string)) (*Report, error) {
 	if err := checkCount("runs", 100, runs); err != nil {
 		return nil, err
 	}
@@ -78,7 +73,7 @@ func measure(ctx context.Context, start *launcher, runs int, jobs []job, progres
 	for run := range runs {
 		for i, j := range jobs {
 			progress(fmt.Sprintf("run %d of %d: %s", run+1, runs, j.name))
-			s, err := start.run(ctx, j)
+			s, err := j.run(ctx)
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", j.name, err)
 			}
@@ -87,13 +82,6 @@ func measure(ctx context.Context, start *launcher, runs int, jobs []job, progres
 					return nil, fmt.Errorf("bench: %s: %s is %v", j.name, k, v)
 				}
 				values[i][k] = append(values[i][k], v)
-			}
-			row := r.Rows[i]
-			row.Limited = row.Limited || s.limited
-			for _, note := range s.notes {
-				if !slices.Contains(row.Notes, note) {
-					row.Notes = append(row.Notes, note)
-				}
 			}
 		}
 	}
@@ -172,9 +160,6 @@ func (r *Report) Markdown() string {
 			b.WriteString(strings.Repeat("|---", len(line)) + "|\n")
 		}
 	}
-	for i, note := range r.notes() {
-		fmt.Fprintf(&b, "\n[%d] %s\n", i+1, note)
-	}
 	return b.String()
 }
 
@@ -189,7 +174,7 @@ func (r *Report) present(onlyColumns bool) (out []metric) {
 	return out
 }
 
-// cells is the table, its head first. Numbers behind a row's name point to its notes.
+// cells is the table, its head first.
 func (r *Report) cells() [][]string {
 	shown := r.present(true)
 	head := []string{"load"}
@@ -197,13 +182,8 @@ func (r *Report) cells() [][]string {
 		head = append(head, m.head())
 	}
 	out := [][]string{head}
-	notes := r.notes()
 	for _, row := range r.Rows {
-		name := row.Name
-		for _, note := range row.Notes {
-			name += fmt.Sprintf(" [%d]", slices.Index(notes, note)+1)
-		}
-		line := []string{name}
+		line := []string{row.Name}
 		for _, m := range shown {
 			text := ""
 			if s, ok := row.Values[m.name]; ok {
@@ -216,24 +196,9 @@ func (r *Report) cells() [][]string {
 	return out
 }
 
-// notes are the notes of all rows, each once.
-func (r *Report) notes() (out []string) {
-	for _, row := range r.Rows {
-		for _, note := range row.Notes {
-			if !slices.Contains(out, note) {
-				out = append(out, note)
-			}
-		}
-	}
-	return out
-}
-
 // foot says where and how it was measured.
 func (r *Report) foot() string {
 	var b strings.Builder
-	for i, note := range r.notes() {
-		fmt.Fprintf(&b, "note [%d] %s\n", i+1, note)
-	}
 	if r.Runs > 1 {
 		fmt.Fprintf(&b, "median of %d runs (lowest-highest)\n", r.Runs)
 	}
@@ -285,7 +250,7 @@ func (r *Report) Compare(before *Report) string {
 		for _, m := range r.present(false) {
 			was, ok := old.Values[m.name]
 			is, has := row.Values[m.name]
-			if !ok || !has || m.better == 0 {
+			if !ok || !has {
 				continue
 			}
 			matched = true
@@ -323,73 +288,24 @@ func change(m metric, was, is Stat) string {
 // metric is how a value is shown. Its name, with the unit in it, is its key in JSON.
 type metric struct {
 	name, label, unit string
-	better            int  // -1: less is better, 1: more is, 0: neither
+	better            int  // -1: less is better, 1: more is
 	column            bool // shown in tables of several rows; a single row and the JSON have everything
 }
 
 // allMetrics are the values that rows can have, in the order of tables.
 var allMetrics = []metric{
-	{"players", "players", "", 1, true},
-	{"hz", "highest rate", "Hz", 1, true},
-	{"packets_per_s", "packets", "/s", 1, true},
 	{"deliveries_per_s", "deliveries", "/s", 1, true},
 	{"operations_per_s", "operations", "/s", 1, true},
 	{"ns_per_operation", "time of one", "ns", -1, true},
-	{"mb_per_s", "throughput", "MB/s", 1, true},
-	{"sessions", "sessions", "", 0, true},
 	{"p50_ms", "p50", "ms", -1, true},
 	{"p99_ms", "p99", "ms", -1, true},
 	{"p999_ms", "p99.9", "ms", -1, true},
 	{"max_ms", "max", "ms", -1, true},
 	{"all_s", "all", "s", -1, true},
-	{"recovery_s", "behind after the pause", "s", -1, true},
-	{"server_ms_per_return", "server CPU of one", "ms", -1, true},
-	{"client_ms_per_return", "client CPU of one", "ms", -1, true},
-	{"quiet_p99_ms", "others' p99, quiet", "ms", -1, true},
-	{"others_p99_ms", "others' p99 meanwhile", "ms", -1, true},
 	{"heap_growth_mb", "heap grows", "MB", -1, false},
-	{"rss_growth_mb", "memory grows", "MB", -1, false},
-	{"goroutine_growth", "goroutines more", "", -1, false},
-	{"file_growth", "descriptors more", "", -1, false},
 	{"median_ms", "median", "ms", -1, true},
-	{"first_ms", "first entry", "ms", -1, true},
-	{"chat_p50_ms", "chat p50", "ms", -1, false},
-	{"chat_p99_ms", "chat p99", "ms", -1, false},
-	{"call_p50_ms", "call p50", "ms", -1, false},
-	{"call_p99_ms", "call p99", "ms", -1, false},
-	{"open_p50_ms", "interest p50", "ms", -1, false},
-	{"open_p99_ms", "interest p99", "ms", -1, false},
-	{"server_cpu_s_per_million", "server CPU", "s/M", -1, true},
-	{"cpu_ms_per_login", "server CPU of one", "ms", -1, true},
-	{"cpu_us_per_session_s", "server CPU of one", "us/s", -1, true},
-	{"bytes_per_delivery", "bytes on the wire", "B", -1, true},
-	{"frame_bytes_per_delivery", "bytes of frames", "B", -1, false},
-	{"packets_per_delivery", "packets", "", -1, true},
-	{"packets_back_per_delivery", "packets back", "", -1, true},
 	{"allocs_per_operation", "allocations", "", -1, true},
-	{"server_allocs_per_delivery", "allocations", "", -1, true},
-	{"bytes_per_object", "memory of one", "B", -1, true},
-	{"heap_bytes_per_object", "of that heap", "B", -1, true},
-	{"bytes_per_session", "memory of one", "B", -1, true},
-	{"heap_bytes_per_session", "of that heap", "B", -1, true},
-	{"away_bytes_per_session", "memory of one without a connection", "B", -1, true},
-	{"goroutines_per_session", "goroutines of one", "", -1, false},
-	{"retries", "told to wait", "", -1, true},
-	{"ejected_after_s", "ejected after", "s", -1, true},
-	{"server_rss_mb", "server memory", "MB", -1, true},
-	{"server_heap_mb", "server heap", "MB", -1, false},
-	{"server_gcs", "collections", "", 0, false},
 	{"server_cores", "server", "cores", -1, true},
-	{"client_cores", "clients", "cores", 0, true},
-	{"others_cores", "others", "cores", 0, false},
-	{"late_p50_ms", "lateness p50", "ms", 0, false},
-	{"late_p99_ms", "lateness p99", "ms", 0, false},
-	{"late_max_ms", "lateness max", "ms", 0, false},
-	{"updates", "updates", "", 0, false},
-	{"expected", "expected", "", 0, false},
-	{"deliveries", "came", "", 0, false},
-	{"missing", "missing", "", -1, false},
-	{"enter_s", "to come in", "s", -1, false},
 }
 
 // head is the metric as a column's title.
@@ -398,16 +314,6 @@ func (m metric) head() string {
 		return m.label + m.unit
 	}
 	return m.label + " " + m.unit
-}
-
-// findMetric is the metric of a name; an unknown one is shown by it.
-func findMetric(name string) metric {
-	for _, m := range allMetrics {
-		if m.name == name {
-			return m
-		}
-	}
-	return metric{name: name, label: name}
 }
 
 // number is v for people: three digits or more, thousands as k and millions as M.

@@ -3,13 +3,10 @@ package bench
 import (
 	"context"
 	"encoding/json"
-	"encoding/xml"
 	"errors"
-	"io"
 	"math"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -19,19 +16,15 @@ import (
 func counted(t *testing.T, runs int, offset float64) *Report {
 	t.Helper()
 	n := 0.0
-	row := func(name string, clients float64) job {
-		return job{name: name, settings: map[string]float64{"clients": clients}, run: func(context.Context, Info) (sample, error) {
+	row := func(name string, receivers float64) job {
+		return job{name: name, run: func(context.Context) (sample, error) {
 			n++
-			s := sample{values: map[string]float64{"p50_ms": n + offset, "deliveries_per_s": 1e6 * clients}, limited: n == 2}
-			if n == 2 {
-				s.notes = []string{noteLimited}
-			}
-			return s, nil
+			return sample{values: map[string]float64{"p50_ms": n + offset, "deliveries_per_s": 1e6 * receivers}}, nil
 		}}
 	}
-	r, err := measure(t.Context(), nil, runs, []job{row("ten", 10), row("hundred", 100)}, func(string) {})
+	r, err := measure(t.Context(), runs, []job{row("ten", 10), row("hundred", 100)}, func(string) {})
 	require.NoError(t, err)
-	r.Bench = "zone"
+	r.Bench = "route"
 	return r
 }
 
@@ -40,18 +33,14 @@ func TestRunsAreInterleavedAndSummedUp(t *testing.T) {
 	require.Equal(t, Stat{Median: 3, Min: 1, Max: 5, Runs: []float64{1, 3, 5}}, r.row("ten").Values["p50_ms"])
 	require.Equal(t, Stat{Median: 4, Min: 2, Max: 6, Runs: []float64{2, 4, 6}}, r.row("hundred").Values["p50_ms"])
 	require.Equal(t, 2.5, newStat([]float64{4, 1, 2, 3}).Median)
-	require.False(t, r.row("ten").Limited)
-	require.True(t, r.row("hundred").Limited)
 	text := r.Text()
-	require.Contains(t, text, "hundred [1]")
 	require.Contains(t, text, "4 (2-6)")
-	require.Contains(t, text, "note [1] "+noteLimited)
 	require.Contains(t, r.Markdown(), "| ten | 10.0 M | 3 (1-5) |")
 }
 
 func TestWrongMeasuresFail(t *testing.T) {
 	one := func(runs int, v float64, err error) error {
-		_, err = measure(t.Context(), nil, runs, []job{{name: "row", run: func(context.Context, Info) (sample, error) {
+		_, err = measure(t.Context(), runs, []job{{name: "row", run: func(context.Context) (sample, error) {
 			return sample{values: map[string]float64{"p50_ms": v}}, err
 		}}}, func(string) {})
 		return err
@@ -82,7 +71,7 @@ func TestReportsAreSavedAndCompared(t *testing.T) {
 	require.Contains(t, other.Compare(read), "no row of the same name")
 	require.Contains(t, other.Compare(read), "the machines differ")
 
-	for name, text := range map[string]string{"no JSON": "{", "another JSON": `{"a":1}`, "a row of nothing": `{"bench":"zone","rows":[null]}`} {
+	for name, text := range map[string]string{"no JSON": "{", "another JSON": `{"a":1}`, "a row of nothing": `{"bench":"route","rows":[null]}`} {
 		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 		_, err := ReadReport(path)
 		require.ErrorIs(t, err, ErrConfig, name)
@@ -98,61 +87,6 @@ func TestNumbersReadWell(t *testing.T) {
 		3.2e6: "3.20 M", 14e6: "14.0 M", -56.78: "-56.8",
 	} {
 		require.Equal(t, want, number(v))
-	}
-}
-
-// drawn reads an SVG back: it must be well-formed.
-func drawn(t *testing.T, svg string) (elements map[string]int, texts []string) {
-	t.Helper()
-	elements = map[string]int{}
-	d := xml.NewDecoder(strings.NewReader(svg))
-	for {
-		token, err := d.Token()
-		if errors.Is(err, io.EOF) {
-			return elements, texts
-		}
-		require.NoError(t, err)
-		switch token := token.(type) {
-		case xml.StartElement:
-			elements[token.Name.Local]++
-			for _, a := range token.Attr {
-				require.NotContains(t, a.Value, "NaN")
-				require.NotContains(t, a.Value, "Inf")
-			}
-		case xml.CharData:
-			texts = append(texts, strings.TrimSpace(string(token)))
-		}
-	}
-}
-
-func TestReportsAreDrawn(t *testing.T) {
-	r := counted(t, 3, 0)
-	r.Rows = append(r.Rows, &Row{
-		Name: "hundred, bare <&>", Settings: map[string]float64{"clients": 100, "bare": 1}, Values: map[string]Stat{"p50_ms": newStat([]float64{0})},
-	})
-	r.Rows[0].Settings["bare"], r.Rows[1].Settings["bare"] = 0, 0
-	elements, texts := drawn(t, r.SVG())
-	require.Equal(t, 5, elements["circle"], "two rows with two values, one with one")
-	for _, want := range []string{"Latency", "ms", "clients", "p50", "p50 bare quic-go", "10", "100", "Deliveries"} {
-		require.Contains(t, texts, want)
-	}
-	r.Rows = r.Rows[:1]
-	require.Empty(t, r.SVG(), "nothing varies")
-}
-
-func TestPowers(t *testing.T) {
-	require.InDeltaSlice(t, []float64{0.1, 1, 10, 100}, powers(0.35, 43), 1e-9)
-	require.InDeltaSlice(t, []float64{1, 10}, powers(1, 1), 1e-9)
-	svg := renderSVG("t", []plot{{logX: true, logY: true, lines: []line{{points: []point{{10, 0.5, 0.4, 0.6}, {400, 300, 200, 400}}}}}})
-	_, texts := drawn(t, svg)
-	require.Subset(t, texts, []string{"0.10", "1", "10", "100", "1000"})
-}
-
-func TestTicks(t *testing.T) {
-	for top, want := range map[float64][]float64{
-		0: {0, 0.2, 0.4, 0.6000000000000001, 0.8, 1}, 1: {0, 0.2, 0.4, 0.6000000000000001, 0.8, 1}, 7: {0, 1, 2, 3, 4, 5, 6, 7}, 3.2e6: {0, 500000, 1e6, 1.5e6, 2e6, 2.5e6, 3e6, 3.5e6},
-	} {
-		require.InDeltaSlice(t, want, ticks(top), 1e-9, "%v", top)
 	}
 }
 

@@ -29,7 +29,7 @@ type routeCmd struct {
 	runFlags
 }
 
-func (c *routeCmd) jobs(*launcher) (jobs []job, err error) {
+func (c *routeCmd) jobs() (jobs []job, err error) {
 	if err := cmp.Or(checkTimes(c.For, 0), checkCount("receivers", 10_000, c.Receivers...)); err != nil {
 		return nil, err
 	}
@@ -39,7 +39,7 @@ func (c *routeCmd) jobs(*launcher) (jobs []job, err error) {
 	add := func(name string, receivers int, bus bool, run func(context.Context, int) (sample, error)) {
 		jobs = append(jobs, job{
 			name: fmt.Sprintf("%d receivers, %s", receivers, name), settings: map[string]float64{"receivers": float64(receivers), "size": float64(c.Size), "bus": flag(bus)},
-			run: func(ctx context.Context, _ Info) (sample, error) { return run(ctx, receivers) },
+			run: func(ctx context.Context) (sample, error) { return run(ctx, receivers) },
 		})
 	}
 	for _, n := range c.Receivers {
@@ -54,8 +54,11 @@ func (c *routeCmd) jobs(*launcher) (jobs []job, err error) {
 	return jobs, nil
 }
 
+// routedID is the object that the messages are about, and the parent of their zones.
+var routedID = do.WellKnown(4800)
+
 // routed is where messages go.
-func routed(i int) do.Channel { return do.At(do.Location{Parent: yardID(), Zone: do.Zone(i + 1)}) }
+func routed(i int) do.Channel { return do.At(do.Location{Parent: routedID, Zone: do.Zone(i + 1)}) }
 
 // messages is one batch, each message for another channel.
 func (c *routeCmd) messages() []wire.Message {
@@ -63,7 +66,7 @@ func (c *routeCmd) messages() []wire.Message {
 	_ = value.Add(0, fields.AppendBin(nil, make([]byte, c.Size))) // the first number cannot be too low
 	out := make([]wire.Message, c.Batch)
 	for i := range out {
-		out[i] = wire.Message{To: []do.Channel{routed(i)}, Body: &wire.Update{DO: yardID(), Fields: value.Map()}}
+		out[i] = wire.Message{To: []do.Channel{routed(i)}, Body: &wire.Update{DO: routedID, Fields: value.Map()}}
 	}
 	return out
 }
@@ -162,7 +165,7 @@ func (c *routeCmd) transfer(ctx context.Context, sender *messagedirector.Partici
 		return sample{}, errors.Join(context.Cause(ctx), err)
 	}
 	s := took.sample("deliveries_per_s")
-	quantiles(latency, s.values, "")
+	quantiles(latency, s.values)
 	return s, nil
 }
 
@@ -195,4 +198,11 @@ func (c *routeCmd) overBus(ctx context.Context, receivers int) (s sample, err er
 	}
 	defer func() { err = errors.Join(err, m.Close(context.WithoutCancel(ctx))) }()
 	return c.transfer(ctx, near.Join("sender"), ps)
+}
+
+func flag(b bool) float64 {
+	if b {
+		return 1
+	}
+	return 0
 }

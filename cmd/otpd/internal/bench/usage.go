@@ -12,36 +12,18 @@ import (
 	"github.com/otpd/otpd/internal/sys/cputime"
 )
 
-// Usage is what a process has used since it began.
-type Usage struct {
-	Unix   int64   `json:"unix"`   // when, nanoseconds
-	User   float64 `json:"user_s"` // CPU seconds in the program
-	System float64 `json:"sys_s"`  // CPU seconds in the kernel
-	RSS    uint64  `json:"rss"`    // bytes in memory; 0: the system does not say
-	Heap   uint64  `json:"heap"`   // bytes of objects on Go's heap
-	Allocs uint64  `json:"allocs"` // objects allocated
-	GCs    uint64  `json:"gcs"`    // garbage collections
-	Procs  int     `json:"procs"`  // GOMAXPROCS
-	Gos    int     `json:"goroutines"`
-	Files  int     `json:"files"`   // open descriptors; 0: the system does not say
-	Joined int     `json:"clients"` // sessions, of a server
+// usage is what a process has used since it began.
+type usage struct {
+	cpu    float64 // seconds in the program and in the kernel
+	heap   uint64  // bytes of objects on Go's heap
+	allocs uint64  // objects allocated
 }
 
-// CPU is user and system seconds together.
-func (u Usage) CPU() float64 { return u.User + u.System }
-
 // ownUsage is the usage of this process.
-func ownUsage() Usage {
-	program, kernel := cputime.Parts()
-	samples := []metrics.Sample{
-		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/gc/heap/allocs:objects"}, {Name: "/gc/cycles/total:gc-cycles"},
-	}
+func ownUsage() usage {
+	samples := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/gc/heap/allocs:objects"}}
 	metrics.Read(samples)
-	return Usage{
-		Unix: time.Now().UnixNano(), User: program.Seconds(), System: kernel.Seconds(), RSS: cputime.Resident("self"),
-		Heap: samples[0].Value.Uint64(), Allocs: samples[1].Value.Uint64(), GCs: samples[2].Value.Uint64(),
-		Procs: runtime.GOMAXPROCS(0), Gos: runtime.NumGoroutine(),
-	}
+	return usage{cpu: cputime.Used().Seconds(), heap: samples[0].Value.Uint64(), allocs: samples[1].Value.Uint64()}
 }
 
 // Machine describes where a report was measured.
@@ -104,7 +86,7 @@ type cost struct {
 
 // repeat calls once, which returns how many operations it did, until a time is over.
 func repeat(d time.Duration, once func() (int, error)) (c cost, err error) {
-	before, begin := ownUsage().Allocs, time.Now()
+	before, begin := ownUsage().allocs, time.Now()
 	for {
 		n, err := once()
 		if err != nil {
@@ -112,7 +94,7 @@ func repeat(d time.Duration, once func() (int, error)) (c cost, err error) {
 		}
 		c.n += n
 		if c.took = time.Since(begin); c.took >= d {
-			c.allocs = ownUsage().Allocs - before
+			c.allocs = ownUsage().allocs - before
 			return c, nil
 		}
 	}
@@ -132,10 +114,9 @@ type histogram = tavern.Histogram
 // milliseconds is d for people and JSON, to the microsecond.
 func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 
-// quantiles adds what h has counted to the values of a row, with a prefix to their names, and returns them.
-func quantiles(h *histogram, v map[string]float64, prefix string) map[string]float64 {
+// quantiles adds what h has counted to the values of a row.
+func quantiles(h *histogram, v map[string]float64) {
 	for name, q := range map[string]float64{"p50_ms": 0.5, "p99_ms": 0.99, "p999_ms": 0.999, "max_ms": 1} {
-		v[prefix+name] = milliseconds(h.Quantile(q))
+		v[name] = milliseconds(h.Quantile(q))
 	}
-	return v
 }
