@@ -126,7 +126,8 @@ func (s *Service) stillToDelete(r *admin.Request, w *belongings.World, id do.ID)
 	return set, nil
 }
 
-// eraseLeftovers erases the entries of a deleted account. A game that was built with release 0.4.0 leaves them all.
+// eraseLeftovers erases the ledger's entries that the game has missed. Some are written after its last erasure. Others
+// are about rows that a call deleted before it ran out of time, and that the repeated call no longer knew.
 func (s *Service) eraseLeftovers(r *admin.Request, w *belongings.World, account do.ID, rows []*belongings.Row) error {
 	if !w.Schema.HasLedger() {
 		return nil

@@ -3,7 +3,6 @@ package accounts
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -61,12 +60,8 @@ func (u *AuthUD) Export(ctx context.Context, account do.ID) (_ []byte, err error
 	if err != nil {
 		return nil, err
 	}
-	recent, err := u.repo.FlushRows(ctx, true)
-	if err != nil {
+	if _, err := u.repo.FlushRows(ctx, true); err != nil {
 		return nil, err
-	}
-	if !recent {
-		return nil, errors.New("the daemon is of an earlier release: upgrade it")
 	}
 
 	owned, err := u.belongings(ctx, a)

@@ -11,7 +11,7 @@ import (
 )
 
 func (u *AuthUD) deleteAccount(ctx context.Context, a *account) error {
-	known, recent, err := u.newestBelongings(ctx, a)
+	known, err := u.newestBelongings(ctx, a)
 	if err != nil { // before anything changes
 		return err
 	}
@@ -29,10 +29,10 @@ func (u *AuthUD) deleteAccount(ctx context.Context, a *account) error {
 	}
 
 	u.endObjects(ctx, known.listed)
-	if recent { // this can take minutes, during which a list of the belongings would get stale
-		if err := u.world(ctx).EraseTraces(a.id, nil); err != nil {
-			return err
-		}
+
+	// The ledger goes first: erasing it can take minutes, during which a list of the belongings would get stale.
+	if err := u.world(ctx).EraseTraces(a.id, nil); err != nil {
+		return err
 	}
 	if err := u.world(ctx).RefuseLateScores(a.id, known.Rows); err != nil {
 		return err
@@ -49,14 +49,12 @@ func (u *AuthUD) deleteAccount(ctx context.Context, a *account) error {
 	return u.world(ctx).EraseScores(a.id, nil) // those that have come while it still had its row
 }
 
-// newestBelongings also finds the rows that were not written yet. recent is false for a daemon of an earlier release.
-func (u *AuthUD) newestBelongings(ctx context.Context, a *account) (owned *property, recent bool, err error) {
-	recent, err = u.repo.FlushRows(ctx, false)
-	if err != nil {
-		return nil, false, err
+// newestBelongings also finds the rows that were not written yet.
+func (u *AuthUD) newestBelongings(ctx context.Context, a *account) (*property, error) {
+	if _, err := u.repo.FlushRows(ctx, false); err != nil {
+		return nil, err
 	}
-	owned, err = u.belongings(ctx, a)
-	return owned, recent, err
+	return u.belongings(ctx, a)
 }
 
 // deleteBelongings makes the list again until it has nothing new, since the OnDelete of an object may store another.
@@ -66,7 +64,7 @@ func (u *AuthUD) deleteBelongings(ctx context.Context, a *account) error {
 	var traced []*belongings.Row
 
 	for {
-		owned, recent, err := u.newestBelongings(ctx, a)
+		owned, err := u.newestBelongings(ctx, a)
 		if err != nil {
 			return err
 		}
@@ -79,10 +77,8 @@ func (u *AuthUD) deleteBelongings(ctx context.Context, a *account) error {
 
 		// The ledger is erased before the rows go, because a repeated call would not know them any more. It is erased
 		// again in the next round, because their deletion has made entries.
-		if recent {
-			if err := w.EraseTraces(a.id, slices.Concat(traced, owned.Rows)); err != nil {
-				return err
-			}
+		if err := w.EraseTraces(a.id, slices.Concat(traced, owned.Rows)); err != nil {
+			return err
 		}
 
 		if err := removeMessages(w, a.id, traced, owned.Set); err != nil {
@@ -97,7 +93,7 @@ func (u *AuthUD) deleteBelongings(ctx context.Context, a *account) error {
 		if len(ids) == 0 {
 			return nil
 		}
-		if err := u.deleteListed(ctx, owned.Set, ids, deleted, recent); err != nil {
+		if err := u.deleteListed(ctx, owned.Set, ids, deleted); err != nil {
 			return err
 		}
 		if err := u.awaitSweep(ctx, owned.GoneWith(deleted)); err != nil {
@@ -125,9 +121,7 @@ func removeMessages(w *belongings.World, account do.ID, before []*belongings.Row
 
 // deleteListed deletes objects of a set, last to first, and adds them to deleted. It stops at one that another player
 // has filled or bought since the set was read. The caller has to look again.
-func (u *AuthUD) deleteListed(
-	ctx context.Context, set *belongings.Set, ids []do.ID, deleted map[do.ID]bool, recent bool,
-) error {
+func (u *AuthUD) deleteListed(ctx context.Context, set *belongings.Set, ids []do.ID, deleted map[do.ID]bool) error {
 	containers := u.world(ctx).Containers(set)
 	batches := batcher{u.world(ctx), set.Childless()}
 	rows := set.ByID()
@@ -147,7 +141,7 @@ func (u *AuthUD) deleteListed(
 		case containers[id] != nil:
 			err = u.deleteContainer(ctx, id, containers)
 		case row != nil && row.Class.AccountField() != nil:
-			err = u.deleteUnlessSold(ctx, row, recent)
+			err = u.deleteUnlessSold(ctx, row)
 		default:
 			err = u.deleteObject(ctx, id)
 		}

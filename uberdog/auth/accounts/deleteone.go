@@ -25,14 +25,13 @@ func (u *AuthUD) deleteContainer(ctx context.Context, id do.ID, containers map[d
 }
 
 // deleteUnlessSold is deleteObject for an object that names an account. The error is stale if it has another by now.
-// Only a recent daemon can check that and delete in one step.
-func (u *AuthUD) deleteUnlessSold(ctx context.Context, listed *belongings.Row, recent bool) error {
+func (u *AuthUD) deleteUnlessSold(ctx context.Context, listed *belongings.Row) error {
 	w := u.world(ctx)
 	row, err := w.Unsold(listed)
 	switch {
 	case err != nil:
 		return err
-	case row == nil || !recent:
+	case row == nil:
 		return u.deleteObject(ctx, listed.ID)
 	case row.Class.Traits().Persistent:
 		return u.deletePersistent(ctx, row, func() error { return w.DeleteUnsold(row) })
