@@ -71,10 +71,6 @@ func TestTheSameThingHasTheSameFlag(t *testing.T) {
 }
 
 func checkFlag(t *testing.T, where string, flag *kong.Flag) {
-	if strings.HasPrefix(flag.Help, "An older name of --") {
-		return
-	}
-
 	if better, ok := synonyms[flag.Name]; ok {
 		assert.Contains(t, flag.Aliases, better, "%s: call it --%s", where, better)
 	}

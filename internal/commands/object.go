@@ -343,8 +343,7 @@ type historyCmd struct {
 	Class  string `help:"Only objects of this class, or of one that inherits from it."`
 	Field  string `help:"Only this field."`
 	Zone   string `placeholder:"PARENT[/ZONE]" help:"Only this zone, or the zones of this parent."`
-	Player string `xor:"player" placeholder:"PLAYER" help:"Only what this player, session or AI has caused."`
-	By     string `xor:"player" placeholder:"PLAYER" help:"An older name of --player."`
+	Player string `placeholder:"PLAYER" help:"Only what this player, session or AI has caused."`
 	Cause  string `help:"Only what one request or handler changed. Traces and undo show causes."`
 	Since  string `placeholder:"TIME" help:"Only changes from this time on."`
 	Until  string `placeholder:"TIME" help:"Only changes up to this time."`
@@ -355,15 +354,14 @@ type historyCmd struct {
 
 // Run prints changes, oldest first, or an object.
 func (c *historyCmd) Run() error {
-	c.By = cmp.Or(c.Player, c.By)
-	if c.At != "" && (c.Object == "" || c.Class+c.Field+c.Zone+c.By+c.Cause+c.Since+c.Until+c.Before != "") {
+	if c.At != "" && (c.Object == "" || c.Class+c.Field+c.Zone+c.Player+c.Cause+c.Since+c.Until+c.Before != "") {
 		return errors.New("--at takes an object and no filter; for a zone as it was, use otpd map PARENT --at")
 	}
 	if c.At != "" {
 		return c.past()
 	}
 	return show(&c.Flags, get("/history", query{
-		"object": c.Object, "class": c.Class, "field": c.Field, "zone": c.Zone, "by": c.By, "cause": c.Cause,
+		"object": c.Object, "class": c.Class, "field": c.Field, "zone": c.Zone, "by": c.Player, "cause": c.Cause,
 		"since": moment(c.Since, time.Now()), "until": moment(c.Until, time.Now()), "before": c.Before, "limit": strconv.Itoa(c.Limit),
 	}), func(p *Printer, h api.History) {
 		if len(h.Changes) == 0 {

@@ -264,24 +264,19 @@ const tracePause = 200 * time.Millisecond
 
 // traceCmd is `otpd trace`.
 type traceCmd struct {
-	Object  string `arg:"" optional:"" help:"Only messages about this object."`
-	Class   string `help:"Only objects of this class, or of one that inherits from it."`
-	Field   string `help:"Only this field, event or call."`
-	Zone    string `placeholder:"PARENT[/ZONE]" help:"Only this zone, or the zones of this parent."`
-	Player  string `xor:"player" placeholder:"PLAYER" help:"Only what this player sends, causes, or is sent."`
-	Session string `xor:"player" placeholder:"PLAYER" help:"An older name of --player."`
-	Limit   uint   `xor:"limit" help:"End after so many messages; 0: at Ctrl+C."`
-	Count   uint   `xor:"limit" help:"An older name of --limit."`
+	Object string `arg:"" optional:"" help:"Only messages about this object."`
+	Class  string `help:"Only objects of this class, or of one that inherits from it."`
+	Field  string `help:"Only this field, event or call."`
+	Zone   string `placeholder:"PARENT[/ZONE]" help:"Only this zone, or the zones of this parent."`
+	Player string `placeholder:"PLAYER" help:"Only what this player sends, causes, or is sent."`
+	Limit  uint   `help:"End after so many messages; 0: at Ctrl+C."`
 	Flags
 }
 
 // Run prints a line for each message. All else goes to the standard error.
 func (c *traceCmd) Run() error {
-	c.Session = cmp.Or(c.Player, c.Session)
-	c.Count = cmp.Or(c.Limit, c.Count)
-
 	return c.With(func(ctx context.Context, daemon *Client) error {
-		params := query{"object": c.Object, "class": c.Class, "field": c.Field, "zone": c.Zone, "session": c.Session}
+		params := query{"object": c.Object, "class": c.Class, "field": c.Field, "zone": c.Zone, "session": c.Player}
 		var silent []api.Silent
 		for printed := uint(0); ; {
 			var t api.Trace
@@ -302,7 +297,7 @@ func (c *traceCmd) Run() error {
 			params["cursor"], silent = t.Cursor, t.Silent
 			for _, m := range t.Messages {
 				err := c.Print(m, func(p *Printer) { p.Linef("%s", describeMessage(&m)) })
-				if printed++; err != nil || printed == c.Count {
+				if printed++; err != nil || printed == c.Limit {
 					return err
 				}
 			}
