@@ -1,7 +1,6 @@
 package sqldb
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -167,7 +166,7 @@ func (b *Backend) undoSchema(ctx context.Context, tx transaction, t *trial, unus
 	return b.storeRecord(ctx, tx, t.record.Version, t.record.Text)
 }
 
-// undoFormat takes the conversion back, unless the database has something that the earlier release would overlook.
+// undoFormat takes the conversion back, unless the tables that it has made hold data of the game by now.
 func (b *Backend) undoFormat(ctx context.Context, tx transaction, t *trial) error {
 	if t.format == 0 {
 		return nil
@@ -175,11 +174,6 @@ func (b *Backend) undoFormat(ctx context.Context, tx transaction, t *trial) erro
 
 	got, err := b.readFormat(ctx, tx)
 	if err != nil || wire.Level(got) > b.levels.Oldest { // the level has been raised since
-		return err
-	}
-
-	record, err := b.readSchema(ctx, tx)
-	if err != nil || hasWordsAfter(t.format, record.Text) {
 		return err
 	}
 
@@ -198,11 +192,6 @@ func (b *Backend) undoFormat(ctx context.Context, tx transaction, t *trial) erro
 		undo = append(undo, statement{sql: "DROP TABLE " + table})
 	}
 	return execute(ctx, tx, undo...)
-}
-
-// hasWordsAfter reports whether the text of a schema has words that the releases of an earlier format skip.
-func hasWordsAfter(format int, text []byte) bool {
-	return bytes.Contains(text, []byte("/*3 ")) || (format < 5 && bytes.Contains(text, []byte("/*2 ")))
 }
 
 // checkNotUndone takes the column format of otpd_meta, and returns an error if that is no level of this release.

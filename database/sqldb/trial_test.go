@@ -81,23 +81,8 @@ func TestUndoLeavesWhatIsNeeded(t *testing.T) {
 			b.Keep()
 			return b.Complete(t.Context())
 		},
-		"objects need a word that the older release skips": func(t *testing.T, b *Backend, _ string) error {
-			_, err := b.BeginSchema(t.Context(), 1, schemaOfText(t, persistentText))
-			if err != nil {
-				return err
-			}
-			return b.Undo(t.Context(), never)
-		},
 		"the rows were converted": func(t *testing.T, b *Backend, _ string) error {
 			_, err := b.Replace(t.Context(), schemaOfText(t, "dclass Lamp { string Light db; };"))
-			return err
-		},
-		"another process has changed the schema": func(t *testing.T, b *Backend, address string) error {
-			_, err := b.BeginSchema(t.Context(), 1, schemaOfText(t, lampText+"dclass Sign {};"))
-			if err != nil {
-				return err
-			}
-			_, err = opened(t, address).SetSchema(t.Context(), 2, schemaOfText(t, persistentText))
 			return err
 		},
 	} {
@@ -108,6 +93,35 @@ func TestUndoLeavesWhatIsNeeded(t *testing.T) {
 			require.NoError(t, meanwhile(t, b, address))
 
 			require.NoError(t, b.Undo(t.Context(), always))
+			require.Equal(t, format, formatOf(t, address))
+		})
+	}
+}
+
+// The format goes back in these cases, and the next start converts the database again.
+func TestUndoLeavesASchemaThatIsNeeded(t *testing.T) {
+	for name, undo := range map[string]func(t *testing.T, b *Backend, address string) error{
+		"objects in memory need it": func(t *testing.T, b *Backend, _ string) error {
+			_, err := b.BeginSchema(t.Context(), 1, schemaOfText(t, persistentText))
+			require.NoError(t, err)
+			return b.Undo(t.Context(), never)
+		},
+		"another process has written it": func(t *testing.T, b *Backend, address string) error {
+			_, err := b.BeginSchema(t.Context(), 1, schemaOfText(t, lampText+"dclass Sign {};"))
+			require.NoError(t, err)
+			_, err = opened(t, address).SetSchema(t.Context(), 2, schemaOfText(t, persistentText))
+			require.NoError(t, err)
+			return b.Undo(t.Context(), always)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			address := newSQLite(t)
+			lampsOfFormat(t, address, 5)
+			require.NoError(t, undo(t, onTrial(t, address), address))
+
+			record, err := opened(t, address).Schema(t.Context())
+			require.NoError(t, err)
+			require.Contains(t, string(record.Text), "/*3 persistent */")
 			require.Equal(t, format, formatOf(t, address))
 		})
 	}
