@@ -197,7 +197,7 @@ func TestBrowserPlaysOnTheStreet(t *testing.T) {
 // Two players meet in the chat room of examples/chat.
 func TestBrowsersChat(t *testing.T) {
 	s := serve(t, t.TempDir())
-	start(t, nil, built.build(t, "github.com/otpd/otpd/examples/chat", ""), s.join)
+	start(t, nil, built.build(t, "github.com/otpd/otpd/examples/chat", ""), "--join="+s.join)
 	site := daemon.Pages(nil, nil) // for /otpd.js
 	site.Handle("GET /", http.FileServer(http.Dir("../../examples/chat")))
 	pages := httptest.NewServer(site)

@@ -19,7 +19,7 @@ var (
 // What docs/games/writing-a-client.md shows can be typed into any WebSocket.
 func TestChatByHand(t *testing.T) {
 	s := serve(t, t.TempDir())
-	start(t, nil, built.build(t, "github.com/otpd/otpd/examples/chat", ""), s.join)
+	start(t, nil, built.build(t, "github.com/otpd/otpd/examples/chat", ""), "--join="+s.join)
 	require.Eventually(t, func() bool { return len(s.truth()) > 1 }, patience, patience/1000) // the house and the room
 	doc, err := os.ReadFile("../../docs/games/writing-a-client.md")
 	require.NoError(t, err)

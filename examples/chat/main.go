@@ -81,7 +81,6 @@ func start(repo *ai.Repository) error { return uberdog.Serve(repo, door(), &Door
 var page embed.FS
 
 func main() {
-	joinByArgument()
 	server.Main(server.Game{
 		Name: "chat", Page: page, Classes: classes, Start: start, Restore: furnish,
 		AI: ai.Config{HangTimeout: 5 * time.Second}, Restartable: true,
