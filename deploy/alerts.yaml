@@ -218,7 +218,7 @@ groups:
           summary: "The game at {{ $labels.instance }} has lost its daemon."
           description: "It rejoins by itself. Check its join URL and the network."
       - alert: OtpdGameBlocked
-        # The second half is for games of an earlier release, and for a daemon without a bus.
+        # The second half is for a daemon without a bus.
         expr: |-
           max by (job, name) (otpd_node_blocked_seconds) > 30
           or (otpd_ai_blocked_seconds > 30 unless on (job) otpd_node_blocked_seconds > 0)

@@ -46,7 +46,7 @@ type Raider struct {
 type keeper struct {
 	repo *ai.Repository
 
-	hookless bool                     // its dungeons are written as for 0.6.0
+	hookless bool                     // its dungeons set themselves up in OnGenerate
 	more     func(*do.Registry) error // further classes; may be nil
 }
 

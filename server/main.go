@@ -241,7 +241,7 @@ func terminalIsGone(f *os.File) bool {
 }
 
 // devPageVariable is set by otpd dev, which serves the page itself, when it runs a game with --print-schema. It is not a flag, because
-// games that were built with an earlier release would refuse that.
+// a game that parses its own command line would refuse that.
 const devPageVariable = "OTPD_DEV_PAGE"
 
 // exportPage hands a page to otpd dev. If the page is on disk, path becomes a file with the name of its folder, so that edits show at

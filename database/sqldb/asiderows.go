@@ -41,8 +41,8 @@ func (b *Backend) findAsides(ctx context.Context) error {
 	return nil
 }
 
-// IndexAsides, for otpd's own packages, makes the index that finds the set-aside values of an object. Earlier releases
-// have not made it.
+// IndexAsides, for otpd's own packages, makes the index that finds the set-aside values of an object. A database
+// may have the table without the index.
 func (b *Backend) IndexAsides(ctx context.Context) error {
 	return b.change(ctx, func(tx transaction) error {
 		if err := b.lockSchema(ctx, tx); err != nil {

@@ -10,8 +10,8 @@ import (
 )
 
 // The geometry of a grid is an entry of otpd_object, under an id that no object has. In place of a class it has a text
-// such as "grid of #10: Start 0, Cols 101, Rows 101, Cell 20". Earlier releases ignore such an entry and copy it, and
-// every daemon may write it, none of which is true of a new table.
+// such as "grid of #10: Start 0, Cols 101, Rows 101, Cell 20". Every daemon may write such an entry, even if its
+// database user may not create a table.
 
 // gridEntry returns the id of a parent's entry, and what stands before the geometry.
 func gridEntry(parent do.ID) (id do.ID, prefix string) {

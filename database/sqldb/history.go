@@ -14,7 +14,7 @@ import (
 	"github.com/otpd/otpd/internal/stored/migration"
 )
 
-// The schemas that a database has had. The table is created on first use, and earlier releases ignore it, so it needs no new format.
+// The schemas that a database has had. The table is created on first use, so it is no part of a format.
 const (
 	historyName  = "otpd_schema_history"
 	historyTable = "CREATE TABLE " + historyName + " (fingerprint text PRIMARY KEY, version bigint NOT NULL, text text NOT NULL)"

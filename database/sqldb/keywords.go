@@ -8,7 +8,7 @@ import (
 )
 
 // withKeywords returns the column clients of a row in otpd_daemon: the address, followed by the guarded keywords and
-// the levels that this daemon knows. A column of their own would need a new format, which earlier releases refuse.
+// the levels that this daemon knows. A column of their own would need a new format, and thus a new level.
 func (b *Backend) withKeywords(address string) string {
 	return address + " " + fields.KnownWords().Guarded().String() + " " + b.levels.Words()
 }

@@ -73,8 +73,8 @@ func (b *Backend) Schema(ctx context.Context) (database.SchemaRecord, error) {
 	return read(ctx, b, "schema record", func(tx transaction) (database.SchemaRecord, error) { return b.readSchema(ctx, tx) })
 }
 
-// marksKept is the last line of the text in otpd_schema, unless an earlier release has written that. These keep no
-// do.FieldDecl.Tightened, so in their record any limit may have been tightened.
+// marksKept is the last line of the text in otpd_schema, if the record keeps do.FieldDecl.Tightened. In a stored
+// record without this line, any limit may have been tightened.
 const marksKept = "// tightened limits are marked\n"
 
 func (b *Backend) readSchema(ctx context.Context, tx transaction) (database.SchemaRecord, error) {

@@ -13,8 +13,8 @@ import (
 	"github.com/otpd/otpd/internal/stored/record"
 )
 
-// adminTables has the logins and the audit log of the admin API. The tables are created on first use, and earlier releases ignore them,
-// so they need no new format. Times are text of a fixed length in UTC, which both engines compare alike.
+// adminTables has the logins and the audit log of the admin API. The tables are created on first use,
+// so they are no part of a format. Times are text of a fixed length in UTC, which both engines compare alike.
 var adminTables = []string{
 	`CREATE TABLE otpd_operator (name text PRIMARY KEY NOT NULL, role text NOT NULL, hash text NOT NULL, created text NOT NULL)`,
 	`CREATE TABLE otpd_login (token text PRIMARY KEY NOT NULL, operator text NOT NULL, stamp text NOT NULL, expires text NOT NULL)`,

@@ -9,19 +9,19 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// Usage says how daemons have used a database. Releases up to 0.5.0 record none.
+// Usage says how daemons have used a database. A database that was last used by 0.5.0 or earlier records none.
 type Usage struct {
 	// Production says that a daemon has run on it outside of dev mode. Backups and Copy keep this, and nothing ends it.
 	Production bool
 	// Scratch says that dev mode may convert it without keeping a copy. It holds for a new SQLite database, and ends
 	// when a daemon starts that does not record it again.
 	Scratch bool
-	// Settings is the daemon's text about its last settings in production. Backups and Copy keep it. Releases up to
-	// 0.6.0 neither record nor change it.
+	// Settings is the daemon's text about its last settings in production. Backups and Copy keep it. It is empty if
+	// the last production was that of 0.6.0 or earlier.
 	Settings string
 }
 
-// Production is an entry of otpd_object, like the geometry of a grid, so earlier releases ignore and copy it.
+// Production is an entry of otpd_object, like the geometry of a grid, so backups and copies keep it.
 // Scratch holds while SQLite's user_version is the last epoch, which the daemons of all releases raise.
 const productionEntry = "has run in production"
 

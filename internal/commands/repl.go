@@ -2,7 +2,6 @@ package commands
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 
@@ -10,7 +9,7 @@ import (
 )
 
 // AuditRepl adds a change by otpd repl --ai to the audit log of the daemon. end completes the entry. A daemon without
-// an admin port, or of an older release, gets no entry.
+// an admin port gets no entry.
 func (f *Local) AuditRepl(ctx context.Context, change api.ReplChange) (end func(api.Outcome), err error) {
 	unaudited := func(why error) (func(api.Outcome), error) {
 		Notef("this change is not in the audit log: %v", why)
@@ -25,9 +24,6 @@ func (f *Local) AuditRepl(ctx context.Context, change api.ReplChange) (end func(
 
 	var entry api.ReplTicket
 	err = daemon.Do(ctx, http.MethodPost, "/repl", change, &entry)
-	if refusal, ok := errors.AsType[*Refusal](err); ok && refusal.Status == http.StatusNotFound {
-		return unaudited(err)
-	}
 	if err != nil {
 		return nil, fmt.Errorf("write the audit log: %w", err)
 	}

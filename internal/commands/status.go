@@ -194,7 +194,7 @@ func printProcesses(out io.Writer, s *daemon.Status) {
 		}
 		return printable.Lines(strings.Join(all, ", "))
 	}
-	if len(s.Processes) > 0 || (s.Processes != nil && len(s.AIRoles)+len(s.Pools) == 0) { // nil: an older daemon
+	if len(s.Processes) > 0 || len(s.AIRoles)+len(s.Pools) == 0 {
 		fmt.Fprintf(out, "AI processes: %s\n", cmp.Or(names(s.Processes...), "none has joined"))
 	}
 	for _, r := range s.AIRoles {

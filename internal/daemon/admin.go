@@ -365,7 +365,7 @@ func (o others) Ask(ctx context.Context, daemon do.ID, request []byte) ([]byte, 
 		return nil, err
 	}
 	if r.Admin == nil {
-		return nil, errors.New("it is starting, or of an older release")
+		return nil, errors.New("it is starting")
 	}
 	return r.Admin, nil
 }

@@ -292,8 +292,7 @@ func (c *Config) checkPorts() error {
 	return nil
 }
 
-// Warnings describes valid settings that do not have their full effect because of others. Earlier releases ran with them, so they are
-// not errors.
+// Warnings describes valid settings that do not have their full effect because of others.
 func (c *Config) Warnings() (warnings []string) {
 	for i := range c.agents() {
 		agent := portOf("listen", "", c.endpoints(i)[0].HostPort(), 0)

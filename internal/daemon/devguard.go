@@ -23,7 +23,7 @@ type devGuard uint8
 const (
 	unguarded   devGuard = iota // there is no dev mode, or it was asked for
 	scratchData                 // only dev mode has used the data since it was created or copied
-	copyFirst                   // dev mode is implied, and the data may be from the production of an earlier release
+	copyFirst                   // dev mode is implied, and the data does not record whether it has run in production
 	handsOff                    // dev mode is implied, and the data has run in production
 )
 

@@ -120,7 +120,7 @@ func (d *Daemon) writeFiles() error {
 }
 
 // listDaemons has JoinFile name all living daemons, this one first. It leaves a file alone that has them and more, so that a rolling
-// restart does not change it: an AI of an older release that finds another text while it reconnects joins anew.
+// restart does not change it, and the daemon that is away stays listed.
 func (d *Daemon) listDaemons() error {
 	all := strings.Split(d.node.Elsewhere(d.node.URL()), ",")
 	text, _ := os.ReadFile(filepath.Join(d.cfg.Data, JoinFile)) // one that cannot be read is replaced

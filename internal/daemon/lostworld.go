@@ -82,7 +82,8 @@ func RefuseLostWorld(ctx context.Context, cfg Config) error {
 		return fmt.Errorf("a restore of %s was interrupted: run otpd restore again", cfg.Data)
 	}
 
-	// Releases up to 0.6.0 leave only the traces of any daemon. Developers delete their database, but do not empty it.
+	// A directory that was written by 0.6.0 or earlier has no productionFile, only the traces of any daemon.
+	// Developers delete their database, but do not empty it.
 	used := has(worldFile) || has(runningFile)
 	info, err := os.Stat(filepath.Join(cfg.Data, DatabaseFile))
 	emptied := err == nil && info.Size() == 0

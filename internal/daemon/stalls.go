@@ -10,7 +10,7 @@ import (
 	"github.com/otpd/otpd/messagedirector/stalls"
 )
 
-// Stalling says how a daemon or an AI process holds up players although it is alive. Processes of older releases report nothing.
+// Stalling says how a daemon or an AI process holds up players although it is alive.
 type Stalling struct {
 	ID      do.ID   `json:"id"`
 	Name    string  `json:"name"`

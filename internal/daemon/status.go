@@ -255,13 +255,13 @@ type Process struct {
 	ID   do.ID  `json:"id"` // of this start
 	Name string `json:"name"`
 
-	// These are empty for a process of an older release of otpd.
+	// These are empty for a process that does not announce its program.
 	Build  string `json:"build,omitempty"`  // see ai.Config.Build
 	Schema string `json:"schema,omitempty"` // the beginning of its fingerprint
 	Newest bool   `json:"newest,omitempty"` // no process with its role, or else its name, has a newer schema
 }
 
-// AIRole is a role of AI processes: see ai.Config.Role. Processes of an older release do not announce theirs.
+// AIRole is a role of AI processes: see ai.Config.Role.
 type AIRole struct {
 	Role    string    `json:"role"`
 	Active  *Process  `json:"active"`  // nil while the role passes from one process to the next

@@ -57,7 +57,7 @@ func (s *Service) listedByGame(r *admin.Request, a admin.Account) (ids []do.ID, 
 // manyBelongings is from how many rows on it pays to read them by pages.
 const manyBelongings = 500
 
-// belongings reads what belongs to an account. A game of an earlier release does not list the nested objects itself.
+// belongings reads what belongs to an account. The game leaves the nested objects out of a list that is too long.
 func (s *Service) belongings(r *admin.Request, w *belongings.World, a admin.Account) (*belongings.Set, error) {
 	ids, err := s.listedByGame(r, a)
 	if err != nil {

@@ -98,7 +98,7 @@ func (x *restore) warnOfRepetition(report *api.Restoration) {
 		}
 
 		text := e.what + ": another restore doubles what has been given away since"
-		if otherCopy && report.Deleted && x.Rename != "" { // release 0.5.0 has promised that this needs no --force
+		if otherCopy && report.Deleted && x.Rename != "" { // player-data.md promises that this needs no --force
 			report.Notes = append(report.Notes, text)
 			continue
 		}

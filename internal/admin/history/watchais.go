@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// healthTime is how long AIs have for their reports. Those of older releases never send one.
+	// healthTime is how long AIs have for their reports.
 	healthTime = time.Second
 	// strangerTime is how long AIs without objects have, since nothing says that they exist.
 	strangerTime = 150 * time.Millisecond

@@ -104,10 +104,11 @@ func parseMoment(r *admin.Request, name string) (time.Time, error) {
 	return t, nil
 }
 
-// playerParam returns the name of the parameter that has a player: player, unless the request uses the older name.
-func playerParam(r *admin.Request, older string) string {
-	if r.Param(older) != "" {
-		return older
+// playerParam returns the name of the parameter that has a player: player, unless the request uses its synonym,
+// as the console and the commands do.
+func playerParam(r *admin.Request, synonym string) string {
+	if r.Param(synonym) != "" {
+		return synonym
 	}
 	return "player"
 }

@@ -36,8 +36,8 @@ type Command struct {
 	Grow    bool            // accept longer structs and arrays
 	Tighten bool            // with Replace: see migration.Options
 
-	// AllTables also creates the tables that a daemon would create at their first use. It is not the default, because
-	// release 0.4.0 cannot copy a database that has them.
+	// AllTables also creates the tables that a daemon would create at their first use. Daemons need that if their
+	// database user may not create tables.
 	AllTables bool
 
 	JSON         bool

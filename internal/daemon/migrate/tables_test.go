@@ -9,7 +9,6 @@ import (
 	"github.com/otpd/otpd/internal/rig/testpg"
 )
 
-// Release 0.4.0 refuses to copy a database with one of otpd's tables that it does not know.
 func TestUpMakesNewerTablesOnlyOnRequest(t *testing.T) {
 	ctx, address := t.Context(), testpg.URL(t)
 	conn, err := pgx.Connect(ctx, address)

@@ -128,7 +128,7 @@ type AIs struct {
 	Silent []Silent    `json:"silent,omitempty"`
 }
 
-// AIProcess is an AI. One that was built with an older release has no Report, and is listed only if it runs objects.
+// AIProcess is an AI. One that does not answer in time has no Report, and is listed only if it runs objects.
 type AIProcess struct {
 	ID      string       `json:"id"`
 	Name    string       `json:"name,omitempty"`

@@ -203,7 +203,7 @@ const (
 // Roles returns the roles that all releases know, the weakest first.
 func Roles() []Role { return []Role{RoleViewer, RoleModerator, RoleDeveloper} }
 
-// ranks has the roles that operators can have, the weakest first. An earlier release allows support nothing.
+// ranks has the roles that operators can have, the weakest first.
 var ranks = slices.Insert(Roles(), 2, RoleSupport)
 
 // Includes reports whether r may do all that least may.

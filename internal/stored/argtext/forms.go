@@ -6,8 +6,7 @@
 //	fields:{"Gold":500,"ID":"#7"}  typed: JSON by the rules of package fields
 //	deflated:<base64>              the typed form, compressed, if only the plain one is within the limit
 //
-// otpd 0.6.0 has only the plain form. The prefixes make the others invalid as JSON, so it keeps such a message as
-// failed, whatever methods the argument has.
+// The prefixes make the last two forms invalid as JSON, so neither can be mistaken for the plain form.
 //
 // Members with do:"-" are not in the typed form. If the plain form delivers any, it follows on a second line.
 package argtext

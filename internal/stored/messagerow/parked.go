@@ -12,8 +12,7 @@ import (
 // A map may be closed for good with any number of messages due, and the search for due messages must not read these
 // again and again. So they are parked: their column Next is moved by a fixed time, to before Earliest.
 //
-// Unlike a later time, that keeps them in order, and ahead of their target's newer messages. And a program of 0.6.0,
-// which knows nothing of parking, takes them for due and delivers them.
+// Unlike a later time, that keeps them in order, and ahead of their target's newer messages.
 
 // The times for which a message can be sent. Unix nanoseconds reach from 1677 to 2262.
 var (

@@ -3,7 +3,7 @@
 //
 // Nobody records the changes of a zone. Instead, the id of the zone's mark is made from a [Digest] of the rows that
 // were generated, and the zone is unchanged if its rows still have that digest. So it does not matter who has changed
-// them: a handler, an operator, a migration, an SQL statement, or a daemon of an earlier release.
+// them: a handler, an operator, a migration, or an SQL statement.
 //
 // docs/development/consistency.md has the steps of a reset.
 package tending

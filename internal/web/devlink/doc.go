@@ -5,5 +5,5 @@
 // and limited in size.
 //
 // [Host] is the end in otpd dev, and [ServePage] the one in the game. They leave their addresses in a folder that a
-// variable names. A flag would be refused by games that were built with an earlier release.
+// variable names. Unlike a flag, a variable is harmless to a game that does not know it.
 package devlink

@@ -164,8 +164,8 @@ func (l *loginRows) unlink(ctx context.Context, row loginRow, from *account) err
 		return err
 	}
 
-	// An account that has lost a race, or that a process of an earlier release has created, may be named by the login.
-	// The login then leads to that one.
+	// An account that has lost a race, or that was stored before logins had rows, may be named by the login.
+	// The login then leads to that account.
 	return l.remove(ctx, row)
 }
 

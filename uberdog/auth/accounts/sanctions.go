@@ -45,7 +45,7 @@ func askSanctions(ctx context.Context, r *ai.Repository, request sanctions.Reque
 }
 
 // sanctionsIfStored is askSanctions for logins, links and deletions. These also have to work where no sanctions can be
-// stored: with an older daemon, a game's own backend, or a database user who may not create the table.
+// stored: with a game's own backend, or a database user who may not create the table.
 func (u *AuthUD) sanctionsIfStored(ctx context.Context, request sanctions.Request) ([]sanctions.Entry, error) {
 	entries, err := askSanctions(ctx, u.repo, request)
 	if !errors.Is(err, wire.CodeNoField) {

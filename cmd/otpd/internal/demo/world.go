@@ -167,7 +167,7 @@ func (w *world) serve(ctx context.Context, cfg daemon.Config, errs io.Writer) er
 	if cfg.Cluster {
 		args = append(args, "--cluster", "--bus-token="+cfg.BusToken, "--migrate="+cfg.Migrate)
 	}
-	// Not as flags, which the earlier release of an update would refuse.
+	// As variables, because the program of --from may lack a setting, and would refuse its flag.
 	c, err := start(w.program, errs, []string{"OTPD_SUMS=" + cfg.Sums, fmt.Sprint("OTPD_SHARDS=", cfg.Shards)}, args...)
 	if err != nil {
 		return err

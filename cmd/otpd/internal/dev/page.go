@@ -180,7 +180,7 @@ func needsExport(embedded []string) bool {
 	return !usesVite() && (!embedsFolder || !exists(pageDir+"/index.html"))
 }
 
-// readExport returns the page that a game has exported to path. A game without Game.Page, or built with an earlier release, has none.
+// readExport returns the page that a game has exported to path. A game without Game.Page has none.
 func readExport(path string) (pageSource, error) {
 	info, err := os.Stat(path)
 	if err != nil {

@@ -96,7 +96,7 @@ function process(ai) {
     ])}
     ${report ? grid(['Slow handler', 'Object of the slowest run', '#Slow runs', '#Longest', '#Last'], report.slow.map(s => [
       html`<code>${s.handler}</code>`, culprit(s), count(s.count), duration(s.longest_ms), `${age(s.last)} ago`,
-    ]), 'No handler has been slow.') : html`<p class="dim">It does not report on its handlers: it is busy, or was built with an older release.</p>`}
+    ]), 'No handler has been slow.') : html`<p class="dim">It has not reported on its handlers in time: it may be busy.</p>`}
     ${report?.faults.map(f => html`<details key=${f.time}>
       <summary><span class="bad">Panic</span> at ${clock(f.time)} in <code>${f.handler}</code> ${culprit(f)}</summary>
       <pre>${f.error ?? 'The error and its stack need the role developer.'}</pre>
