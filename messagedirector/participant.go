@@ -75,7 +75,7 @@ func (p *Participant) routeAll(messages []wire.Message) {
 	p.publish()
 }
 
-// Leave ends the participant: it is unsubscribed, and its post-removes are routed (rule 12). Its Wait returns ErrLeft.
+// Leave ends the participant: it is unsubscribed, and its post-removes are routed. Its Wait returns ErrLeft.
 func (p *Participant) Leave() { p.director.remove(p, ErrLeft) }
 
 // answer puts the director's answer to a control message into the participant's own inbox.

@@ -77,10 +77,12 @@ type PeerStats struct {
 	Lost  uint64     // how often something had to be sent again
 
 	Program wire.Program // see NodeConfig
+	Speaks  wire.Level   // the newest level that it reads; 0 until it has said hello
 }
 
 func (p *peer) stats() PeerStats {
 	s := PeerStats{Node: p.id, Name: p.name, Role: p.role, Program: p.program, Epoch: p.epoch, Queue: p.member.inbox.Stats()}
+	s.Speaks = p.speaks
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s.Queue.Bytes += p.line.bytes

@@ -26,7 +26,7 @@ const kinds = 16
 // Table is the pure routing core: the subscriptions of all members. It does no I/O and starts no goroutine. Changes (Join, Apply,
 // Leave) have one owner at a time. Routing reads immutable snapshots and may run on any goroutine meanwhile.
 //
-// Channels and ranges are independent: removing a range does not end the subscription of a single channel in it (rule 7). The
+// Channels and ranges are independent: removing a range does not end the subscription of a single channel in it. The
 // ranges of a member form a set: covering a part twice has no effect, and any part can be removed.
 type Table struct {
 	exact  index
@@ -70,7 +70,7 @@ type Member struct {
 // Name is what Join was given.
 func (m *Member) Name() string { return m.name }
 
-// Delta is a change of what this node's members cover together: what other nodes have to be told (rule 8).
+// Delta is a change of what this node's members cover together: what other nodes have to be told.
 type Delta struct {
 	Add          []do.Channel
 	Remove       []do.Channel
@@ -274,7 +274,7 @@ func (t *Table) change(r do.Range, f func(do.Range, []*Member) []*Member) {
 }
 
 // Leave unsubscribes m from everything and returns its post-removes, in the order in which the caller has to route them after
-// Leave. So m does not receive them itself (rule 12).
+// Leave. So m does not receive them itself.
 func (t *Table) Leave(m *Member) (Delta, []wire.Message) {
 	var d Delta
 	if m.left {
@@ -366,7 +366,7 @@ func (t *Table) Lookup(to []do.Channel, sender *Member) []*Member {
 	return t.own.find(to, sender)
 }
 
-// Receivers is Lookup for a message. A call to an UberDOG has one receiver (rule 171).
+// Receivers is Lookup for a message. A call to an UberDOG has one receiver.
 func (t *Table) Receivers(m *wire.Message, sender *Member) []*Member {
 	return t.own.receivers(m, sender)
 }

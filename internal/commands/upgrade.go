@@ -32,6 +32,7 @@ type finished struct {
 	Database string     `json:"database"` // without its password
 	Before   wire.Level `json:"before"`
 	Level    wire.Level `json:"level"`
+	Rebuild  []string   `json:"rebuild,omitempty"` // the running AI programs of the level before
 }
 
 const (
@@ -60,6 +61,9 @@ func (c *finishCmd) Run() error {
 		} else {
 			p.Linef("the upgrade is finished: %s is now at level %d", done.Database, done.Level)
 		}
+		if len(done.Rebuild) > 0 {
+			p.Linef("%s", rebuildNotice(done.Rebuild))
+		}
 	})
 }
 
@@ -82,6 +86,8 @@ func (c *finishCmd) finish(ctx context.Context) (done finished, err error) {
 		return done, fmt.Errorf("a daemon speaks level %d, but this program is of an older release: use the new one",
 			newest)
 	}
+
+	done.Rebuild = status.ProgramsBehind(done.Level)
 	if done.Before == done.Level {
 		return done, nil
 	}
@@ -161,9 +167,16 @@ func (c *finishCmd) awaitLevel(ctx context.Context, level wire.Level) {
 	}
 }
 
-// printUpgrade says what is left to do if a daemon speaks a higher level than that of the world.
+func rebuildNotice(programs []string) string {
+	return "before the next upgrade, rebuild these AI programs with this release: " + strings.Join(programs, ", ")
+}
+
+// printUpgrade says what is left to do if a daemon speaks a higher level than the world, or an AI program a lower one.
 func printUpgrade(out io.Writer, s *daemon.Status) {
 	level, newest := s.Level(), s.NewestLevel()
+	if programs := s.ProgramsBehind(level); len(programs) > 0 {
+		_, _ = fmt.Fprintln(out, printable.Line("upgrade: "+rebuildNotice(programs)))
+	}
 	if level == 0 || newest <= level {
 		return
 	}

@@ -146,3 +146,14 @@ func (s *Status) Behind(level wire.Level) (names []string) {
 	}
 	return names
 }
+
+// ProgramsBehind returns the names of the AI programs that do not speak a level, each once. They keep working at that
+// level, but a daemon of the next one does not start beside them.
+func (s *Status) ProgramsBehind(level wire.Level) (names []string) {
+	for _, p := range s.Processes {
+		if p.Level != 0 && p.Level < level && !slices.Contains(names, p.Name) {
+			names = append(names, p.Name)
+		}
+	}
+	return names
+}

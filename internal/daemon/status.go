@@ -255,6 +255,8 @@ type Process struct {
 	ID   do.ID  `json:"id"` // of this start
 	Name string `json:"name"`
 
+	Level wire.Level `json:"level,omitempty"` // the newest that its otpd speaks
+
 	// These are empty for a process that does not announce its program.
 	Build  string `json:"build,omitempty"`  // see ai.Config.Build
 	Schema string `json:"schema,omitempty"` // the beginning of its fingerprint
@@ -316,10 +318,13 @@ func (d *Daemon) describer(peers []messagedirector.PeerStats) (Process, func(mes
 	}
 	describe := func(peer messagedirector.PeerStats) Process {
 		p := peer.Program
-		return Process{ID: peer.Node, Name: peer.Name, Build: p.Build, Schema: p.Schema, Newest: p.NewestAmong(all)}
+		return Process{
+			ID: peer.Node, Name: peer.Name, Level: peer.Speaks,
+			Build: p.Build, Schema: p.Schema, Newest: p.NewestAmong(all),
+		}
 	}
 
-	self := messagedirector.PeerStats{Name: d.cfg.name(), Program: d.game.release}
+	self := messagedirector.PeerStats{Name: d.cfg.name(), Program: d.game.release, Speaks: wire.NewestLevel}
 	if d.node != nil {
 		self.Node = d.node.ID()
 	}
