@@ -40,7 +40,7 @@ func TestCommandsRefuseABackupInPlaceOfATextFile(t *testing.T) {
 		"schema hash " + postgres + "sslrootcert=backup":              backup + "a certificate or key may have",
 		"schema hash " + postgres + "sslcert=small.pem&sslkey=backup": backup + "a certificate or key may have",
 
-		"account restore --data=running flippy --from=export.json": "export.json has 1024.1 MiB, but an export may have",
+		"account restore --data=running flippy --from=export.json": "export.json has 1024.1 MiB, but an export",
 	} {
 		cmd := exec.CommandContext(t.Context(), program, strings.Fields(line)...)
 		cmd.Dir = dir

@@ -51,6 +51,7 @@ func proxyHeader(kind, family byte, from netip.AddrPort, more ...byte) []byte {
 
 func TestProxyHeader(t *testing.T) {
 	four, six := netip.MustParseAddrPort("192.0.2.7:4711"), netip.MustParseAddrPort("[2001:db8::7]:4711")
+	extended := func(n int) []byte { return proxyHeader(proxyFor, proxyTCP4, four, make([]byte, n)...) }
 	for name, c := range map[string]struct {
 		in   []byte
 		want netip.AddrPort
@@ -62,8 +63,8 @@ func TestProxyHeader(t *testing.T) {
 		"another version":         {proxyHeader(0x31, proxyTCP4, four), netip.AddrPort{}, false},
 		"a Unix socket":           {proxyHeader(proxyFor, 0x31, four), netip.AddrPort{}, false},
 		"UDP":                     {proxyHeader(proxyFor, 0x12, four), netip.AddrPort{}, false},
-		"long extensions":         {proxyHeader(proxyFor, proxyTCP4, four, make([]byte, 4084)...), four, true},
-		"too long":                {proxyHeader(proxyFor, proxyTCP4, four, make([]byte, 4085)...), netip.AddrPort{}, false},
+		"long extensions":         {extended(4084), four, true},
+		"too long":                {extended(4085), netip.AddrPort{}, false},
 		"too short":               {proxyHeader(proxyFor, proxyTCP6, four), netip.AddrPort{}, false},
 		"version 1":               {[]byte("PROXY TCP4 192.0.2.7 192.0.2.8 4711 443\r\n"), four, true},
 		"version 1, IPv6":         {[]byte("PROXY TCP6 2001:db8::7 2001:db8::8 4711 443\r\n"), six, true},

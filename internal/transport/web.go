@@ -43,7 +43,7 @@ type WebConfig struct {
 	// Proxies are the trusted proxies and load balancers in front of the TCP port. They need no TLS, and must name each client: by a
 	// PROXY header of version 1 or 2, or by X-Forwarded-For.
 	Proxies []netip.Prefix
-	// ReadProxyHeader is proxyheader.Read, and is required with Proxies. It is passed in so that clients do not link it.
+	// ReadProxyHeader is proxyheader.Read, which Proxies needs. It is passed in so that clients do not link it.
 	ReadProxyHeader func(*bufio.Reader) (netip.AddrPort, error)
 	// BesideProxy is for a server with Plain that both its developer and a public proxy may reach. This machine need
 	// not name a client although it is in Proxies, and a page on a forwarded client's localhost counts as foreign.

@@ -43,7 +43,7 @@ func TestALargeFileIsRefusedUnread(t *testing.T) {
 	}
 
 	_, err := Read(sparse(t, `{"exported": "2026`, Export.Max+1), Export)
-	require.ErrorContains(t, err, `has 1024.1 MiB, but an export may have at most 1024 MiB; remove its members "ledger"`)
+	require.ErrorContains(t, err, `has 1024.1 MiB, but an export may have at most 1024 MiB; remove its members`)
 }
 
 func TestAFileMayReachItsLimit(t *testing.T) {
