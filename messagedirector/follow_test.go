@@ -26,10 +26,9 @@ func stepAt(c do.Channel) wire.Message {
 func (n *meshNode) endPeriod() { n.director.still(n.node.endPeriod) }
 
 func TestOnlySendersHearOfAChangeOfCell(t *testing.T) {
-	w := newMesh(t, 1, 6)
+	w := newMesh(t, 1, 5)
 	agent, host, standby := w.nodes[0], w.nodes[1], w.nodes[2]
-	game, bystander, old := w.nodes[3], w.nodes[4], w.nodes[5]
-	old.released = true
+	game, bystander := w.nodes[3], w.nodes[4]
 	hosting(host.Participant)
 	standby.route(subscribe(wire.StandbyChannel(1)))
 	hears := func(n *meshNode, parent int) bool {
@@ -45,7 +44,6 @@ func TestOnlySendersHearOfAChangeOfCell(t *testing.T) {
 
 		require.True(t, hears(host, 1))
 		require.True(t, hears(standby, 1))
-		require.True(t, hears(old, 1))
 		require.True(t, hears(game, 1))
 		require.False(t, hears(game, 2), "another map")
 		require.False(t, hears(bystander, 1))
@@ -78,12 +76,11 @@ func TestStepsGoOnlyToTheirViewers(t *testing.T) {
 }
 
 func TestAnyNodeReachesALocationWithItsFirstMessage(t *testing.T) {
-	w := newMesh(t, 1, 4)
-	tool, agent, bystander, old := w.nodes[0], w.nodes[1], w.nodes[2], w.nodes[3]
-	old.released = true
+	w := newMesh(t, 1, 3)
+	tool, agent, bystander := w.nodes[0], w.nodes[1], w.nodes[2]
 	agent.route(subscribe(zone20))
 
-	require.Zero(t, w.packetsTo(old, func() { tool.route(digest(1, zone20)) }))
+	require.NotZero(t, w.packetsTo(bystander, func() { tool.route(digest(1, zone20)) }), "it may have subscribed")
 	require.Zero(t, w.packetsTo(bystander, func() { tool.route(digest(2, zone20)) }))
 	require.Equal(t, []int{1, 2}, numbers(received(t, agent.Participant)))
 	require.Empty(t, received(t, bystander.Participant))
@@ -111,7 +108,7 @@ func (w *town) anyCell() do.Channel { return cell(w.rand.IntN(3), w.rand.IntN(2)
 // other returns a living node that may get the shard.
 func (w *town) other() *meshNode {
 	for {
-		if n := w.nodes[w.rand.IntN(len(w.nodes))]; !n.dead && !n.released && n != w.owner {
+		if n := w.nodes[w.rand.IntN(len(w.nodes))]; !n.dead && n != w.owner {
 			return n
 		}
 	}
@@ -215,7 +212,6 @@ func TestOpeningsStayExactAmongManyNodes(t *testing.T) {
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			w := &town{mesh: newMesh(t, seed, 24), openings: map[*meshNode]*opening{}}
-			w.nodes[0].released = true
 			w.host(w.other())
 			w.hearOwner() // an opening waits only for the hosts that its node knows
 

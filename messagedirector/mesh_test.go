@@ -25,11 +25,10 @@ type mesh struct {
 // meshNode is a daemon with one participant.
 type meshNode struct {
 	*Participant
-	node     *Node
-	packets  int  // that it has received
-	deaf     bool // packets to it are held up
-	dead     bool
-	released bool // it has a bus protocol before 5
+	node    *Node
+	packets int  // that it has received
+	deaf    bool // packets to it are held up
+	dead    bool
 }
 
 // meshLink is one direction between two nodes.
@@ -74,15 +73,8 @@ func (w *mesh) carry(l *meshLink) bool {
 		_, _ = l.out.take(l.peer.member.inbox) // an error means that the peer is buried
 		packet = l.out.next()
 	}
-	switch b := packet.(type) {
-	case nil:
+	if packet == nil {
 		return false
-	case *wire.BusHello:
-		if l.from.released || l.to.released {
-			b.Speaks = 0
-		}
-	case *wire.BusFollow:
-		require.False(w.t, l.to.released, "it cannot decode this packet")
 	}
 
 	data := l.peer.encode(packet)

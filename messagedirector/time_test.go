@@ -86,7 +86,6 @@ func TestProcessTakesTheTimeOfItsWorld(t *testing.T) {
 	here.Store(0)
 	require.Equal(t, time.Hour, hoursAhead(daemon))
 	require.Eventually(t, func() bool { return daemonLog.says("cannot go back") }, time.Minute, time.Millisecond)
-	require.False(t, daemonLog.says("earlier release"))
 }
 
 func TestRenewalBringsTheTime(t *testing.T) {

@@ -19,8 +19,8 @@ type Wallet struct {
 	Spend do.Call[bool, bool] `do:"clsend"`
 }
 
-// An AI before bus protocol 4 names no cause, and the daemon ends before the database has the change.
-func TestNoteOfAnOlderAIHasItsCallAndSurvivesInTheWorldFile(t *testing.T) {
+// The AI names no cause, and the daemon ends before the database has the change.
+func TestNoteWithoutACauseHasItsCallAndSurvivesInTheWorldFile(t *testing.T) {
 	registry := do.NewRegistry()
 	require.NoError(t, registry.Class(Wallet{}))
 	schema := registry.Schema()

@@ -78,7 +78,7 @@ func (m *HeldZones) code(c *coder) {
 }
 
 // An AI sets one of these bits in the context of a Call that an object makes by itself. The handler of the call may
-// then wake what the caller may. Older programs never set them, and take them for a part of the number.
+// then wake what the caller may.
 const (
 	ContextHeld   = 1 << 30 // the caller's zone is held
 	ContextUnheld = 1 << 31 // it is not
