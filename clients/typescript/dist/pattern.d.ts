@@ -6,7 +6,4 @@ export interface Program {
     steps: number[][];
 }
 /** Whether all of the text matches. It takes at most one test for each character and step. */
-export declare function matches({ program, pattern }: {
-    program?: Program;
-    pattern?: string;
-}, text: string): boolean;
+export declare function matches(program: Program, text: string): boolean;

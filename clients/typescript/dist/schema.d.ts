@@ -7,8 +7,8 @@ export interface Schema<G = Game> {
     classes: Class[];
     /** Classes of the UberDOGs, by their ids. */
     uberdogs: Record<string, string>;
-    /** Ids of the UberDOGs that can be reached before login. A schema from the first release has no such member. */
-    anonymous?: string[];
+    /** Ids of the UberDOGs that can be reached before login. */
+    anonymous: string[];
     /** It is from `otpd schema ts --strict`: a field that the client may not see is undefined. */
     strict?: boolean;
     readonly game?: G;

@@ -11,7 +11,7 @@ export interface Type {
   max?: number
   /** The allowed values. */
   one?: (number | string)[]
-  /** The pattern of a string: as declared, as a program, and in JavaScript's syntax, which only the first release reads. */
+  /** The pattern of a string: as declared, as a program, and in JavaScript's syntax. This library runs the program. */
   source?: string
   program?: Program
   pattern?: string

@@ -11,8 +11,7 @@ export interface Program {
 const compiled = new WeakMap<Program, RegExp[]>()
 
 /** Whether all of the text matches. It takes at most one test for each character and step. */
-export function matches({ program, pattern }: { program?: Program; pattern?: string }, text: string): boolean {
-  if (!program) return new RegExp(`^(?:${pattern})$`, 'u').test(text) // a daemon of the first release sends no program
+export function matches(program: Program, text: string): boolean {
   const tests = compiled.get(program) ?? program.tests.map(t => new RegExp(t, 'uy'))
   compiled.set(program, tests)
   let now = new Set([0])

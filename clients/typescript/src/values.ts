@@ -31,9 +31,7 @@ export function checkSize(name: string, bytes: number): void {
 }
 
 /** The limits of a number or a length. Those of a duration are in nanoseconds. */
-export const limits = (t: Type): [Limit, Limit] => (t.lo ? [BigInt(t.lo), BigInt(t.hi!)]
-  : t.is === 'bigint' || t.is === 'duration' ? [t.min ?? -(2n ** 63n), t.max ?? 2n ** 64n - 1n] // all that a daemon of the first release tells
-  : [t.min, t.max])
+export const limits = (t: Type): [Limit, Limit] => (t.lo ? [BigInt(t.lo), BigInt(t.hi!)] : [t.min, t.max])
 
 /** The allowed values, if the type lists them. */
 export const choices = (t: Type): unknown[] | undefined => t.ints?.map(BigInt) ?? t.one
@@ -87,7 +85,7 @@ export function write(w: Writer, t: Type, v: any, name = 'The value'): void {
       if (typeof v !== 'string') must('be a string')
       if (/\p{Cs}/u.test(v)) must('be valid Unicode, without half of a surrogate pair')
       checkSize(name, count(utf8.encode(v).length, ' bytes of UTF-8'))
-      if (t.pattern && !matches(t, v)) must(`match ${t.source ?? t.pattern}`)
+      if (t.program && !matches(t.program, v)) must(`match ${t.source}`)
       w.string(v)
       break
     case 'bytes':

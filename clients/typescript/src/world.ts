@@ -269,10 +269,8 @@ export class Session<G extends Game = Game> {
 
   private hello(early: boolean): void {
     const { schema, server } = this.classes
-    if (!early && server !== schema && schema.anonymous) this.adopt(schema) // this server may have another schema than the last one
-    // A schema from the first release lacks exact limits. An unknown fingerprint makes the server send its own.
-    const hash = early || schema.anonymous ? unhex(schema.hash) : new Uint8Array(32)
-    const w = new Writer().array(7).int(F.Hello).string(this.options.version ?? '').bytes(hash)
+    if (!early && server !== schema) this.adopt(schema) // this server may have another schema than the last one
+    const w = new Writer().array(7).int(F.Hello).string(this.options.version ?? '').bytes(unhex(schema.hash))
     // It reads tokens, a draining server's successor, Moving, schemas as JSON and their changes, patches, longer types, batches, heirs,
     // small values, invitations, timing and rests; and Draining, if the game wants it.
     const reads = 122 | 128 | 256 | 1024 | 2048 | 4096 | 16384 | 32768 | 65536 | 131072 | (this.options.draining ? 4 : 0)
@@ -314,10 +312,7 @@ export class Session<G extends Game = Game> {
         return
       }
       case F.Schema: {
-        const text = new TextDecoder().decode(r.bytes())
-        // A daemon of the first release sends .dc text, of which only the numbers of classes are read.
-        if (text[0] !== '{') this.classes.number([...text.matchAll(/^dclass (\w+)/gm)].map(m => m[1]!))
-        else if (!this.adopt(JSON.parse(text))) return
+        if (!this.adopt(JSON.parse(new TextDecoder().decode(r.bytes())))) return
         return this.line.open ? undefined : this.hello(true)
       }
       case F.State: return this.life.state(r.int(), r.id())
