@@ -67,6 +67,7 @@ func TestProxyHeader(t *testing.T) {
 		"too long":                {extended(4085), netip.AddrPort{}, false},
 		"too short":               {proxyHeader(proxyFor, proxyTCP6, four), netip.AddrPort{}, false},
 		"version 1":               {[]byte("PROXY TCP4 192.0.2.7 192.0.2.8 4711 443\r\n"), four, true},
+		"from a chained nginx":    {[]byte("PROXY TCP6 2001:db8::7 192.0.2.8 4711 443\r\n"), six, true},
 		"version 1, IPv6":         {[]byte("PROXY TCP6 2001:db8::7 2001:db8::8 4711 443\r\n"), six, true},
 		"version 1, no client":    {[]byte("PROXY UNKNOWN\r\n"), netip.AddrPort{}, true},
 		"version 1, wrong family": {[]byte("PROXY TCP6 192.0.2.7 192.0.2.8 4711 443\r\n"), netip.AddrPort{}, false},

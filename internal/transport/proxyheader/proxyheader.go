@@ -10,6 +10,10 @@ import (
 	"github.com/pires/go-proxyproto"
 )
 
+// An nginx behind another load balancer names its own IPv4 address beside a client's IPv6 address. The library takes
+// this setting only as a variable.
+func init() { proxyproto.V1AcceptIPv4InTCP6 = true }
+
 // Read reads a header of version 1 or 2, which has at most 107 bytes or about 4 KiB. The address is zero if the load
 // balancer names no client, as in a health check.
 func Read(r *bufio.Reader) (netip.AddrPort, error) {
