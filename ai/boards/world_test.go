@@ -74,7 +74,7 @@ func newWorld(t *testing.T, options ...otpdtest.Option) *world {
 	w, r := &world{t: t}, do.NewRegistry()
 	arena := func() *ArenaAI { return &ArenaAI{repo: w.game} }
 	require.NoError(t, errors.Join(boards.Register(r), r.Class(Fee{}), r.Behave(arena)))
-	w.World = otpdtest.New(t, r, append(options, otpdtest.FailOnAdviceOf("0.7.0"))...)
+	w.World = otpdtest.New(t, r, append(options, otpdtest.FailOnAdviceOf("0.8.0"))...)
 	w.game = w.AI("game")
 	w.board = boards.Named(w.game, season)
 	return w

@@ -40,7 +40,7 @@ type player struct {
 func newDuel(t *testing.T, loss float64) *duel {
 	d, classes := &duel{t: t}, do.NewRegistry()
 	require.NoError(t, d.classes(classes))
-	d.World = otpdtest.New(t, classes, otpdtest.FailOnAdviceOf("0.7.0"), otpdtest.DirectSteps())
+	d.World = otpdtest.New(t, classes, otpdtest.FailOnAdviceOf("0.8.0"), otpdtest.DirectSteps())
 	d.startGame()
 	d.Advance(time.Second)
 

@@ -19,7 +19,7 @@ func TestCoinsAddUpInChaos(t *testing.T) {
 
 	chaos.Run(t, chaos.Test[Avatar]{
 		Game:    func() server.Game { return (&game{capacity: 2}).program() },
-		Options: []otpdtest.Option{otpdtest.FailOnAdviceOf("0.7.0")},
+		Options: []otpdtest.Option{otpdtest.FailOnAdviceOf("0.8.0")},
 		Login:   enterTown,
 		Actions: chaos.Actions[Avatar]{
 			"go home": func(ctx context.Context, _ *chaos.Player, me *Avatar) error {
@@ -64,7 +64,7 @@ func TestFriendshipsAreMutualInChaos(t *testing.T) {
 
 	chaos.Run(t, chaos.Test[Profile]{
 		Game:    func() server.Game { return (&game{capacity: 2}).program() },
-		Options: []otpdtest.Option{otpdtest.FailOnAdviceOf("0.7.0")},
+		Options: []otpdtest.Option{otpdtest.FailOnAdviceOf("0.8.0")},
 		Login:   chaos.Guest[Profile],
 		Actions: chaos.Actions[Profile]{
 			"befriend": func(ctx context.Context, p *chaos.Player, me *Profile) error {

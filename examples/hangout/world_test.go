@@ -25,9 +25,9 @@ type world struct {
 // for two.
 func play(t *testing.T, test func(t *testing.T, w *world)) {
 	for name, options := range map[string][]otpdtest.Option{
-		"one shard": {otpdtest.FailOnAdviceOf("0.7.0")},
+		"one shard": {otpdtest.FailOnAdviceOf("0.8.0")},
 		"three shards": {
-			otpdtest.FailOnAdviceOf("0.7.0"), otpdtest.Shards(3), otpdtest.Seed(1), otpdtest.DeliverInMemory(),
+			otpdtest.FailOnAdviceOf("0.8.0"), otpdtest.Shards(3), otpdtest.Seed(1), otpdtest.DeliverInMemory(),
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

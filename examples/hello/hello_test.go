@@ -15,7 +15,7 @@ import (
 )
 
 func TestPlayersHearEachOther(t *testing.T) {
-	w := otpdtest.New(t, nil, otpdtest.FailOnAdviceOf("0.7.0"))
+	w := otpdtest.New(t, nil, otpdtest.FailOnAdviceOf("0.8.0"))
 	w.Start("game", func(ctx context.Context) error { return runAI(ctx, ai.Config{}) })
 	player := func(name string) *bytes.Buffer {
 		out := new(bytes.Buffer)
@@ -30,7 +30,7 @@ func TestPlayersHearEachOther(t *testing.T) {
 }
 
 func TestBellHangsAgainWhenTheDaemonDied(t *testing.T) {
-	w := otpdtest.New(t, nil, otpdtest.FailOnAdviceOf("0.7.0"))
+	w := otpdtest.New(t, nil, otpdtest.FailOnAdviceOf("0.8.0"))
 	w.Start("game", func(ctx context.Context) error { return runAI(ctx, ai.Config{}) })
 	w.RestartDaemon()
 	w.Advance(time.Second)
@@ -43,7 +43,7 @@ func TestBellHangsAgainWhenTheDaemonDied(t *testing.T) {
 func TestPlayerWithoutAGame(t *testing.T) {
 	registry, err := classes()
 	require.NoError(t, err)
-	w := otpdtest.New(t, registry, otpdtest.FailOnAdviceOf("0.7.0"))
+	w := otpdtest.New(t, registry, otpdtest.FailOnAdviceOf("0.8.0"))
 	w.AI("schema only")
 	err = ring(w.Context("Flippy"), "", "Flippy", client.Config{}, io.Discard)
 	require.ErrorIs(t, err, client.CodeNoAI)

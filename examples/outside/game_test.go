@@ -37,7 +37,7 @@ func newStage(t *testing.T, oracleURL string, options ...otpdtest.Option) *stage
 	classes := do.NewRegistry()
 	require.NoError(t, new(game).classes(classes))
 
-	s := &stage{World: otpdtest.New(t, classes, append(options, otpdtest.FailOnAdviceOf("0.7.0"))...), t: t}
+	s := &stage{World: otpdtest.New(t, classes, append(options, otpdtest.FailOnAdviceOf("0.8.0"))...), t: t}
 	s.startGame(oracleURL)
 	return s
 }

@@ -20,7 +20,7 @@ func TestGoodsAddUpInChaos(t *testing.T) {
 
 	chaos.Run(t, chaos.Test[Hero]{
 		Game:    func() server.Game { return new(game).program() },
-		Options: []otpdtest.Option{otpdtest.FailOnAdviceOf("0.7.0")},
+		Options: []otpdtest.Option{otpdtest.FailOnAdviceOf("0.8.0")},
 		Views: func(r *do.Registry) error {
 			agreeable := &player{answer: func(context.Context, string) bool { return true }}
 			return r.Behave(func() *HeroView { return &HeroView{p: agreeable} })

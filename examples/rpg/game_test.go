@@ -26,7 +26,7 @@ type world struct {
 func play(t *testing.T, test func(t *testing.T, w *world)) {
 	for name, options := range map[string][]otpdtest.Option{"one shard": nil, "three shards": {otpdtest.Shards(3), otpdtest.Seed(1)}} {
 		t.Run(name, func(t *testing.T) {
-			w := &world{World: otpdtest.New(t, nil, append(options, otpdtest.FailOnAdviceOf("0.7.0"))...), t: t}
+			w := &world{World: otpdtest.New(t, nil, append(options, otpdtest.FailOnAdviceOf("0.8.0"))...), t: t}
 			w.start("game")
 			test(t, w)
 		})

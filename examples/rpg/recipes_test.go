@@ -340,7 +340,7 @@ func TestDuelQueue(t *testing.T) {
 
 func TestSlimesComeBackAfterACrashOfTheDaemon(t *testing.T) {
 	g := &game{slimes: 20}
-	w := otpdtest.New(t, nil, otpdtest.FailOnAdviceOf("0.7.0"))
+	w := otpdtest.New(t, nil, otpdtest.FailOnAdviceOf("0.8.0"))
 	w.Start("game", func(ctx context.Context) error { return g.program().Run(ctx, ai.Config{}) })
 	for range 2 {
 		w.Advance(20 * time.Second)

@@ -28,7 +28,7 @@ func play(t *testing.T, test func(t *testing.T, w *world)) {
 		t.Run(name, func(t *testing.T) {
 			w, classes := &world{t: t, above: &game{land: surface}, below: &game{land: cave}}, do.NewRegistry()
 			require.NoError(t, w.above.classes(classes))
-			w.World = otpdtest.New(t, classes, append(options, otpdtest.FailOnAdviceOf("0.7.0"))...)
+			w.World = otpdtest.New(t, classes, append(options, otpdtest.FailOnAdviceOf("0.8.0"))...)
 			w.Start("game", func(ctx context.Context) error { return program(w.above, w.below).Run(ctx, ai.Config{}) })
 			w.Advance(time.Second)
 			test(t, w)

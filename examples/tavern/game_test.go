@@ -24,7 +24,7 @@ type game struct {
 func newGame(t *testing.T, options ...otpdtest.Option) *game {
 	registry, err := AIRegistry()
 	require.NoError(t, err)
-	g := &game{World: otpdtest.New(t, registry, append(options, otpdtest.FailOnAdviceOf("0.7.0"))...), t: t}
+	g := &game{World: otpdtest.New(t, registry, append(options, otpdtest.FailOnAdviceOf("0.8.0"))...), t: t}
 	g.AI("tavern", func(_ context.Context, r *ai.Repository) (err error) {
 		g.street, err = NewAI(r, Options{Accounts: accounts.Config{Params: accounts.Cheap(), AddressBurst: -1, Log: g.Log("accounts")}})
 		return err

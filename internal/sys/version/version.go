@@ -4,7 +4,7 @@ package version
 import "runtime/debug"
 
 // Number is the release that this source is, or is going to be. Its git tag is "v" and the number.
-const Number = "0.7.0"
+const Number = "0.8.0"
 
 // Describe returns the release's tag, followed by what identifies the build: its commit, or else the version by which
 // go install has fetched it. build may be nil.

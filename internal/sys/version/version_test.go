@@ -56,5 +56,5 @@ func TestChangelogHasOneNumberedHeadingForEachRelease(t *testing.T) {
 		}
 		newer = tag
 	}
-	require.Equal(t, "v0.1.0", newer)
+	require.Equal(t, "v0.7.0", newer)
 }

@@ -34,7 +34,7 @@ type world struct {
 func newWorld(t *testing.T, more func(*Game, *do.Registry) error, options ...otpdtest.Option) *world {
 	t.Helper()
 	w := &world{t: t, more: more, games: make(map[do.ID]*Game), holds: make(map[do.ID]ai.Interest)}
-	w.World = otpdtest.New(t, nil, append(options, otpdtest.FailOnAdviceOf("0.7.0"))...)
+	w.World = otpdtest.New(t, nil, append(options, otpdtest.FailOnAdviceOf("0.8.0"))...)
 	w.start(East)
 	w.start(West)
 

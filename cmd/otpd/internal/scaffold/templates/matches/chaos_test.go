@@ -23,7 +23,7 @@ func TestChaos(t *testing.T) {
 
 	chaos.Run(t, chaos.Test[Player]{
 		Game:     program,
-		Options:  []otpdtest.Option{otpdtest.FailOnAdviceOf("0.7.0")},
+		Options:  []otpdtest.Option{otpdtest.FailOnAdviceOf("0.8.0")},
 		Seeds:    4, // OTPDTEST_SEEDS=1-100 tries more
 		Players:  5,
 		Downtime: 2 * time.Minute,

@@ -37,7 +37,7 @@ func newWorld(t *testing.T) *world {
 	g, classes := new(game), do.NewRegistry()
 	require.NoError(t, g.classes(classes))
 
-	w := &world{World: otpdtest.New(t, classes, otpdtest.FailOnAdviceOf("0.7.0")), t: t, lobby: g}
+	w := &world{World: otpdtest.New(t, classes, otpdtest.FailOnAdviceOf("0.8.0")), t: t, lobby: g}
 	w.run("lobby", g.lobby())
 	w.run("pool", new(game).pool())
 	return w

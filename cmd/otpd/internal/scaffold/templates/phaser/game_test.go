@@ -45,7 +45,7 @@ func newWorld(t *testing.T, mapText string) *otpdtest.World {
 	classes := do.NewRegistry()
 	require.NoError(t, g.classes(classes))
 
-	w := otpdtest.New(t, classes, otpdtest.FailOnAdviceOf("0.7.0"))
+	w := otpdtest.New(t, classes, otpdtest.FailOnAdviceOf("0.8.0"))
 	w.Start("server", func(ctx context.Context) error { return g.server().Run(ctx, ai.Config{}) })
 	return w
 }

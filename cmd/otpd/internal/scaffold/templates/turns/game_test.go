@@ -17,7 +17,7 @@ import (
 func TestTurnsAndClock(t *testing.T) {
 	g, classes := new(game), do.NewRegistry()
 	require.NoError(t, g.classes(classes))
-	w := otpdtest.New(t, classes, otpdtest.FailOnAdviceOf("0.7.0"))
+	w := otpdtest.New(t, classes, otpdtest.FailOnAdviceOf("0.8.0"))
 	w.Start("server", func(ctx context.Context) error { return g.server().Run(ctx, ai.Config{}) })
 	sit := func(name string) (*Player, func(move string) error) {
 		c := w.Client(name)

@@ -19,7 +19,7 @@ import (
 func TestChaos(t *testing.T) {
 	chaos.Run(t, chaos.Test[Avatar]{
 		Game:    func() server.Game { return new(game).server() },
-		Options: []otpdtest.Option{otpdtest.FailOnAdviceOf("0.7.0")},
+		Options: []otpdtest.Option{otpdtest.FailOnAdviceOf("0.8.0")},
 		Players: 4,
 		Login:   chaos.Guest[Avatar],
 		Actions: chaos.Actions[Avatar]{

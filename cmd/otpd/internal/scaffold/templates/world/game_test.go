@@ -19,7 +19,7 @@ import (
 func TestCoinsAreCollectedAndKept(t *testing.T) {
 	g, classes, token := new(game), do.NewRegistry(), ""
 	require.NoError(t, g.classes(classes))
-	w := otpdtest.New(t, classes, otpdtest.FailOnAdviceOf("0.7.0"))
+	w := otpdtest.New(t, classes, otpdtest.FailOnAdviceOf("0.8.0"))
 	w.Start("server", func(ctx context.Context) error { return g.server().Run(ctx, ai.Config{}) })
 	join := func(name string) (*client.Repository, *Avatar) {
 		c := w.Client(name)
