@@ -33,9 +33,3 @@ func (r *Repository) DoCommit(ctx context.Context, fn func(ctx context.Context) 
 	}
 	return nil
 }
-
-// FlushRows, for otpd's own packages, waits until the database has all changes that the state servers have accepted.
-// postponed includes those of fields with save=.
-func (r *Repository) FlushRows(ctx context.Context, postponed bool) (bool, error) {
-	return true, r.core.FlushRows(ctx, postponed)
-}

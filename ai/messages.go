@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/courier"
 	"github.com/otpd/otpd/internal/stored/messagerow"
@@ -20,7 +21,7 @@ import (
 // is no class. See https://github.com/otpd/otpd/blob/main/docs/games/messages.md.
 func To[T any](r *Repository, id do.ID) *T {
 	obj := do.New[T]()
-	in, _ := do.Bind(obj) // New has done the same
+	in, _ := binding.Bind(obj) // New has done the same
 	r.core.AttachCopy(in, id, nil)
 	if r.dev {
 		r.core.NoteCopy(in, "it is from To; send it a message")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/wire"
@@ -208,7 +209,7 @@ func Load[T any](ctx context.Context, r *Repository, id do.ID) (Row[T], error) {
 
 func rowOf[T any](r *Repository, o *wire.DBObject) (Row[T], error) {
 	row := Row[T]{ID: o.DO, Version: o.Row, Object: do.New[T]()}
-	in, err := do.Bind(row.Object)
+	in, err := binding.Bind(row.Object)
 	if err != nil {
 		return row, err
 	}
@@ -232,18 +233,10 @@ func rowOf[T any](r *Repository, o *wire.DBObject) (Row[T], error) {
 
 // Query returns the rows of T's class with a value in an indexed field, in the order of their ids; limit 0 is 100. [Select] has pages.
 func Query[T any](ctx context.Context, r *Repository, field string, value any, limit int) ([]Row[T], error) {
-	return QueryAfter[T](ctx, r, field, value, do.ID{}, limit)
-}
-
-// QueryAfter returns the page of Query after an id.
-//
-// Deprecated: use [Select] with [Where].
-func QueryAfter[T any](ctx context.Context, r *Repository, field string, value any, after do.ID, limit int) ([]Row[T], error) {
 	find, err := findOf[T](r, field, value, limit)
 	if err != nil {
 		return nil, err
 	}
-	find.After = after
 	return found[T](ctx, r, func(c uint32) wire.Body {
 		find.Context = c
 		return find
@@ -294,7 +287,7 @@ func encode(t *fields.Type, value any) ([]byte, error) {
 // above 0 and not the row's version, it fails with wire.CodeConflict. It returns the new version. Store cannot unset fields:
 // Repository.DeleteFields does that.
 func Store[T any](ctx context.Context, r *Repository, id do.ID, obj *T, row uint64) (uint64, error) {
-	in, err := do.Bind(obj)
+	in, err := binding.Bind(obj)
 	if err != nil {
 		return 0, err
 	}
@@ -412,7 +405,7 @@ func (r *Repository) TakeZones(parent do.ID, zones ...do.Zone) (Interest, error)
 // process. Use a call where that matters.
 func Remote[T any](ctx context.Context, r *Repository, id do.ID) (*T, error) {
 	obj := new(T)
-	in, err := do.Bind(obj)
+	in, err := binding.Bind(obj)
 	if err != nil {
 		return nil, fmt.Errorf("ai: remote %s: %w", id, err)
 	}

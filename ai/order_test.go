@@ -43,19 +43,20 @@ func TestRowsInTheOrderOfAField(t *testing.T) {
 				return err
 			}
 		}
-		best, err := ai.QueryBy[Score](ctx, r, "Guild", "red", ai.Order{By: "Points", Desc: true}, nil, 3)
+		red := ai.Where("Guild", "=", "red")
+		best, err := ai.Select[Score](ctx, r, ai.Order{By: "Points", Desc: true}, nil, 3, red)
 		require.NoError(t, err)
 		require.Equal(t, []int64{100, 20, 20}, points(best))
 		require.Negative(t, best[1].ID.Compare(best[2].ID), "by id where it is equal")
 		best[2].Object.Points = 1 // what becomes of the row later does not matter
-		rest, err := ai.QueryBy[Score](ctx, r, "Guild", "red", ai.Order{By: "Points", Desc: true}, &best[2], 10)
+		rest, err := ai.Select(ctx, r, ai.Order{By: "Points", Desc: true}, &best[2], 10, red)
 		require.NoError(t, err)
 		require.Equal(t, []int64{7, 5, -3}, points(rest))
 
 		var all []int64
 		var last *ai.Row[Score]
 		for {
-			page, err := ai.ListBy(ctx, r, ai.Order{By: "Points"}, last, 2)
+			page, err := ai.Select(ctx, r, ai.Order{By: "Points"}, last, 2)
 			require.NoError(t, err)
 			if len(page) == 0 {
 				break
@@ -64,11 +65,11 @@ func TestRowsInTheOrderOfAField(t *testing.T) {
 		}
 		require.Equal(t, []int64{-3, 5, 7, 20, 20, 20, 100}, all)
 
-		_, err = ai.ListBy[Score](ctx, r, ai.Order{By: "Note"}, nil, 2)
+		_, err = ai.Select[Score](ctx, r, ai.Order{By: "Note"}, nil, 2)
 		require.ErrorContains(t, err, "no index")
-		_, err = ai.ListBy[Score](ctx, r, ai.Order{By: "Nothing"}, nil, 2)
+		_, err = ai.Select[Score](ctx, r, ai.Order{By: "Nothing"}, nil, 2)
 		require.ErrorIs(t, err, do.ErrNoField)
-		_, err = ai.ListBy(ctx, r, ai.Order{By: "Points"}, &ai.Row[Score]{Object: do.New[Score]()}, 2)
+		_, err = ai.Select(ctx, r, ai.Order{By: "Points"}, &ai.Row[Score]{Object: do.New[Score]()}, 2)
 		require.ErrorIs(t, err, do.ErrNoField)
 		return nil
 	})

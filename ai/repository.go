@@ -143,10 +143,14 @@ func random() uint64 {
 	return binary.BigEndian.Uint64(b[:])
 }
 
+// holder is the name under which a Repository embeds the way to its core.
+type holder = aicore.Holder
+
 // Repository has the objects that an AI process runs, owns or watches. Unless they say otherwise, its methods are called on
 // its loop. Methods with a context wait, and are called in handlers.
 type Repository struct {
 	// Set by Connect, then read-only.
+	holder
 	core     *aicore.AI
 	loop     *repository.Loop
 	log      *slog.Logger
@@ -268,6 +272,7 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 		Program: r.program, Differs: r.logDifference, Rank: aicore.RankOf(ctx), Trial: aicore.OnTrial(ctx),
 		PreferRows: prefersRows(host), Pool: cfg.Pool,
 	})
+	r.holder = aicore.Hold(r.core)
 	r.core.Limits.Log = r.logRefusals
 	r.loop = repository.NewLoop(r.core, shell)
 	aicore.AttachMover(ctx, r.core, r.loop)

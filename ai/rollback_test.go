@@ -12,6 +12,7 @@ import (
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/otpdtest"
 	"github.com/otpd/otpd/wire"
 )
@@ -77,7 +78,7 @@ func kill(w *otpdtest.World, name string) {
 // createMiser stores an object by whatever Go type the release has for it.
 func createMiser(w *otpdtest.World, p *process, r *do.Registry) (id do.ID) {
 	w.Do(p, func(ctx context.Context) error {
-		in, err := r.Behaviour("Miser", do.SideAI).New()
+		in, err := binding.BehaviourFor(r, "Miser", do.SideAI).New()
 		if m, ok := in.Target().(*Miser); ok {
 			m.Gold, m.Badge = 500, w.Now().String()
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/wire"
 )
@@ -122,7 +123,7 @@ func askRows[T any](ctx context.Context, r *Repository, ask func(context uint32)
 		r.core.AdviseOfQuery(class, ask(0))
 	}
 
-	in, _ := do.Bind(new(T)) // classOf has done the same
+	in, _ := binding.Bind(new(T)) // classOf has done the same
 	classes := storedClasses(class, r.Schema())
 	switch {
 	case len(classes) == 0 || len(classes) == 1 && classes[0] == class:
@@ -208,41 +209,6 @@ type Order struct {
 	ThenDesc bool
 }
 
-// QueryBy is Query in another order. last is the last row of the previous page, or nil.
-//
-// Deprecated: use [Select] with [Where].
-func QueryBy[T any](ctx context.Context, r *Repository, field string, value any, o Order, last *Row[T], limit int) ([]Row[T], error) {
-	find, err := findOf[T](r, field, value, limit)
-	if err != nil {
-		return nil, err
-	}
-	if find.Order, find.After, err = orderOf(r, o, last); err != nil {
-		return nil, err
-	}
-	return found[T](ctx, r, func(c uint32) wire.Body {
-		find.Context = c
-		return find
-	})
-}
-
-// ListBy is ListPage in another order. last is the last row of the previous page, or nil.
-//
-// Deprecated: use [Select].
-func ListBy[T any](ctx context.Context, r *Repository, o Order, last *Row[T], limit int) ([]Row[T], error) {
-	class, err := classOf[T](r)
-	if err != nil {
-		return nil, fmt.Errorf("ai: list: %w", err)
-	}
-	list := &wire.DBList{Class: class.Number(), Limit: uint32(max(0, limit))}
-	if list.Order, list.After, err = orderOf(r, o, last); err != nil {
-		return nil, err
-	}
-	return found[T](ctx, r, func(c uint32) wire.Body {
-		list.Context = c
-		return list
-	})
-}
-
 // orderOf makes the order for a request, beginning after a row if there is one.
 func orderOf[T any](r *Repository, o Order, last *Row[T]) ([]wire.DBOrder, do.ID, error) {
 	class, err := classOf[T](r)
@@ -263,7 +229,7 @@ func orderOf[T any](r *Repository, o Order, last *Row[T]) ([]wire.DBOrder, do.ID
 	if last == nil {
 		return order, do.ID{}, nil
 	}
-	in, err := do.Bind(last.Object)
+	in, err := binding.Bind(last.Object)
 	if err != nil {
 		return nil, do.ID{}, fmt.Errorf("ai: order by %s.%s: %w", class, o.By, err)
 	}

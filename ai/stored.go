@@ -8,6 +8,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/wire"
 )
@@ -92,16 +93,14 @@ func (r *Repository) DeleteFields(ctx context.Context, id do.ID, class *do.Class
 	return err
 }
 
-// ListPage returns the rows of T's class after an id, in the order of their ids. limit 0 is 100, and the most is 1000.
-//
-// Deprecated: use [Select], or [List] for all rows.
-func ListPage[T any](ctx context.Context, r *Repository, after do.ID, limit int) ([]Row[T], error) {
+// pageAfter returns a page of the rows of T's class after an id, in the order of their ids.
+func pageAfter[T any](ctx context.Context, r *Repository, after do.ID) ([]Row[T], error) {
 	class, err := classOf[T](r)
 	if err != nil {
 		return nil, fmt.Errorf("ai: list: %w", err)
 	}
 	return found[T](ctx, r, func(c uint32) wire.Body {
-		return &wire.DBList{Context: c, Class: class.Number(), After: after, Limit: uint32(max(0, limit))}
+		return &wire.DBList{Context: c, Class: class.Number(), After: after, Limit: listPage}
 	})
 }
 
@@ -111,7 +110,7 @@ const listPage = 500
 func List[T any](ctx context.Context, r *Repository) iter.Seq2[Row[T], error] {
 	return func(yield func(Row[T], error) bool) {
 		for after := (do.ID{}); ; {
-			rows, err := ListPage[T](ctx, r, after, listPage)
+			rows, err := pageAfter[T](ctx, r, after)
 			if err != nil {
 				yield(Row[T]{}, err)
 				return
@@ -135,7 +134,7 @@ func List[T any](ctx context.Context, r *Repository) iter.Seq2[Row[T], error] {
 // some rows may have been activated.
 func ActivateAll[T any](ctx context.Context, r *Repository, where func(Row[T]) (Place, bool)) error {
 	for after := (do.ID{}); ; {
-		rows, err := ListPage[T](ctx, r, after, listPage)
+		rows, err := pageAfter[T](ctx, r, after)
 		if err != nil {
 			return err
 		}
@@ -159,7 +158,7 @@ func ActivateAll[T any](ctx context.Context, r *Repository, where func(Row[T]) (
 
 // classOf returns the cluster's class of a Go type.
 func classOf[T any](r *Repository) (*do.Class, error) {
-	in, err := do.Bind(new(T))
+	in, err := binding.Bind(new(T))
 	if err != nil {
 		return nil, err
 	}

@@ -285,7 +285,7 @@ func TestListAndDeleteDisk(t *testing.T) {
 			seen[row.ID] = true
 		}
 		require.Len(t, seen, len(ids))
-		page, err := ai.ListPage[Purse](ctx, r, do.ID{}, 3)
+		page, err := ai.Select[Purse](ctx, r, ai.Order{}, nil, 3)
 		require.NoError(t, err)
 		require.Len(t, page, 3)
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository/predict"
 	"github.com/otpd/otpd/internal/repository/stage"
 )
@@ -136,7 +137,7 @@ func (p *Predictor[V, T]) joinTimeline() {
 		return
 	}
 	a := p.r.timeline.stage.Actors[p.object.ID()]
-	if a == nil || a == p.actor || a.Record.Instance != do.InstanceOf(p.object) {
+	if a == nil || a == p.actor || a.Record.Instance != binding.InstanceOf(p.object) {
 		return
 	}
 	if _, predicted := a.Record.Class.Inputs(); predicted != a.Field {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/playback"
 	"github.com/otpd/otpd/internal/repository/stage"
@@ -48,7 +49,7 @@ func (t *Timeline) shapeOf(o *repository.Object, f *do.Field) stage.Shape {
 		return nil
 	}
 
-	own, err := do.Bind(reflect.New(object).Interface())
+	own, err := binding.Bind(reflect.New(object).Interface())
 	if err != nil {
 		return nil
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -38,7 +39,7 @@ func (rq *requests) clientSet(t *session, f *wire.ClientSet) {
 	}
 	body := rq.slab.set()
 	*body = wire.SetFields{DO: to.id, Fields: f.Fields}
-	if rq.permissions.schema.current.HasLedger() && !t.account.IsZero() {
+	if persist.HasLedger(rq.permissions.schema.current) && !t.account.IsZero() {
 		body.By = []wire.Cause{{Account: t.account}}
 	}
 	if f.Context != 0 {

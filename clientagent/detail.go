@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/fieldset"
 )
 
 // nearCells is the distance up to which a cell is near. A player at the edge of a cell stands next to the neighbors.
@@ -101,7 +102,7 @@ func (f *follower) remotenessOf(l do.Location) remoteness {
 
 		// A cell beyond the radius is seen through an edge.
 		if cells, ok := r.grid.Distance(from.Zone, l.Zone); ok && cells <= r.grid.Radius {
-			return remoteness{uint8(cells), uint8(r.detail.Every(cells)), int64(r.detail.Tick())}
+			return remoteness{uint8(cells), uint8(fieldset.Every(r.detail, cells)), int64(fieldset.Tick(r.detail))}
 		}
 		break
 	}

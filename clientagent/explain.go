@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -501,7 +502,7 @@ func (x *explanation) byAutoZone() bool {
 		return false
 	}
 	value, _ := e.Fields.Get(class.Marked(fields.Auto).Number)
-	auto, _ := do.ParseZones(value) // an unset field has none
+	auto, _ := fieldset.ParseZones(value) // an unset field has none
 	switch k := x.s.objects.known(x.t, e.DO); {
 	case !slices.Contains(auto, x.at.Zone):
 		x.note("The parent's field %s has auto zones, and this is not one of them.", class.Marked(fields.Auto).Name)

@@ -71,7 +71,7 @@ func (x *explanation) noteSecrets(k *knownObject) {
 }
 
 // hasWords reports whether a field has some keywords. It may be nil.
-func hasWords(f *do.Field, words fields.Words) bool { return f != nil && f.Words.Has(words) }
+func hasWords(f *do.Field, words fields.Words) bool { return f != nil && f.Has(words) }
 
 // absentAncestor returns the ancestor that keeps an object from its watchers by not being in memory, or zero.
 func (x *explanation) absentAncestor(e *wire.Entry) do.ID {

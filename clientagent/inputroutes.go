@@ -3,6 +3,7 @@ package clientagent
 import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/internal/rules/bypass"
 	"github.com/otpd/otpd/wire"
 )
@@ -55,7 +56,7 @@ func (rq *requests) routeInputs(m *wire.Message, b *wire.RouteInputs) {
 	if r == nil || len(r.last) == 0 {
 		return
 	}
-	if _, value := o.class.Lone(r.last); bypass.LastInput(value) != b.Last {
+	if _, value := fieldset.Lone(o.class, r.last); bypass.LastInput(value) != b.Last {
 		rq.repeatInput(t, o, r)
 	}
 }

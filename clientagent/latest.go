@@ -3,6 +3,7 @@ package clientagent
 import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/internal/rules/serials"
 	"github.com/otpd/otpd/wire"
 )
@@ -45,7 +46,7 @@ func (fo *fanout) updateLatest(o *object, u *wire.Update, writer *session) {
 	if hasWatched(o.class) {
 		u = fo.deliverWatched(o, u, writer)
 	}
-	for f, value := range o.class.Entries(u.Fields) {
+	for f, value := range fieldset.Entries(o.class, u.Fields) {
 		if f == nil {
 			continue
 		}

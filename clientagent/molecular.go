@@ -5,6 +5,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 )
 
 // ruleValues returns a set in which the fields for parties and zones can be found by their numbers, also if they came
@@ -27,5 +28,5 @@ func ruleValues(class *do.Class, set fields.Map) fields.Map {
 }
 
 func isRule(f *do.Field) bool {
-	return f.Keywords.Any(fields.PartyID|fields.Auto|fields.Open|fields.Grid|fields.Edges) || f.IsDetail()
+	return f.Keywords.Any(fields.PartyID|fields.Auto|fields.Open|fields.Grid|fields.Edges) || fieldset.IsDetail(f)
 }

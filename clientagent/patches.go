@@ -6,6 +6,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -107,7 +108,7 @@ func (o *object) patch(set fields.Map) (p patchedUpdate) {
 	if p.changed == 0 {
 		return p
 	}
-	p.set = o.class.Diff(set, func(f *do.Field) []byte {
+	p.set = fieldset.Diff(o.class, set, func(f *do.Field) []byte {
 		if i := o.bases.index(f.Number); i >= 0 {
 			return o.bases[i].value
 		}

@@ -7,6 +7,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/evolve"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/internal/rules/offgrid"
 	"github.com/otpd/otpd/wire"
 )
@@ -124,7 +126,7 @@ func (pm *permissions) checkSet(t *session, to *target, set fields.Map) verdict 
 func (pm *permissions) checkField(t *session, to *target, n fields.Number, value []byte, call bool) verdict {
 	f := to.class.Field(n)
 	switch {
-	case f != nil && (f.Settable() || !f.Retired()):
+	case f != nil && (f.Settable() || !evolve.Retired(f)):
 	case f != nil:
 		return excuse(wire.CodeNoField, fmt.Sprintf("field %s was removed", f))
 	case removed(to.class, n):
@@ -160,7 +162,12 @@ func (pm *permissions) checkField(t *session, to *target, n fields.Number, value
 // game.
 func removed(class *do.Class, n fields.Number) bool {
 	l, i := n.Level(), n.Index()
-	return l < len(class.Ancestors()) && i < len(class.Ancestors()[l].Own()) && class.Ancestors()[l].Own()[i].Gone
+	if l >= len(class.Ancestors()) {
+		return false
+	}
+
+	own := evolve.Own(class.Ancestors()[l])
+	return i < len(own) && own[i].Gone
 }
 
 // maySet reports whether the client may set f because of its keywords or a grant (rules 88, 90). Only AIs may call the
@@ -299,7 +306,7 @@ func (pm *permissions) checkRoute(to *target, l do.Location, set fields.Map) ver
 	if there == nil || !there.grid.Contains(l.Zone) || !to.class.Marks().Has(fields.Position) {
 		return verdict{}
 	}
-	x, y, ok := to.class.PositionIn(set)
+	x, y, ok := fieldset.PositionIn(to.class, set)
 	switch {
 	case !ok:
 		return excuse(wire.CodePlace, "a move on a grid must include the position")
@@ -329,7 +336,7 @@ func (pm *permissions) checkPosition(to *target, set fields.Map) verdict {
 	if !pm.hasPosition(to) {
 		return verdict{}
 	}
-	if x, y, ok := to.class.PositionIn(set); ok {
+	if x, y, ok := fieldset.PositionIn(to.class, set); ok {
 		return pm.checkCell(to.k, x, y)
 	}
 	return verdict{}
@@ -340,7 +347,7 @@ func (pm *permissions) checkPositionOf(to *target, n fields.Number, value []byte
 	if !pm.hasPosition(to) {
 		return verdict{}
 	}
-	if x, y, ok := to.class.Field(n).PositionIn(value); ok {
+	if x, y, ok := fieldset.PositionOf(to.class.Field(n), value); ok {
 		return pm.checkCell(to.k, x, y)
 	}
 	return verdict{}
@@ -369,7 +376,7 @@ func (o *object) notePosition(values fields.Map) {
 	if o.owner == nil || o.class == nil || !o.class.Marks().Has(fields.Position) {
 		return
 	}
-	if x, y, ok := o.class.PositionIn(values); ok {
+	if x, y, ok := fieldset.PositionIn(o.class, values); ok {
 		o.x, o.y = x, y
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/do/dc"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -55,7 +56,7 @@ func (s *State) schemaRecord(r *wire.SchemaRecord) error {
 	if err != nil {
 		return fmt.Errorf("clientagent: schema record %d: %w", r.Version, err)
 	}
-	s.schema.declared, schema = schema, schema.Enforced()
+	s.schema.declared, schema = schema, evolve.Enforced(schema)
 	first := s.schema.current == nil
 	sameSecrets := slices.Equal(secretFields(s.schema.current), secretFields(schema))
 	s.schema.current, s.schema.record, s.hooks = schema, r, hooksOf(schema)
@@ -173,7 +174,7 @@ func (sc *schemas) fingerprintFor(f *wire.ClientHello) []byte {
 		return ours[:]
 	}
 	if sc.skipping == nil {
-		sc.skipping = sc.current.SkippingFingerprints()
+		sc.skipping = evolve.SkippingFingerprints(sc.current)
 	}
 
 	isTheirs := func(sum [32]byte) bool { return string(f.Schema) == string(sum[:]) }
@@ -186,7 +187,7 @@ func (sc *schemas) fingerprintFor(f *wire.ClientHello) []byte {
 // tell sends the cluster's schema in the form that the client reads.
 func (sc *schemas) tell(t *session, reads wire.Reads) {
 	if reads&wire.ReadsSchemaJSON == 0 {
-		t.conn.send(&wire.ClientSchema{Text: sc.current.TextFor(nil)})
+		t.conn.send(&wire.ClientSchema{Text: evolve.TextFor(sc.current, nil)})
 		return
 	}
 	if sc.json == nil {

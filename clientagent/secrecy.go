@@ -96,7 +96,7 @@ func (t *session) listsWithout(later []wire.Right, id do.ID, word fields.Words) 
 	for _, own := range t.owned {
 		for n, named := range t.watchList.named[own.id] {
 			f, right := own.class.Field(n), wire.Right{Owns: own.id, Field: n, Listed: id}
-			if f != nil && f.Words.Has(word) && listed(named, id) && !slices.Contains(later, right) {
+			if f != nil && f.Has(word) && listed(named, id) && !slices.Contains(later, right) {
 				return true
 			}
 		}

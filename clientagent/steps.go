@@ -3,6 +3,7 @@ package clientagent
 import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/internal/rules/bypass"
 	"github.com/otpd/otpd/internal/rules/serials"
 	"github.com/otpd/otpd/wire"
@@ -80,7 +81,7 @@ func (s *State) mayBeHidden(o *object) bool {
 }
 
 func (fo *fanout) showStep(o *object, step *wire.Step) {
-	f, value := o.class.Lone(step.Fields)
+	f, value := fieldset.Lone(o.class, step.Fields)
 	if f == nil || withholds(f, fields.Views|fields.Closed) || o.crowded(f.Number) {
 		return
 	}

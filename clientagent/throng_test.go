@@ -12,6 +12,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/internal/rules/serials"
 	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
@@ -118,7 +119,7 @@ func newThrong(t testing.TB, cfg Config, seed uint64, radius int32) *throng {
 	g.grid = do.Grid{Start: 1, Cols: 7, Rows: 7, Cell: 16, Radius: radius, Hysteresis: 1}
 	g.land = wire.Entry{
 		DO: do.NewID(1, 1, 1), Class: r.Schema().Class("Land").Number(), Version: do.Version{Inc: 1, N: 1},
-		Fields: fields.MapOf(fields.Pair{Value: do.EncodeGrid(g.grid)}),
+		Fields: fields.MapOf(fields.Pair{Value: fieldset.EncodeGrid(g.grid)}),
 	}
 	g.step(s.self, &wire.Tick{Unix: int64(g.now)})
 	g.step(s.self, &wire.SchemaRecord{Version: 1, Text: r.Schema().Text()})

@@ -38,7 +38,7 @@ func (ws *watching) settle() {
 		var reveals revealed
 		if !t.ended && t.state == wire.StateEstablished {
 			wanted = l.wanted()
-			favored = t.namedBy(func(words fields.Words) bool { return !words.Has(fields.SeeHidden) })
+			favored = t.namedBy(func(f *do.Field) bool { return !f.Has(fields.SeeHidden) })
 			reveals = revealed{hidden: t.namedWith(fields.SeeHidden), open: t.namedWith(fields.SeeWatched)}
 		}
 

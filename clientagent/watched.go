@@ -41,15 +41,15 @@ func (l *watchList) opening() bool {
 
 // namedWith returns the objects that the session's watch fields with a keyword name, ascending.
 func (t *session) namedWith(word fields.Words) []do.ID {
-	return t.namedBy(func(words fields.Words) bool { return words.Has(word) })
+	return t.namedBy(func(f *do.Field) bool { return f.Has(word) })
 }
 
 // namedBy is namedWith for the watch fields whose keywords match.
-func (t *session) namedBy(match func(fields.Words) bool) []do.ID {
+func (t *session) namedBy(match func(*do.Field) bool) []do.ID {
 	var all idUnion
 	for _, o := range t.owned {
 		for n, named := range t.watchList.named[o.id] {
-			if f := o.class.Field(n); f != nil && match(f.Words) {
+			if f := o.class.Field(n); f != nil && match(f) {
 				all.add(named)
 			}
 		}

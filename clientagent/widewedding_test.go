@@ -7,6 +7,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -14,7 +15,7 @@ import (
 func wideWedding(t testing.TB, cfg Config) *throng {
 	g := newThrong(t, cfg, 1, 0)
 	g.grid = do.Grid{Start: 1, Cols: 15, Rows: 15, Cell: 7.5, Radius: 14, Hysteresis: 1}
-	g.land.Fields = fields.MapOf(fields.Pair{Value: do.EncodeGrid(g.grid)})
+	g.land.Fields = fields.MapOf(fields.Pair{Value: fieldset.EncodeGrid(g.grid)})
 	g.populate(1000, 0, 7)
 	return g
 }

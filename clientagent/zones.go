@@ -9,6 +9,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -173,8 +174,8 @@ func (zs *zones) clear(r *zoneRules) {
 func (zs *zones) read(r *zoneRules, m fields.Map) (changed bool) {
 	for it := m.Iter(); it.Next(); {
 		f := r.class.Field(it.Number())
-		if f != nil && f.IsDetail() {
-			detail, _ := do.ParseDetail(it.Value()) // checked by the State
+		if f != nil && fieldset.IsDetail(f) {
+			detail, _ := fieldset.ParseDetail(it.Value()) // checked by the State
 			changed = changed || detail != r.detail
 			r.detail = detail
 		}
@@ -185,18 +186,18 @@ func (zs *zones) read(r *zoneRules, m fields.Map) (changed bool) {
 		switch {
 		case f.Keywords.Has(fields.Grid):
 			// The State has checked the value. If it cannot be parsed, there is no grid.
-			grid, err := do.ParseGrid(v)
+			grid, err := fieldset.ParseGrid(v)
 			if err != nil || grid == (do.Grid{}) {
 				v = nil
 			}
 			changed = changed || !bytes.Equal(v, r.value)
 			r.grid, r.value = grid, bytes.Clone(v)
 		case f.Keywords.Has(fields.Edges):
-			edges, _ := do.ParseEdges(v)
+			edges, _ := fieldset.ParseEdges(v)
 			changed = changed || !slices.Equal(edges, r.edges)
 			r.edges = edges
 		default:
-			open, _ := do.ParseZones(v)
+			open, _ := fieldset.ParseZones(v)
 			old := r.open
 			zs.setOpen(r, open)
 			changed = changed || zs.cfg.Interests == InterestPermitted && !slices.Equal(old, r.open)
@@ -361,7 +362,7 @@ func (zs *zones) setAuto(k *knownObject, m fields.Map) {
 	if !ok {
 		return
 	}
-	zones, _ := do.ParseZones(v) // checked by the object's State
+	zones, _ := fieldset.ParseZones(v) // checked by the object's State
 	zs.autoChanges = append(zs.autoChanges, autoChange{k.t, k.o.id, slices.Compact(slices.Sorted(slices.Values(zones)))})
 }
 

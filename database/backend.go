@@ -226,7 +226,7 @@ type Op struct {
 	// Backward reverses the whole order of a select, that of ids included. So it returns the rows before After, the nearest first.
 	// Without an Order, a zero After stands for the end.
 	Backward bool
-	// Survey asks a select whose only condition is about do.PlaceField for [Result.Vacant]. A backend may ignore it.
+	// Survey asks a select whose only condition is about decl.PlaceField for [Result.Vacant]. A backend may ignore it.
 	Survey bool
 	// Notes, for otpd's own packages, explain a create, set or delete to the ledger. Only otpd's backends keep one.
 	Notes []wire.Note

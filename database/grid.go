@@ -8,6 +8,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -115,11 +117,11 @@ func (w *Work) storesCells(ctx context.Context, b Backend, old string) (bool, er
 		return true, nil
 	}
 
-	before, err := do.Grid{}.WithGeometry(old)
+	before, err := persist.WithGeometry(do.Grid{}, old)
 	if err != nil {
 		return false, err
 	}
-	after, err := do.Grid{}.WithGeometry(w.grid.Geometry)
+	after, err := persist.WithGeometry(do.Grid{}, w.grid.Geometry)
 	if err != nil {
 		return false, err
 	}
@@ -129,7 +131,7 @@ func (w *Work) storesCells(ctx context.Context, b Backend, old string) (bool, er
 	}
 
 	prefix := fields.AppendString(nil, w.grid.Parent.String()+"/")
-	below := Condition{Field: do.PlaceField, Is: wire.Prefix, Value: prefix}
+	below := Condition{Field: decl.PlaceField, Is: wire.Prefix, Value: prefix}
 	for _, class := range w.Schema.Classes() {
 		if !class.Traits().Persistent {
 			continue
@@ -137,7 +139,7 @@ func (w *Work) storesCells(ctx context.Context, b Backend, old string) (bool, er
 
 		found := w.only(ctx, b, Op{
 			Kind: OpSelect, Class: class, Where: []Condition{below},
-			Order: &Order{Field: do.PlaceField}, Want: []fields.Number{do.PlaceField},
+			Order: &Order{Field: decl.PlaceField}, Want: []fields.Number{decl.PlaceField},
 		})
 		if found.Err != nil {
 			return false, fmt.Errorf("look for rows of %s: %w", class, found.Err)

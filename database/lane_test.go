@@ -14,6 +14,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -236,7 +237,7 @@ func TestQueryForAPlaceDoesNotWaitForOtherQueries(t *testing.T) {
 		c.ask(&wire.SchemaSet{Context: 1, Text: []byte("dclass Wall /*3 persistent */ {};")})
 		c.heard()
 		c.askRanks(1)
-		below := wire.DBCondition{Field: do.PlaceField, Is: wire.Prefix, Value: fields.AppendString(nil, "#1/")}
+		below := wire.DBCondition{Field: decl.PlaceField, Is: wire.Prefix, Value: fields.AppendString(nil, "#1/")}
 		c.ask(&wire.DBSelect{Context: 2, Class: uint32(len(c.schema.Classes())), Where: []wire.DBCondition{below}})
 		require.Equal(t, []string{"DBFound context=2"}, c.heard())
 	})

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/stored/ledger"
 	"github.com/otpd/otpd/wire"
 )
@@ -15,7 +16,7 @@ var ledgerKinds = map[OpKind]ledger.Kind{OpCreate: ledger.Create, OpSet: ledger.
 // LedgerWrite, for otpd's own packages, returns an operation on an object of a class as the ledger sees it, and reports
 // whether it can have entries.
 func LedgerWrite(op *Op, class *do.Class) (w ledger.Write, matters bool) {
-	if class == nil || len(class.Ledger()) == 0 {
+	if class == nil || len(persist.Ledger(class)) == 0 {
 		return w, false
 	}
 
@@ -46,7 +47,7 @@ func attachNotes(ops []Op, notes []wire.Note) {
 
 // completeNotes returns the notes for a request that writes one row. Only those of a State are complete.
 func (s *State) completeNotes(r *request, given []wire.Note) []wire.Note {
-	if !s.schema.HasLedger() || (len(given) > 0 && given[0].Time != 0) {
+	if !persist.HasLedger(s.schema) || (len(given) > 0 && given[0].Time != 0) {
 		return given
 	}
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/stored/ledger"
 	"github.com/otpd/otpd/internal/stored/sanctions"
 )
@@ -336,7 +337,7 @@ func compare(class *do.Class, row *memoryRow, op *Op, r *Result) error {
 	}
 	var there []fields.Pair
 	holds := true
-	for _, f := range class.RowFields() {
+	for _, f := range persist.RowFields(class) {
 		want, equal := equals.Get(f.Number)
 		if !equal && !slices.Contains(op.Empty, f.Number) {
 			continue
@@ -478,7 +479,7 @@ func (row *memoryRow) queried(f *do.Field) []byte {
 
 // fill writes the implied values that the row lacks, except those of unique fields.
 func (row *memoryRow) fill(class *do.Class) {
-	for _, f := range class.RowFields() {
+	for _, f := range persist.RowFields(class) {
 		if Implied(f) != nil && !f.Keywords.Has(fields.Unique) {
 			row.values[f.Name] = row.queried(f)
 		}
@@ -488,7 +489,7 @@ func (row *memoryRow) fill(class *do.Class) {
 // wanted returns the wanted values that are present.
 func (row *memoryRow) wanted(class *do.Class, op *Op) fields.Map {
 	var pairs []fields.Pair
-	for _, f := range class.RowFields() {
+	for _, f := range persist.RowFields(class) {
 		if value := row.values[f.Name]; value != nil && isStored(f) && (op.All || slices.Contains(op.Want, f.Number)) {
 			pairs = append(pairs, fields.Pair{Number: f.Number, Value: value})
 		}

@@ -7,6 +7,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/stored/valueorder"
 	"github.com/otpd/otpd/wire"
 )
@@ -42,7 +44,7 @@ func (b *Memory) query(class *do.Class, op *Op, r *Result) error {
 
 // survey returns the classes that have no row in the place of a select: see Op.Survey.
 func (b *Memory) survey(s *do.Schema, class *do.Class, op *Op) (vacant []*do.Class) {
-	if !op.Survey || s == nil || len(op.Where) != 1 || op.Where[0].Field != do.PlaceField {
+	if !op.Survey || s == nil || len(op.Where) != 1 || op.Where[0].Field != decl.PlaceField {
 		return nil
 	}
 
@@ -59,7 +61,7 @@ func (b *Memory) survey(s *do.Schema, class *do.Class, op *Op) (vacant []*do.Cla
 	}
 
 	for _, c := range s.Classes() {
-		if c.ComesWithZone() && !present[c.Name()] {
+		if persist.ComesWithZone(c) && !present[c.Name()] {
 			vacant = append(vacant, c)
 		}
 	}
@@ -149,7 +151,7 @@ func (c memoryColumn) key(value []byte) []byte {
 // checkSpellings refuses a schema that makes a field with duplicates nocase.
 func (b *Memory) checkSpellings(s *do.Schema) error {
 	for _, class := range s.Classes() {
-		for _, f := range class.RowFields() {
+		for _, f := range persist.RowFields(class) {
 			if had := b.tables[class.Name()][f.Name]; !f.Keywords.Has(fields.NoCase) || had == columnOf(f) || had.decl != columnOf(f).decl {
 				continue
 			}

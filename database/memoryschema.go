@@ -11,6 +11,9 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/evolve"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/stored/migration"
 )
 
@@ -103,7 +106,7 @@ func (b *Memory) planTable(class *do.Class, plan *Plan) {
 	if !exists {
 		add(&plan.Additive, "CREATE TABLE %q", class.Name())
 	}
-	for _, f := range class.RowFields() {
+	for _, f := range persist.RowFields(class) {
 		if !isStored(f) {
 			continue
 		}
@@ -154,7 +157,7 @@ func (b *Memory) migrate(class *do.Class) {
 			row.fill(class)
 		}
 	}
-	for _, f := range class.RowFields() {
+	for _, f := range persist.RowFields(class) {
 		if !isStored(f) {
 			continue
 		}
@@ -179,7 +182,7 @@ func (b *Memory) migrated(class *do.Class) error {
 	if !exists {
 		return fmt.Errorf("%w: there is no table %s", ErrSchema, class)
 	}
-	for _, f := range class.RowFields() {
+	for _, f := range persist.RowFields(class) {
 		if isStored(f) && table[f.Name].decl != columnOf(f).decl {
 			return fmt.Errorf("%w: %s has no such column", ErrSchema, f)
 		}
@@ -222,7 +225,7 @@ func (b *Memory) convert(ctx context.Context, job *migration.Job) (*migration.Re
 	}
 	s := change.To
 	if world, _, err = change.Finish(); err == nil && job.Unbind {
-		s, err = do.Unbind(s, job.Schema)
+		s, err = evolve.Unbind(s, job.Schema)
 	}
 	if err == nil {
 		err = b.setSchema(s)
@@ -325,14 +328,14 @@ func (b *Memory) convertTables(change *migration.Change) error {
 	return nil
 }
 
-// The columns of do.PlaceField and do.ParentField. They stay if their class is not persistent any more.
+// The columns of decl.PlaceField and decl.ParentField. They stay if their class is not persistent any more.
 const placeColumn, parentColumn = "otpd_place", "otpd_parent"
 
 // settlePlaces marks the parents of new locations, and the zones that count as generated.
 func (b *Memory) settlePlaces(change *migration.Change) error {
 	for _, mark := range change.Marks() {
 		values := map[string][]byte{placeColumn: fields.AppendString(nil, mark.Place)}
-		b.objects[mark.ID] = &memoryRow{do.PlaceMark, 1, values}
+		b.objects[mark.ID] = &memoryRow{decl.PlaceMark, 1, values}
 	}
 	return change.MarkParents(func(ids []do.ID) (found []do.ID, _ error) {
 		for _, id := range ids {
@@ -345,7 +348,7 @@ func (b *Memory) settlePlaces(change *migration.Change) error {
 }
 
 // placeFields returns the fields that only the rows of a persistent class have.
-func placeFields(c *do.Class) []*do.Field { return c.RowFields()[len(c.Fields()):] }
+func placeFields(c *do.Class) []*do.Field { return persist.RowFields(c)[len(c.Fields()):] }
 
 func (row *memoryRow) convert(k *migration.Class, id do.ID) error {
 	old, values := make([][]byte, len(k.Sources)), map[string][]byte{}

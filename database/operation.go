@@ -7,6 +7,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -273,7 +274,7 @@ func CheckParts(op *Op) error {
 
 // stores reports whether a class has a field that is stored.
 func stores(class *do.Class) bool {
-	return slices.ContainsFunc(class.RowFields(), isStored)
+	return slices.ContainsFunc(persist.RowFields(class), isStored)
 }
 
 // isStored reports whether a field is stored. Only db matters: required has no meaning here (rule 140).
@@ -324,7 +325,7 @@ func appendStored(pairs []fields.Pair, f *do.Field, value []byte) []fields.Pair 
 // defaults returns the declared defaults of the stored fields of a class. A field without one stays absent (rule 141).
 func defaults(class *do.Class) fields.Map {
 	var pairs []fields.Pair
-	for _, f := range class.RowFields() {
+	for _, f := range persist.RowFields(class) {
 		if isStored(f) && f.Default != nil {
 			pairs = append(pairs, fields.Pair{Number: f.Number, Value: f.Default})
 		}
@@ -356,8 +357,8 @@ func removed(class *do.Class, values fields.Map, numbers []fields.Number) (all f
 }
 
 // CheckNames refuses names of classes and fields that one of the databases could not keep, so that a game can move from one to the
-// other. SQLite ignores case in names, and both reserve some. do.NewSchema has checked that the fields of a class differ by more than
-// case.
+// other. SQLite ignores case in names, and both reserve some. evolve.NewSchema has checked that the fields of a class
+// differ by more than case.
 func CheckNames(s *do.Schema) error {
 	tables := map[string]string{}
 	for _, class := range s.Classes() {
@@ -372,7 +373,7 @@ func CheckNames(s *do.Schema) error {
 		if strings.HasPrefix(folded, "sqlite_") {
 			return fmt.Errorf("%w: class %s: names with sqlite_ are SQLite's own", ErrSchema, class)
 		}
-		for _, f := range class.RowFields() {
+		for _, f := range persist.RowFields(class) {
 			if isStored(f) && strings.Contains(systemColumns, " "+strings.ToLower(f.Name)+" ") {
 				return fmt.Errorf("%w: field %s has the name of a system column of PostgreSQL", ErrSchema, f)
 			}

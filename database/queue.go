@@ -11,6 +11,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -229,7 +230,8 @@ func expensive(class *do.Class, op *Op) bool {
 	if slices.ContainsFunc(where, func(c Condition) bool { return c.Is == wire.Equal && class.Field(c.Field).Keywords.Has(fields.Unique) }) {
 		return false
 	}
-	if len(where) == 1 && where[0].Field == do.PlaceField { // a State reads a page of an index, and players wait for it
+	// A State reads a page of the index of places, and players wait for it.
+	if len(where) == 1 && where[0].Field == decl.PlaceField {
 		return false
 	}
 	return op.Kind == OpCount || op.Order != nil || len(where) > 1 || len(where) == 1 && where[0].Is != wire.Equal

@@ -17,6 +17,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
 )
@@ -396,7 +397,7 @@ func TestServerLetsAChangeOfTheSchemaTakeItsTime(t *testing.T) {
 		c.run()
 		synctest.Wait()
 		integer := c.schema.Class("Avatar").FieldByName("Gold").Type
-		grown := append(tavern(t), do.ClassDecl{Name: "Pet", Fields: []do.FieldDecl{
+		grown := append(tavern(t), decl.Class{Name: "Pet", Fields: []decl.Field{
 			{Name: "Age", Kind: do.FieldState, Keywords: fields.DB, Type: integer},
 		}})
 		c.ask(&wire.SchemaSet{Context: 3, Text: schemaOf(t, grown).Text()})

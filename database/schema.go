@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/internal/stored/migration"
 	"github.com/otpd/otpd/wire"
 )
@@ -80,7 +81,7 @@ func (s *State) schemaSet(m *wire.Message, b *wire.SchemaSet, out *wire.Outbox) 
 	case merged == s.schema && s.version > 0:
 		a := s.acceptanceOf(o.schema)
 		s.accept(&o.request, a, out)
-		if do.MarkTightened(s.schema, o.schema) != s.schema {
+		if evolve.MarkTightened(s.schema, o.schema) != s.schema {
 			s.offers = append(s.offers, offer{request: o.request, schema: o.schema, standby: true, answered: true})
 		} else {
 			s.settle(b.Text, a)
@@ -106,7 +107,7 @@ func (s *State) Replacement() *Replacement { return s.replacement }
 // difference.
 func (s *State) merge(o *offer) (merged *do.Schema, text string) {
 	if o.standby && s.schema != nil && migration.Pending(s.schema, o.schema) == "" {
-		if merged, err := do.Extend(s.schema, o.schema); err == nil {
+		if merged, err := evolve.Extend(s.schema, o.schema); err == nil {
 			return merged, ""
 		}
 	}
@@ -120,10 +121,10 @@ func merge(have, offered *do.Schema) (merged *do.Schema, text string) {
 	if rename := migration.Pending(have, offered); rename != "" {
 		return nil, rename
 	}
-	if c, why := do.Compare(have, offered); c == do.Incompatible {
+	if c, why := evolve.Compare(have, offered); c == evolve.Incompatible {
 		return nil, why
 	}
-	merged, err := do.Merge(have, offered)
+	merged, err := evolve.Merge(have, offered)
 	if err != nil {
 		return nil, err.Error()
 	}
@@ -140,8 +141,8 @@ type acceptance struct {
 }
 
 func (s *State) acceptanceOf(offered *do.Schema) acceptance {
-	a := acceptance{text: s.schema.TextFor(offered)}
-	if !bytes.Equal(a.text, s.schema.TextFor(nil)) {
+	a := acceptance{text: evolve.TextFor(s.schema, offered)}
+	if !bytes.Equal(a.text, evolve.TextFor(s.schema, nil)) {
 		a.program = offered
 	}
 	return a
@@ -178,7 +179,7 @@ func (s *State) tellSchema(r *request, out *wire.Outbox) {
 	record := s.record()
 	record.Context = r.Context
 	if s.schema != nil {
-		record.Text = s.schema.TextFor(s.programs[r.From])
+		record.Text = evolve.TextFor(s.schema, s.programs[r.From])
 	}
 	out.SendTo(r.From, service, record)
 }
@@ -186,7 +187,7 @@ func (s *State) tellSchema(r *request, out *wire.Outbox) {
 func (s *State) record() *wire.SchemaRecord {
 	record := &wire.SchemaRecord{Version: s.version, Partitions: s.cfg.Partitions}
 	if s.schema != nil {
-		record.Text = s.schema.TextFor(nil)
+		record.Text = evolve.TextFor(s.schema, nil)
 	}
 	return record
 }
@@ -211,7 +212,7 @@ func (s *State) offerSchema(out *wire.Outbox) bool {
 		o := &s.offers[0]
 		merged, text := s.merge(o)
 		if text == "" {
-			merged = do.MarkTightened(merged, o.schema)
+			merged = evolve.MarkTightened(merged, o.schema)
 		}
 		if text == "" && (merged != s.schema || s.version == 0) {
 			if s.lane.running > 0 { // only a change waits for queries, since all other requests wait with it
@@ -363,16 +364,16 @@ func (p *Plan) first() string {
 		n, append(p.Additive, p.Destructive...)[0])
 }
 
-// Grown returns the schema of a cluster after it has taken an offered one with longer structs or arrays: see do.Grow. It returns
-// nil if no type is longer, or if the two contradict each other in another way.
+// Grown returns the schema of a cluster after it has taken an offered one with longer structs or arrays: see
+// evolve.Grow. It returns nil if no type is longer, or if the two contradict each other in another way.
 //
 // Values in memory do not follow such a change. So the schema is for Replacer.Replace, while no daemon uses the database.
 func Grown(have, offered *do.Schema) *do.Schema {
-	longer := do.Grow(have, offered)
+	longer := evolve.Grow(have, offered)
 	if longer == have {
 		return nil
 	}
-	merged, _ := do.Merge(longer, do.Grow(offered, longer))
+	merged, _ := evolve.Merge(longer, evolve.Grow(offered, longer))
 	return merged
 }
 

@@ -13,6 +13,8 @@ import (
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
 )
@@ -23,7 +25,7 @@ func TestServerOverSQLite(t *testing.T) {
 	address := "sqlite:" + filepath.Join(t.TempDir(), "otpd.db")
 	integer, err := fields.ParseType("int64")
 	require.NoError(t, err)
-	schema, err := do.NewSchema([]do.ClassDecl{{Name: "Avatar", Fields: []do.FieldDecl{
+	schema, err := evolve.NewSchema([]decl.Class{{Name: "Avatar", Fields: []decl.Field{
 		{Name: "Gold", Kind: do.FieldState, Keywords: fields.DB | fields.Index, Type: integer},
 	}}}, nil)
 	require.NoError(t, err)

@@ -14,18 +14,20 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/internal/test/scenario"
 	"github.com/otpd/otpd/wire"
 )
 
-// decl declares a state field; def is the text of its declared default, "" for none.
-func decl(t testing.TB, name, typ, keywords, def string) do.FieldDecl {
+// fieldDecl declares a state field; def is the text of its declared default, "" for none.
+func fieldDecl(t testing.TB, name, typ, keywords, def string) decl.Field {
 	t.Helper()
 	ty, err := fields.ParseType(typ)
 	require.NoError(t, err, typ)
 	k, err := fields.ParseKeyword(keywords)
 	require.NoError(t, err, keywords)
-	d := do.FieldDecl{Name: name, Kind: do.FieldState, Keywords: k, Type: ty}
+	d := decl.Field{Name: name, Kind: do.FieldState, Keywords: k, Type: ty}
 	if def != "" {
 		d.Default, err = ty.ParseText(def)
 		require.NoError(t, err, def)
@@ -34,38 +36,40 @@ func decl(t testing.TB, name, typ, keywords, def string) do.FieldDecl {
 }
 
 // tavern is the schema of most scenarios.
-func tavern(t testing.TB) []do.ClassDecl {
-	return []do.ClassDecl{
-		{Name: "Account", Fields: []do.FieldDecl{
-			decl(t, "Login", "string", "db unique", ""),
-			decl(t, "Avatar", "id", "db", ""),
+func tavern(t testing.TB) []decl.Class {
+	return []decl.Class{
+		{Name: "Account", Fields: []decl.Field{
+			fieldDecl(t, "Login", "string", "db unique", ""),
+			fieldDecl(t, "Avatar", "id", "db", ""),
 		}},
-		{Name: "Avatar", Fields: []do.FieldDecl{
-			decl(t, "Name", "string(max 24)", "required db broadcast", ""),
-			decl(t, "HP", "int16(0..100)", "required db broadcast", "100"),
-			decl(t, "Gold", "int64", "db", ""),
-			decl(t, "Team", "string", "db index", ""),
-			decl(t, "Pos", "{X float32, Y float32}", "ram broadcast", ""),
-			decl(t, "Mood", "int8", "ram", ""),
-			decl(t, "Hat", "int8", "db", ""),
-			decl(t, "Coat", "int8", "db", ""),
+		{Name: "Avatar", Fields: []decl.Field{
+			fieldDecl(t, "Name", "string(max 24)", "required db broadcast", ""),
+			fieldDecl(t, "HP", "int16(0..100)", "required db broadcast", "100"),
+			fieldDecl(t, "Gold", "int64", "db", ""),
+			fieldDecl(t, "Team", "string", "db index", ""),
+			fieldDecl(t, "Pos", "{X float32, Y float32}", "ram broadcast", ""),
+			fieldDecl(t, "Mood", "int8", "ram", ""),
+			fieldDecl(t, "Hat", "int8", "db", ""),
+			fieldDecl(t, "Coat", "int8", "db", ""),
 			{Name: "Look", Kind: do.FieldMolecular, Parts: []string{"Coat", "Hat"}},
 		}},
-		{Name: "Tree", Fields: []do.FieldDecl{decl(t, "Height", "int8", "ram", "")}},
+		{Name: "Tree", Fields: []decl.Field{fieldDecl(t, "Height", "int8", "ram", "")}},
 	}
 }
 
 // schemas are what scenarios offer by name.
-func schemas(t testing.TB) map[string][]do.ClassDecl {
+func schemas(t testing.TB) map[string][]decl.Class {
 	small := tavern(t)[:1]
 	grown := tavern(t)
-	grown[1].Fields = append(grown[1].Fields, decl(t, "Born", "time", "db", ""))
-	grown = append(grown, do.ClassDecl{Name: "Pet", Fields: []do.FieldDecl{decl(t, "Name", "string", "db", "")}})
+	grown[1].Fields = append(grown[1].Fields, fieldDecl(t, "Born", "time", "db", ""))
+	grown = append(grown, decl.Class{Name: "Pet", Fields: []decl.Field{fieldDecl(t, "Name", "string", "db", "")}})
 	wrong := tavern(t)
-	wrong[1].Fields[1] = decl(t, "HP", "string", "required db broadcast", "")
-	guild := []do.ClassDecl{{Name: "Guild", Fields: []do.FieldDecl{decl(t, "Name", "string", "db unique", "")}}}
-	clash := []do.ClassDecl{{Name: "Cat", Fields: small[0].Fields}, {Name: "CAT", Fields: small[0].Fields}}
-	return map[string][]do.ClassDecl{"clash": clash, "tavern": tavern(t), "small": small, "grown": grown, "wrong": wrong, "guild": guild}
+	wrong[1].Fields[1] = fieldDecl(t, "HP", "string", "required db broadcast", "")
+	guild := []decl.Class{{Name: "Guild", Fields: []decl.Field{fieldDecl(t, "Name", "string", "db unique", "")}}}
+	clash := []decl.Class{{Name: "Cat", Fields: small[0].Fields}, {Name: "CAT", Fields: small[0].Fields}}
+	return map[string][]decl.Class{
+		"clash": clash, "tavern": tavern(t), "small": small, "grown": grown, "wrong": wrong, "guild": guild,
+	}
 }
 
 // schemaTexts are more of them.
@@ -98,9 +102,9 @@ func schemaNamed(t testing.TB, name string) *do.Schema {
 	return nil
 }
 
-func schemaOf(t testing.TB, decls []do.ClassDecl) *do.Schema {
+func schemaOf(t testing.TB, decls []decl.Class) *do.Schema {
 	t.Helper()
-	s, err := do.NewSchema(decls, nil)
+	s, err := evolve.NewSchema(decls, nil)
 	require.NoError(t, err)
 	return s
 }

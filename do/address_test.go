@@ -1,4 +1,4 @@
-package do
+package do_test
 
 import (
 	"bytes"
@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	. "github.com/otpd/otpd/do"
 
 	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
@@ -153,7 +155,7 @@ func TestRule15NowhereHasNoChannel(t *testing.T) {
 
 func drawChannel(t *rapid.T) Channel {
 	return Channel{
-		Kind: Kind(rapid.Uint32Range(0, uint32(kinds)-1).Draw(t, "kind")), ID: drawID(t),
+		Kind: Kind(rapid.Uint32Range(0, uint32(Kinds)-1).Draw(t, "kind")), ID: drawID(t),
 		Zone: Zone(rapid.SampledFrom([]uint32{0, 1, 20, 1<<32 - 1}).Draw(t, "zone")),
 	}
 }

@@ -35,7 +35,7 @@ func (a *Alarm) change(change messagekind.AlarmChange, at time.Time) error {
 	if err := a.checkAttached(); err != nil {
 		return err
 	}
-	return a.in.sender.ChangeAlarm(a.in.id, a.member.kind, change, at)
+	return a.in.Sender.ChangeAlarm(a.in.ID, a.member.Kind, change, at)
 }
 
 func (*Alarm) argument() reflect.Type { return reflect.TypeFor[struct{}]() }

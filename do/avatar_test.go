@@ -1,9 +1,11 @@
-package do
+package do_test
 
 import (
 	"context"
 	"errors"
 	"strings"
+
+	. "github.com/otpd/otpd/do"
 
 	"github.com/otpd/otpd/fields"
 )

@@ -8,14 +8,15 @@ import (
 	"strings"
 
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 )
 
 // maxFields limits how many fields a short text can produce by inheritance.
 const maxFields = 1 << 18
 
-// NewSchema makes a schema of declarations: it checks them, linearises the classes and numbers the fields. Errors wrap ErrSchema
-// and name class and field.
-func NewSchema(classes []ClassDecl, uberdogs []Binding) (*Schema, error) {
+// newSchema makes a schema of declarations: it checks them, linearises the classes and numbers the fields. Errors wrap
+// ErrSchema and name class and field.
+func newSchema(classes []decl.Class, uberdogs []Binding, step int) (*Schema, error) {
 	s := &Schema{byName: make(map[string]*Class, len(classes))}
 	if err := s.extend(classes, uberdogs); err != nil {
 		return nil, err
@@ -23,17 +24,18 @@ func NewSchema(classes []ClassDecl, uberdogs []Binding) (*Schema, error) {
 	if err := s.addPlaceMark(); err != nil {
 		return nil, err
 	}
-	s.text = schemaText(s, true)
+	s.step = max(step, 0)
+	s.text = append(schemaText(s, true), stepText(s.step)...)
 	s.summary = sha256.Sum256(schemaText(s, false))
 	return s, nil
 }
 
 // extend adds classes and bindings to a schema under construction, without looking at its other classes again. After an error
 // the schema is as before.
-func (s *Schema) extend(classes []ClassDecl, uberdogs []Binding) error {
+func (s *Schema) extend(classes []decl.Class, uberdogs []Binding) error {
 	before := *s
 	err := s.addClasses(classes)
-	if err == nil && s.byName[PlaceMark] != nil {
+	if err == nil && s.byName[decl.PlaceMark] != nil {
 		err = s.addPlaceMark() // which only checks it then
 	}
 	if err == nil && len(uberdogs) > 0 {
@@ -49,7 +51,7 @@ func (s *Schema) extend(classes []ClassDecl, uberdogs []Binding) error {
 }
 
 // addClasses appends classes and checks their defaults.
-func (s *Schema) addClasses(classes []ClassDecl) error {
+func (s *Schema) addClasses(classes []decl.Class) error {
 	first := len(s.classes)
 	for i := range classes {
 		if err := s.add(&classes[i]); err != nil {
@@ -89,7 +91,7 @@ func (s *Schema) bind(uberdogs []Binding) error {
 
 // fieldError wraps an error with the name and the position of a field.
 type fieldError struct {
-	at   Position
+	at   decl.Position
 	name string
 	err  error
 }
@@ -121,7 +123,7 @@ func (s *Schema) checkUberDOG(b Binding) error {
 }
 
 // add makes the class of d and appends it.
-func (s *Schema) add(d *ClassDecl) error {
+func (s *Schema) add(d *decl.Class) error {
 	if err := checkName(d.Name); err != nil {
 		return err
 	}
@@ -145,10 +147,10 @@ func (s *Schema) add(d *ClassDecl) error {
 	if err := c.linearise(); err != nil {
 		return err
 	}
-	if err := d.Traits.check(); err != nil {
+	if err := Traits(d.Traits).check(); err != nil {
 		return err
 	}
-	c.ownTraits = d.Traits
+	c.ownTraits = Traits(d.Traits)
 	for _, a := range c.linear {
 		c.traits = a.ownTraits.with(c.traits)
 	}
@@ -251,7 +253,7 @@ func (c *Class) checkOwn() error {
 	for i := range c.own {
 		f := &c.own[i]
 		if f.Gone {
-			c.own[i] = FieldDecl{Gone: true}
+			c.own[i] = decl.Field{Gone: true}
 			continue
 		}
 		err := checkField(f)
@@ -280,7 +282,7 @@ func (c *Class) numberFields() error {
 			}
 		}
 	}
-	molecular := make(map[*Field]*FieldDecl)
+	molecular := make(map[*Field]*decl.Field)
 	for level, a := range c.linear {
 		row := make([]*Field, len(a.own))
 		for i := range a.own {
@@ -326,15 +328,15 @@ func (c *Class) numberFields() error {
 }
 
 // newField returns the Field of a declaration d of the ancestor a.
-func (c *Class) newField(a *Class, d *FieldDecl, level, index int) (*Field, error) {
+func (c *Class) newField(a *Class, d *decl.Field, level, index int) (*Field, error) {
 	n, err := fields.NewNumber(level, index)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSchema, err)
 	}
 	f := &Field{
 		Number: n, Name: d.Name, Class: a, Kind: d.Kind, Keywords: d.Keywords, Type: d.Type, Reply: d.Reply,
-		Default: d.Default, Rate: d.Rate, Timeout: d.Timeout, Save: d.Save, Slot: -1, Indexes: d.Indexes, Secret: d.Secret, Was: d.Was,
-		Words: d.Words,
+		Default: d.Default, Rate: d.Rate, Timeout: d.Timeout, Save: d.Save, Slot: -1,
+		Secret: d.Secret, Was: d.Was, words: d.Words,
 	}
 	switch {
 	case f.Kind == FieldState && f.Default != nil:
@@ -368,7 +370,7 @@ func (c *Class) setParts(f *Field, parts []string) error {
 		}
 		latest &= p.Keywords
 		f.Secret = f.Secret || p.Secret
-		f.Words |= p.Words
+		f.words |= p.words
 		f.Parts = append(f.Parts, p)
 	}
 	f.Keywords = f.Parts[0].Keywords&access | latest
@@ -389,4 +391,13 @@ func (c *Class) checkColumns() error {
 		seen[low] = f
 	}
 	return nil
+}
+
+// mapped is f of each.
+func mapped[A, B any](in []A, f func(A) B) []B {
+	var out []B
+	for _, a := range in {
+		out = append(out, f(a))
+	}
+	return out
 }

@@ -1,42 +1,27 @@
 package do
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
-	"iter"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 )
 
-// FieldKind says what sort of field a field is.
-type FieldKind uint8
+// FieldKind says whether a field is a value, an event, a call or a molecular field. Its String method names the kind.
+type FieldKind = decl.Kind
 
 // The kinds of fields.
 const (
-	FieldState     FieldKind = iota // a value that objects have
-	FieldEvent                      // sent, never stored
-	FieldCall                       // sent to one process, which answers
-	FieldMolecular                  // several fields set together
+	FieldState     FieldKind = decl.State     // a value that objects have
+	FieldEvent     FieldKind = decl.Event     // sent, never stored
+	FieldCall      FieldKind = decl.Call      // sent to one process, which answers
+	FieldMolecular FieldKind = decl.Molecular // several fields set together
 )
-
-func (k FieldKind) String() string {
-	switch k {
-	case FieldState:
-		return "state"
-	case FieldEvent:
-		return "event"
-	case FieldCall:
-		return "call"
-	case FieldMolecular:
-		return "molecular"
-	}
-	return fmt.Sprintf("kind(%d)", uint8(k))
-}
 
 // Field is a field of one class. It is immutable. An inherited field is a separate Field in each class, because its number and
 // slot may differ.
@@ -58,20 +43,17 @@ type Field struct {
 	Secret bool
 	// Was has the names before a rename (was=): that of the field under "", and those of its members under their paths, such as
 	// "Stats.Level". It is no part of any fingerprint. The caller must not change it.
-	Was     map[string]string
-	Indexes Indexes
+	Was map[string]string
 
-	// Words, for otpd's own packages, has the keywords that do not fit into Keywords. A molecular field has those of
-	// all its parts.
-	Words fields.Words
-
+	words   fields.Words // the keywords that do not fit into Keywords; of a molecular field, those of all its parts
 	initial []byte
 }
 
-// Has reports whether the field has a keyword. It takes any keyword of package fields, whichever of Keywords and Words
-// stores it: f.Has(fields.DB), f.Has(fields.Ledger). Given several, as in fields.DB|fields.Latest, it requires all.
+// Has reports whether the field has a keyword. It takes any keyword of package fields, including the later ones that
+// Keywords has no room for: f.Has(fields.DB), f.Has(fields.Ledger). Given several, as in fields.DB|fields.Latest, it
+// requires all.
 func (f *Field) Has(keyword interface{ In(fields.Words) bool }) bool {
-	return keyword.In(fields.Words(f.Keywords) | f.Words)
+	return keyword.In(fields.Words(f.Keywords) | f.words)
 }
 
 // Initial returns the encoding of the declared default, else of the type's zero value. It is nil for events, calls and
@@ -108,9 +90,9 @@ func (f *Field) check(value []byte, s *Schema, limits func(*fields.Type) *fields
 		if m := markOf(f.Keywords); m != nil && m.check != nil && err == nil {
 			err = m.check(s, value)
 		}
-		if f.IsDetail() && err == nil {
-			_, err = ParseDetail(value)
-			err = outOfRange(err)
+		// A retired field is not broadcast.
+		if f.words.Has(fields.Detail) && f.Keywords.Has(fields.Broadcast) && err == nil {
+			err = checkDetailValue(value)
 		}
 		return err
 	}
@@ -169,11 +151,11 @@ type Class struct {
 	number  uint32
 	parents []*Class
 	linear  []*Class // itself and all ancestors, the root first: its C3 linearisation reversed
-	own     []FieldDecl
+	own     []decl.Field
 
 	levels    [][]*Field // by level, then index; nil if a field is removed or hidden
 	fields    []*Field
-	rowFields []*Field // of a persistent class
+	rowFields []*Field // fields, and the place fields of a persistent class
 	stored    []*Field
 	ledger    []*Field
 	byName    map[string]*Field
@@ -196,10 +178,6 @@ func (c *Class) Number() uint32 { return c.number }
 // Parents returns the declared parents in order. The caller must not change the slice.
 func (c *Class) Parents() []*Class { return c.parents }
 
-// Own returns the class's own declarations in the order of their numbers, including removed ones. The caller must not change the
-// slice.
-func (c *Class) Own() []FieldDecl { return c.own }
-
 // Ancestors returns the class itself and everything that it inherits from, the root first. The index here is the level of the
 // class's fields. The caller must not change the slice.
 func (c *Class) Ancestors() []*Class { return c.linear }
@@ -209,48 +187,10 @@ func (c *Class) Field(n fields.Number) *Field {
 	switch {
 	case c.Declares(n):
 		return c.levels[n.Level()][n.Index()]
-	case c.traits.Persistent && (n == PlaceField || n == ParentField):
-		return c.rowFields[len(c.fields)+int(n-PlaceField)]
+	case c.traits.Persistent && (n == decl.PlaceField || n == decl.ParentField):
+		return c.rowFields[len(c.fields)+int(n-decl.PlaceField)]
 	}
 	return nil
-}
-
-// Lone, for otpd's own packages, returns the field and the value of a set that has one state field and nothing else,
-// as positions and inputs do. Otherwise f is nil. Unlike an iterator it does not walk through the value, which is the
-// whole rest of the set, and is not checked.
-func (c *Class) Lone(set fields.Map) (f *Field, value []byte) {
-	const oneEntry = 0x81 // in msgpack
-	if len(set) == 0 || set[0] != oneEntry {
-		return nil, nil
-	}
-
-	n, value, err := fields.ReadUint(set[1:])
-	if err != nil || n > uint64(fields.MaxNumber) {
-		return nil, nil
-	}
-
-	f = c.Field(fields.Number(n))
-	if f == nil || f.Kind != FieldState {
-		return nil, nil
-	}
-	return f, value
-}
-
-// Entries, for otpd's own packages, iterates over the fields and values of a valid set. A field that the class lacks is
-// nil. It is as quick as Lone for a set of one field.
-func (c *Class) Entries(set fields.Map) iter.Seq2[*Field, []byte] {
-	return func(yield func(*Field, []byte) bool) {
-		if f, value := c.Lone(set); f != nil {
-			yield(f, value)
-			return
-		}
-
-		for it := set.Iter(); it.Next(); {
-			if !yield(c.Field(it.Number()), it.Value()) {
-				return
-			}
-		}
-	}
 }
 
 // Declares reports whether there is a field with that number, or was one. If not, the number is from a newer schema.
@@ -312,7 +252,7 @@ const (
 
 var marks = [...]mark{
 	{fields.Position, inMemory, "a struct with the numbers X and Y", isPosition, nil},
-	{fields.Grid, seen, "the type do.Grid", func(t *fields.Type) bool { return gridShape().t.Equal(t) }, checkGrid},
+	{fields.Grid, seen, "the type do.Grid", func(t *fields.Type) bool { return gridShape().Type.Equal(t) }, checkGrid},
 	{fields.Edges, seen, "the type []do.Edge", sliceOf(edgesShape), checkEdges},
 	{fields.Auto, seen, "the type []do.Zone", sliceOf(zonesShape), nil},
 	{fields.Open, seen, "the type []do.Zone", sliceOf(zonesShape), nil},
@@ -333,7 +273,7 @@ func markOf(k fields.Keyword) *mark {
 }
 
 // checkMark refuses a field that servers could not read.
-func checkMark(f *FieldDecl) error {
+func checkMark(f *decl.Field) error {
 	m := markOf(f.Keywords)
 	switch {
 	case m == nil:
@@ -352,8 +292,8 @@ func checkMark(f *FieldDecl) error {
 }
 
 // sliceOf is for slices with the elements of a shape, however long they may be.
-func sliceOf(s func() shape) func(*fields.Type) bool {
-	return func(t *fields.Type) bool { return t.Kind() == fields.KindSlice && s().t.Elem().Equal(t.Elem()) }
+func sliceOf(s func() decl.Shape) func(*fields.Type) bool {
+	return func(t *fields.Type) bool { return t.Kind() == fields.KindSlice && s().Type.Elem().Equal(t.Elem()) }
 }
 
 func isLimit(t *fields.Type) bool {
@@ -429,7 +369,7 @@ func (t Traits) text() string {
 		strings.Join(guardedComments(fields.Words(t.guarded())), "")
 }
 
-// fourthWords returns the words that the third release does not know.
+// fourthWords returns the words that stand in /*3 */.
 func (t Traits) fourthWords(format func(time.Duration) string) (words []string) {
 	if t.Subclasses {
 		words = append(words, "subclasses")
@@ -441,13 +381,6 @@ func (t Traits) fourthWords(format func(time.Duration) string) (words []string) 
 		words = append(words, "paged="+format(t.Paged))
 	}
 	return words
-}
-
-// enforced returns the traits on which all programs of a cluster must agree.
-func (t Traits) enforced() Traits {
-	t.Subclasses = false
-	t.OnMap = false // it needs a migration only where it changes Class.ComesWithZone
-	return t
 }
 
 func (t Traits) words(format func(time.Duration) string) (words []string) {
@@ -515,29 +448,19 @@ func (c *Class) OwnTraits() Traits { return c.ownTraits }
 // Traits returns the traits that any of the classes has, except for Subclasses.
 func (s *Schema) Traits() Traits { return s.traits }
 
-// Indexes is what a schema says about the indexes of a field, besides the keywords index and unique. Schemas that differ in indexes
-// are compatible. A cluster keeps each index that one of its programs has declared, so that a release can be rolled back.
-type Indexes struct {
-	// ThenBy names the fields that each have an index together with this one (thenby=). The caller must not change it.
-	ThenBy []string
-	// Added says that the field got the keyword index when it was already in the cluster's schema. Programs that were built with otpd's
-	// first three releases refuse a schema with other keywords than their own, so the text hides it from them.
-	Added bool
-}
-
 // indexed are the keywords of the fields that queries can use.
 const indexed = fields.Index | fields.Unique
 
-// hidden returns the keywords that only text has.
-func (x Indexes) hidden() fields.Keyword {
+// hiddenWords returns the keywords that only indexText has.
+func hiddenWords(x decl.Indexes) fields.Keyword {
 	if x.Added {
 		return fields.Index
 	}
 	return 0
 }
 
-// text returns the comment in a field's line, or "".
-func (x Indexes) text() string {
+// indexText returns the comment in a field's line, or "".
+func indexText(x decl.Indexes) string {
 	var words []string
 	if x.Added {
 		words = append(words, "addedindex")
@@ -548,22 +471,11 @@ func (x Indexes) text() string {
 	return comment(fourthOpen, words)
 }
 
-// joinedIndexes returns the indexes of a cluster's field a after those of b were added.
-func joinedIndexes(a, b *FieldDecl) Indexes {
-	x := a.Indexes
-	x.Added = x.Added || !a.Keywords.Has(fields.Index) && b.Keywords.Has(fields.Index)
-	for _, name := range b.Indexes.ThenBy {
-		if !slices.Contains(x.ThenBy, name) {
-			x.ThenBy = append(slices.Clip(x.ThenBy), name)
-		}
-	}
-	return x
-}
-
 // checkThenBy refuses names in thenby= that are no other indexed field. A name that no field has may be that of a removed one, in a
 // cluster that has kept the index of an earlier release.
 func (c *Class) checkThenBy() error {
-	removed := slices.ContainsFunc(c.Ancestors(), func(a *Class) bool { return slices.ContainsFunc(a.own, func(f FieldDecl) bool { return f.Gone }) })
+	removed := slices.ContainsFunc(c.Ancestors(),
+		func(a *Class) bool { return slices.ContainsFunc(a.own, func(f decl.Field) bool { return f.Gone }) })
 	for _, f := range c.own {
 		if f.Indexes.Added && !f.Keywords.Has(fields.Index) {
 			return &fieldError{f.At, f.Name, fmt.Errorf("%w: an added index needs the keyword index", ErrSchema)}
@@ -577,34 +489,4 @@ func (c *Class) checkThenBy() error {
 		}
 	}
 	return nil
-}
-
-// TextFor, for otpd's own packages, returns the text of a cluster's schema for a program with a compatible schema. It means the same as Text, but
-// shows the keyword index to programs of otpd's first three releases exactly where they have it themselves. program may be nil.
-// The text has no guard, so that programs which do not know all keywords can read it.
-func (s *Schema) TextFor(program *Schema) []byte {
-	text := s.unguardedText()
-	if program == nil {
-		return text
-	}
-	for _, c := range s.classes {
-		theirs := program.byName[c.name]
-		if theirs == nil {
-			continue
-		}
-		shown := *c
-		shown.own = slices.Clone(c.own)
-		changed := false
-		for i := range min(len(c.own), len(theirs.own)) {
-			f, own := &shown.own[i], &theirs.own[i]
-			added := own.Indexes.Added || !own.Keywords.Has(fields.Index)
-			if f.Keywords.Has(fields.Index) && !own.Gone && f.Indexes.Added != added {
-				f.Indexes.Added, changed = added, true
-			}
-		}
-		if changed {
-			text = bytes.Replace(text, []byte(classText(c, true)), []byte(classText(&shown, true)), 1)
-		}
-	}
-	return text
 }

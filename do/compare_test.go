@@ -1,11 +1,21 @@
-package do
+package do_test
 
 import (
 	"strings"
 	"testing"
 
+	. "github.com/otpd/otpd/do"
+
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"github.com/otpd/otpd/internal/class/evolve"
+)
+
+const (
+	Incompatible = evolve.Incompatible
+	Compatible   = evolve.Compatible
+	Same         = evolve.Same
 )
 
 const comparedBase = `dclass P {
@@ -25,7 +35,7 @@ func TestCompareAndMerge(t *testing.T) {
 	tests := []struct {
 		name     string
 		old, new string // what is replaced in the base by what
-		compat   Compat
+		compat   evolve.Compat
 		why      string // base as the old schema
 		merged   string // what of new is in the merged schema; empty: the base is unchanged
 	}{
@@ -58,15 +68,15 @@ func TestCompareAndMerge(t *testing.T) {
 			text = strings.Replace(text, "//!", "dclass P2 {\n}\n//!", 1)
 		}
 		other := parse(t, text)
-		compat, why := Compare(base, other)
+		compat, why := evolve.Compare(base, other)
 		require.Equal(t, test.compat, compat, "%s: %s", test.name, why)
 		require.Equal(t, test.why, why, test.name)
-		back, _ := Compare(other, base)
+		back, _ := evolve.Compare(other, base)
 		require.Equal(t, test.compat, back, "%s: both sides come to the same verdict", test.name)
 
-		merged, err := Merge(base, other)
+		merged, err := evolve.Merge(base, other)
 		switch {
-		case test.compat == Incompatible:
+		case test.compat == evolve.Incompatible:
 			require.ErrorIs(t, err, ErrIncompatible, test.name)
 			require.ErrorContains(t, err, test.why, test.name)
 		case test.merged == "":
@@ -78,8 +88,8 @@ func TestCompareAndMerge(t *testing.T) {
 			for _, c := range base.Classes() {
 				require.Equal(t, c.Number(), merged.Class(c.Name()).Number(), "%s: numbers are kept", test.name)
 			}
-			compat, _ := Compare(merged, other)
-			require.NotEqual(t, Incompatible, compat, test.name)
+			compat, _ := evolve.Compare(merged, other)
+			require.NotEqual(t, evolve.Incompatible, compat, test.name)
 		}
 	}
 }
@@ -88,10 +98,10 @@ func TestCompareAndMerge(t *testing.T) {
 func TestAnotherOrderOfClassesIsCompatible(t *testing.T) {
 	a := parse(t, "dclass A { } dclass B { }")
 	b := parse(t, "dclass B { } dclass A { } dclass C { }")
-	compat, why := Compare(a, b)
-	require.Equal(t, Compatible, compat)
+	compat, why := evolve.Compare(a, b)
+	require.Equal(t, evolve.Compatible, compat)
 	require.Equal(t, "class B stands before class A in the new schema, and after it in the old", why)
-	m, err := Merge(a, b)
+	m, err := evolve.Merge(a, b)
 	require.NoError(t, err)
 	require.Equal(t, "A B C", names(m.Classes()))
 }
@@ -119,9 +129,9 @@ func TestLooserLimitsAreCompatible(t *testing.T) {
 			want = parse(t, "dclass A {\n"+test.merged+"\n}")
 		}
 		for _, pair := range [][2]*Schema{{tight, loose}, {loose, tight}} {
-			compat, why := Compare(pair[0], pair[1])
-			require.Equal(t, Compatible, compat, why)
-			m, err := Merge(pair[0], pair[1])
+			compat, why := evolve.Compare(pair[0], pair[1])
+			require.Equal(t, evolve.Compatible, compat, why)
+			m, err := evolve.Merge(pair[0], pair[1])
 			require.NoError(t, err)
 			require.Equal(t, string(want.Text()), string(m.Text()))
 		}
@@ -132,41 +142,42 @@ func TestLooserLimitsAreCompatible(t *testing.T) {
 		{"int8(0-5) X ram;", "int16(0-5) X ram;"},
 		{"Say(string(0-200)) broadcast;", "Say(string(0-500)) broadcast airecv;"},
 	} {
-		compat, _ := Compare(parse(t, "dclass A {\n"+pair[0]+"\n}"), parse(t, "dclass A {\n"+pair[1]+"\n}"))
-		require.Equal(t, Incompatible, compat, pair)
+		compat, _ := evolve.Compare(parse(t, "dclass A {\n"+pair[0]+"\n}"), parse(t, "dclass A {\n"+pair[1]+"\n}"))
+		require.Equal(t, evolve.Incompatible, compat, pair)
 	}
 }
 
 func TestMergeOfTwoGames(t *testing.T) {
 	a := parse(t, "dclass Base { int8 X ram; } dclass Street : Base { }")
 	b := parse(t, "dclass Base { int8 X ram; int8 Y ram; } dclass Tavern : Base { }")
-	m, err := Merge(a, b)
+	m, err := evolve.Merge(a, b)
 	require.NoError(t, err)
 	require.Equal(t, "Base Street Tavern", names(m.Classes()))
 	require.NotNil(t, m.Class("Street").FieldByName("Y"))
-	again, err := Merge(m, b)
+	again, err := evolve.Merge(m, b)
 	require.NoError(t, err)
 	require.Same(t, m, again, "a process that comes back changes nothing")
-	_, err = Merge(m, parse(t, "dclass Tavern { }"))
+	_, err = evolve.Merge(m, parse(t, "dclass Tavern { }"))
 	require.EqualError(t, err, `do: merge: incompatible schema: class Tavern has the parents ["Base"] in the old schema and [] in the new`)
-	m, err = Merge(parse(t, "dclass A {\n float32 X ram;\n float32 Y ram; W : X, Y; }"), parse(t, "dclass A {\n float32 X ram;\n //! gone;\n}"))
+	m, err = evolve.Merge(parse(t, "dclass A {\n float32 X ram;\n float32 Y ram; W : X, Y; }"),
+		parse(t, "dclass A {\n float32 X ram;\n //! gone;\n}"))
 	require.NoError(t, err)
-	require.True(t, m.Class("A").FieldByName("W").Retired(), "with its part")
+	require.True(t, evolve.Retired(m.Class("A").FieldByName("W")), "with its part")
 }
 
 func TestMergeIsASuperset(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		a, b := drawSchema(t), drawSchema(t)
-		compat, why := Compare(a, b)
-		if (compat == Same) != (a.Fingerprint() == b.Fingerprint()) || (why == "") != (compat == Same) {
+		compat, why := evolve.Compare(a, b)
+		if (compat == evolve.Same) != (a.Fingerprint() == b.Fingerprint()) || (why == "") != (compat == evolve.Same) {
 			t.Fatalf("%v %q", compat, why)
 		}
-		m, err := Merge(a, b)
+		m, err := evolve.Merge(a, b)
 		if err != nil {
 			return
 		}
 		for _, s := range []*Schema{a, b} {
-			if c, why := Compare(m, s); c == Incompatible {
+			if c, why := evolve.Compare(m, s); c == evolve.Incompatible {
 				t.Fatalf("merged: %s", why)
 			}
 			for _, c := range s.Classes() {
@@ -177,7 +188,7 @@ func TestMergeIsASuperset(t *testing.T) {
 				}
 			}
 		}
-		if again, err := Merge(m, b); err != nil || again != m {
+		if again, err := evolve.Merge(m, b); err != nil || again != m {
 			t.Fatalf("merging again: %v", err)
 		}
 	})

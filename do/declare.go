@@ -8,60 +8,8 @@ import (
 
 	"github.com/otpd/otpd/do/internal/lex"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 )
-
-// ClassDecl declares a class without a Go type. The text of a schema and a Registry are converted to these.
-type ClassDecl struct {
-	Name    string
-	Parents []string // declared before it, in the order for C3
-	Fields  []FieldDecl
-	Traits  Traits
-	Was     string   // see Class.Was
-	At      Position // for error messages
-}
-
-// FieldDecl declares a field of a class.
-type FieldDecl struct {
-	Name     string
-	Kind     FieldKind
-	Keywords fields.Keyword
-	Type     *fields.Type // nil for a molecular
-	Reply    *fields.Type // of a call
-	Parts    []string     // of a molecular: fields declared before it, here or in an ancestor
-	Default  []byte       // encoded
-	Rate     float64
-	Timeout  time.Duration     // of a call
-	Save     time.Duration     // see Field.Save
-	Secret   bool              // see Field.Secret
-	Was      map[string]string // see Field.Was
-	Retired  bool              // see Field.Retired; not of a molecular
-	Indexes  Indexes
-	Gone     bool     // the field was removed, only its number is left
-	At       Position // for error messages
-
-	// Tightened, for otpd's own packages, says that a release with tighter limits for the field has been deployed.
-	Tightened bool
-
-	// Words, for otpd's own packages, has the keywords that do not fit into Keywords.
-	Words fields.Words
-}
-
-// Position is a place in a text: line and column (in bytes), both from 1, or zero without a text.
-type Position struct {
-	File      string // empty for a text without a name
-	Line, Col int
-}
-
-// String returns "FILE:LINE:COL: ", the prefix of an error message, or "" without a text.
-func (p Position) String() string {
-	switch {
-	case p.Line == 0:
-		return ""
-	case p.File == "":
-		return fmt.Sprintf("%d:%d: ", p.Line, p.Col)
-	}
-	return fmt.Sprintf("%s:%d:%d: ", p.File, p.Line, p.Col)
-}
 
 // maxName is the longest name of a class or field in bytes. Databases truncate longer ones.
 const maxName = 63
@@ -92,7 +40,7 @@ func checkName(s string) error {
 }
 
 // checkField refuses a declaration that contradicts itself, regardless of other fields.
-func checkField(f *FieldDecl) error {
+func checkField(f *decl.Field) error {
 	if err := checkName(f.Name); err != nil {
 		return err
 	}
@@ -123,11 +71,11 @@ func checkField(f *FieldDecl) error {
 	return nil
 }
 
-func checkMolecular(f *FieldDecl) error {
+func checkMolecular(f *decl.Field) error {
 	switch {
 	case len(f.Parts) == 0:
 		return fmt.Errorf("%w: a molecular names its parts (of=X|Y)", ErrSchema)
-	case f.allWords() != 0 || f.Indexes.text() != "" || f.Secret || f.Retired:
+	case f.AllWords() != 0 || indexText(f.Indexes) != "" || f.Secret || f.Retired:
 		return fmt.Errorf("%w: a molecular takes the keywords of its parts and has none of its own", ErrSchema)
 	case f.Default != nil || f.Rate != 0 || f.Timeout != 0 || f.Save != 0:
 		return fmt.Errorf("%w: a molecular has no default, no rate and no timeout: its parts may", ErrSchema)
@@ -138,7 +86,7 @@ func checkMolecular(f *FieldDecl) error {
 // keywordRule describes one contradiction.
 type keywordRule struct {
 	kinds  uint8 // bit set of 1 << FieldKind
-	broken func(f *FieldDecl) bool
+	broken func(f *decl.Field) bool
 	why    string
 }
 
@@ -151,18 +99,18 @@ const (
 )
 
 // both is violated if a and any of b are set.
-func both(a, b fields.Keyword) func(*FieldDecl) bool {
-	return func(f *FieldDecl) bool { return f.Keywords.Has(a) && f.Keywords.Any(b) }
+func both(a, b fields.Keyword) func(*decl.Field) bool {
+	return func(f *decl.Field) bool { return f.Keywords.Has(a) && f.Keywords.Any(b) }
 }
 
 // without is violated if any of a is set and none of b.
-func without(a, b fields.Keyword) func(*FieldDecl) bool {
-	return func(f *FieldDecl) bool { return f.Keywords.Any(a) && !f.Keywords.Any(b) }
+func without(a, b fields.Keyword) func(*decl.Field) bool {
+	return func(f *decl.Field) bool { return f.Keywords.Any(a) && !f.Keywords.Any(b) }
 }
 
 // has is violated if any of k is set.
-func has(k fields.Keyword) func(*FieldDecl) bool {
-	return func(f *FieldDecl) bool { return f.Keywords.Any(k) }
+func has(k fields.Keyword) func(*decl.Field) bool {
+	return func(f *decl.Field) bool { return f.Keywords.Any(k) }
 }
 
 // keywordRules are the contradictions among the keywords of a field. The first violated one is reported. A db field need be
@@ -170,29 +118,42 @@ func has(k fields.Keyword) func(*FieldDecl) bool {
 var keywordRules = []keywordRule{
 	{inState | inEvent | inCall, has(fields.OnMap), "onmap is about the class: put it into the tag of do.Object"},
 	{inEvent | inCall, has(fields.Input | fields.Predicted), "input and predicted are about state fields"},
-	{inState, func(f *FieldDecl) bool {
-		return f.Keywords.Has(fields.Input) && (f.allWords() != fields.Words(inputWords) || f.Default != nil)
+	{inState, func(f *decl.Field) bool {
+		return f.Keywords.Has(fields.Input) && (f.AllWords() != fields.Words(inputWords) || f.Default != nil)
 	}, "an input field is ram, ownsend, airecv and latest, and has no other keyword and no default"},
-	{inState, func(f *FieldDecl) bool { return f.Keywords.Has(fields.Input) && !isInputs(f.Type) }, "an input field is a do.Input of a struct"},
-	{inState, func(f *FieldDecl) bool {
+	{
+		inState, func(f *decl.Field) bool { return f.Keywords.Has(fields.Input) && !isInputs(f.Type) },
+		"an input field is a do.Input of a struct",
+	},
+	{inState, func(f *decl.Field) bool {
 		return f.Keywords.Has(fields.Input) && !(f.Rate >= 1 && f.Rate <= maxInputRate)
 	}, "an input field needs its steps per second, from 1 to 128, as in rate=30"},
 	{inState, both(fields.Predicted, clients), "only AIs set a predicted field: clients send inputs"},
-	{inState, func(f *FieldDecl) bool { return f.Keywords.Has(fields.Predicted) && !f.Keywords.Has(predictedWords) }, "predicted needs ownrecv and latest"},
-	{inState, func(f *FieldDecl) bool { return f.Keywords.Has(fields.Predicted) && !isPredictable(f.Type) }, "predicted needs a struct with the member Input uint32, for the number of the last input that was used"},
+	{inState, func(f *decl.Field) bool {
+		return f.Keywords.Has(fields.Predicted) && !f.Keywords.Has(predictedWords)
+	}, "predicted needs ownrecv and latest"},
+	{inState, func(f *decl.Field) bool {
+		return f.Keywords.Has(fields.Predicted) && !isPredictable(f.Type)
+	}, "predicted needs a struct with the member Input uint32, for the number of the last input that was used"},
 	{inState | inEvent | inCall, wrongSave, "save needs db, required or ram, and a time from 1s to 1h"},
-	{inState, delaysWhatRowsDecide, "save cannot be with unique or awake: the database needs those values at once"},
-	{inState | inEvent, func(f *FieldDecl) bool { return f.Timeout != 0 }, "only calls have a timeout"},
-	{inCall, func(f *FieldDecl) bool {
+	{
+		inState, (*decl.Field).DelaysWhatRowsDecide,
+		"save cannot be with unique or awake: the database needs those values at once",
+	},
+	{inState | inEvent, func(f *decl.Field) bool { return f.Timeout != 0 }, "only calls have a timeout"},
+	{inCall, func(f *decl.Field) bool {
 		return f.Timeout < 0 || f.Timeout > time.Hour || f.Timeout%time.Millisecond != 0
 	}, "timeout is whole milliseconds, and at most 1h"},
-	{inState, func(f *FieldDecl) bool { return !f.Keywords.Any(kept) }, "a state field is required, ram or db: without any it would be an event, which is declared as do.Event"},
+	{
+		inState, func(f *decl.Field) bool { return !f.Keywords.Any(kept) },
+		"a state field is required, ram or db: without any it would be an event, which is declared as do.Event",
+	},
 	{inEvent, has(kept), "an event is never stored: it cannot be required, ram or db"},
 	{inCall, has(kept), "a call is never stored: it cannot be required, ram or db"},
 	{inEvent, has(fields.ClRecv), "clrecv is about the value at entry, which an event does not have"},
 	{inCall, has(fields.Broadcast | fields.ClRecv), "a call goes to one process, which answers: it cannot be broadcast or clrecv"},
 	{inCall, both(fields.OwnRecv, clients|fields.AIRecv), "one side answers a call: with ownrecv it is the owner, whom AIs call, else the AI, whom clients call with clsend or ownsend"},
-	{inState | inEvent | inCall, func(f *FieldDecl) bool {
+	{inState | inEvent | inCall, func(f *decl.Field) bool {
 		stored := f.Keywords.Has(fields.DB) && f.Keywords.Any(inMemory)
 		return f.Keywords.Has(fields.Awake) && (!stored || f.Type.Kind() != fields.KindBool)
 	}, "awake needs a bool with db, and with required or ram"},
@@ -203,28 +164,34 @@ var keywordRules = []keywordRule{
 	{inEvent | inCall, has(fields.Index | fields.Unique), "index and unique are about database columns, which only db state fields have"},
 	{inEvent | inCall, has(fields.Latest), "latest is last-wins, which holds for state fields only"},
 	{inEvent | inCall, has(fields.Review), "review is about setting a value, which only state fields have"},
-	{inEvent | inCall, func(f *FieldDecl) bool { return f.Default != nil }, "only state fields have a default"},
+	{inEvent | inCall, func(f *decl.Field) bool { return f.Default != nil }, "only state fields have a default"},
 	{inState | inEvent | inCall, both(fields.AI, clients), "ai means that only the AI may set it, clsend and ownsend mean that clients may"},
 	{inState, without(fields.Index|fields.Unique, fields.DB), "index and unique need db"},
-	{inState | inEvent | inCall, func(f *FieldDecl) bool {
+	{inState | inEvent | inCall, func(f *decl.Field) bool {
 		return f.Keywords.Has(fields.NoCase) && (!f.Keywords.Has(fields.Unique) || f.Type.Kind() != fields.KindString)
 	}, "nocase needs unique and a string"},
 	{inState | inEvent | inCall, without(fields.NoLookalike, fields.NoCase), "nolookalike needs unique and nocase"},
-	{inState | inEvent | inCall, func(f *FieldDecl) bool { return f.Indexes.text() != "" && !f.Keywords.Any(indexed) }, "thenby needs index or unique"},
+	{inState | inEvent | inCall, func(f *decl.Field) bool {
+		return indexText(f.Indexes) != "" && !f.Keywords.Any(indexed)
+	}, "thenby needs index or unique"},
 	{inState, without(fields.ClRecv, fields.Required|fields.RAM), "clrecv needs required or ram: other fields are in no entry"},
 	{inState, without(fields.Latest, fields.Required|fields.RAM), "latest needs required or ram: the newest value is the one in memory"},
 	{inState, without(fields.Latest, fields.Broadcast|fields.OwnRecv|fields.AIRecv|fields.Party|clients), "latest is about how updates travel, and nobody sends or hears this field"},
 	{inState, both(fields.Latest, fields.Unique|fields.Review), "latest updates may be lost or skipped: not with unique or review, where each is answered"},
-	{inState | inEvent | inCall, func(f *FieldDecl) bool {
-		return f.has(fields.Chat) && !f.Keywords.Any(clients)
+	{inState | inEvent | inCall, func(f *decl.Field) bool {
+		return f.Has(fields.Chat) && !f.Keywords.Any(clients)
 	}, "chat needs clsend or ownsend: mark the field that a player sends, not the one that others hear"},
-	{inState, func(f *FieldDecl) bool {
-		return f.has(fields.Chat) && f.has(fields.Latest)
+	{inState, func(f *decl.Field) bool {
+		return f.Has(fields.Chat) && f.Has(fields.Latest)
 	}, "chat cannot be latest: a muted player's client would keep showing the refused value"},
 	{inState, without(fields.Review, clients), "review needs clsend or ownsend: it is about what clients set"},
-	{inState | inEvent | inCall, func(f *FieldDecl) bool { return f.Rate != 0 && !f.Keywords.Any(clients) }, "rate needs clsend or ownsend: it is about what clients send"},
-	{inState | inEvent | inCall, func(f *FieldDecl) bool { return !(f.Rate >= 0 && f.Rate <= 1e6) }, "rate is updates per second, above 0 and at most 1000000"},
-	{inState, func(f *FieldDecl) bool {
+	{inState | inEvent | inCall, func(f *decl.Field) bool {
+		return f.Rate != 0 && !f.Keywords.Any(clients)
+	}, "rate needs clsend or ownsend: it is about what clients send"},
+	{inState | inEvent | inCall, func(f *decl.Field) bool {
+		return !(f.Rate >= 0 && f.Rate <= 1e6)
+	}, "rate is updates per second, above 0 and at most 1000000"},
+	{inState, func(f *decl.Field) bool {
 		return f.Keywords.Any(fields.Index|fields.Unique) && !indexable(f.Type.Kind())
 	}, "index and unique need a type that a database orders: no bytes, arrays, slices, maps or structs"},
 	{inState | inEvent, both(fields.Party, fields.Broadcast|fields.ClRecv), "party shows it to the object's party alone, broadcast and clrecv to everybody who sees the object: choose one"},
@@ -234,11 +201,14 @@ var keywordRules = []keywordRule{
 	{inState, without(fields.Party, fields.Required|fields.RAM), "party needs required or ram: who joins the party is shown the value"},
 	{inState, both(fields.PartyID, clients), "AIs say who is in a party: partyid cannot be clsend or ownsend"},
 	{inEvent | inCall, has(fields.Watch), "watch is about the value of a state field"},
-	{inState, func(f *FieldDecl) bool { return f.Keywords.Has(fields.Watch) && !namesObjects(f.Type) }, "watch needs the type do.ID or []do.ID"},
+	{
+		inState, func(f *decl.Field) bool { return f.Keywords.Has(fields.Watch) && !namesObjects(f.Type) },
+		"watch needs the type do.ID or []do.ID",
+	},
 	{inState, without(fields.Watch, fields.OwnRecv), "watch needs ownrecv: it is about the owner's client"},
 	{inState, without(fields.Watch, inMemory), "watch needs required or ram: agents read it"},
 	{inState, both(fields.Watch, fields.Latest), "watch cannot be latest: each of its values counts"},
-	{inState, func(f *FieldDecl) bool {
+	{inState, func(f *decl.Field) bool {
 		return both(fields.Watch, clients)(f) && !f.Keywords.Has(fields.Review)
 	}, "watch with clsend or ownsend would let a client watch any object: add review, or let the AI set it"},
 }
@@ -254,13 +224,13 @@ func indexable(k fields.Kind) bool {
 }
 
 // ownAt returns where the class itself declares a field, or the zero Position if it inherits it.
-func (c *Class) ownAt(name string) Position {
+func (c *Class) ownAt(name string) decl.Position {
 	for i := range c.own {
 		if c.own[i].Name == name {
 			return c.own[i].At
 		}
 	}
-	return Position{}
+	return decl.Position{}
 }
 
 // setMarks finds the keywords of fields.Marks. Each may be used once, and other keywords may need one of them.

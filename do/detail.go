@@ -2,9 +2,9 @@ package do
 
 import (
 	"fmt"
-	"time"
 
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 )
 
 // Detail has the latest values of far cells sent less often. It is a field beside the grid, and can change at any time:
@@ -35,25 +35,6 @@ func (d Detail) Validate() error {
 	return nil
 }
 
-// Every, for otpd's own packages, returns in how many ticks a cell at a distance is sent once: 1, 2 or 4.
-func (d Detail) Every(distance int32) int {
-	switch {
-	case d.Quarter > 0 && distance >= d.Quarter:
-		return 4
-	case d.Half > 0 && distance >= d.Half:
-		return 2
-	}
-	return 1
-}
-
-// Tick, for otpd's own packages, returns the time between two ticks, or 0 for the zero Detail.
-func (d Detail) Tick() time.Duration {
-	if d.Rate == 0 {
-		return 0
-	}
-	return time.Second / time.Duration(d.Rate)
-}
-
 // Distance returns how many cells two zones are apart, a diagonal step being one. ok is false unless both are cells.
 func (g Grid) Distance(a, b Zone) (cells int32, ok bool) {
 	if !g.Contains(a) || !g.Contains(b) {
@@ -65,23 +46,15 @@ func (g Grid) Distance(a, b Zone) (cells int32, ok bool) {
 	return max(colA-colB, colB-colA, rowA-rowB, rowB-rowA), true
 }
 
-var detailShape = shapeOf[Detail]()
+var detailShape = decl.ShapeOf[Detail]()
 
-// ParseDetail, for otpd's own packages, decodes the value of a detail field.
-func ParseDetail(value []byte) (Detail, error) {
-	d, err := decode[Detail](detailShape(), value)
+// checkDetailValue refuses an invalid value of a detail field.
+func checkDetailValue(value []byte) error {
+	d, err := decl.Decode[Detail](detailShape(), value)
 	if err == nil {
 		err = d.Validate()
 	}
-	if err != nil {
-		return Detail{}, err
-	}
-	return d, nil
-}
-
-// IsDetail, for otpd's own packages, reports whether the field has the detail of its object's grid.
-func (f *Field) IsDetail() bool {
-	return f.Words.Has(fields.Detail) && f.Keywords.Has(fields.Broadcast) // a retired field is not broadcast
+	return outOfRange(err)
 }
 
 // checkDetail refuses a class whose detail agents could not read.
@@ -90,13 +63,13 @@ func (c *Class) checkDetail() error {
 	for _, f := range c.fields {
 		var why string
 		switch {
-		case !f.Words.Has(fields.Detail):
+		case !f.words.Has(fields.Detail):
 			continue
-		case f.Kind != FieldState || !detailShape().t.Equal(f.Type):
+		case f.Kind != FieldState || !detailShape().Type.Equal(f.Type):
 			why = "detail needs a field of its own with the type do.Detail"
 		case !f.Keywords.Has(seen) || f.Keywords.Any(fields.Latest|fields.Watched):
 			why = "detail needs required and broadcast, and cannot be latest or watched: agents read it"
-		case f.Retired():
+		case f.retired():
 			continue
 		case !c.marks.Has(fields.Grid):
 			why = "detail needs another field of " + c.name + " with grid"
@@ -109,17 +82,4 @@ func (c *Class) checkDetail() error {
 		return &fieldError{c.ownAt(f.Name), f.Name, fmt.Errorf("%w: %s", ErrSchema, why)}
 	}
 	return nil
-}
-
-// Audience, for otpd's own packages, returns the relations that are told when the field is set.
-func (f *Field) Audience() fields.Relation {
-	if f.IsDetail() {
-		return f.Keywords.Audience() | fields.Enters
-	}
-
-	r := f.Keywords.Audience()
-	for _, part := range f.Parts {
-		r |= part.Audience()
-	}
-	return r
 }

@@ -1,11 +1,14 @@
-package do
+package do_test
 
 import (
 	"testing"
 
+	. "github.com/otpd/otpd/do"
+
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/evolve"
 )
 
 func TestDetailCanBeAddedToARunningGame(t *testing.T) {
@@ -24,8 +27,8 @@ func TestDetailCanBeAddedToARunningGame(t *testing.T) {
 	}
 	require.NoError(t, after.Class(Land{}))
 
-	fit, why := Compare(before.Schema(), after.Schema())
-	require.NotEqual(t, Incompatible, fit, why)
+	fit, why := evolve.Compare(before.Schema(), after.Schema())
+	require.NotEqual(t, evolve.Incompatible, fit, why)
 
 	parsed, err := ParseSchema(after.Schema().Text())
 	require.NoError(t, err)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
 )
 
 // Parcel is too large for the registers in which arguments and results are passed.
@@ -56,7 +57,7 @@ func (d *DepotAI) OnWrap(ctx context.Context, p Parcel) (Parcel, error) {
 func TestHandlersOfEventsAndCallsRunWithoutReflection(t *testing.T) {
 	r, depot := do.NewRegistry(), new(DepotAI)
 	require.NoError(t, r.Behave(func() *DepotAI { return depot }))
-	b := r.Behaviour("Depot", do.SideAI)
+	b := binding.BehaviourFor(r, "Depot", do.SideAI)
 	in, err := b.New()
 	require.NoError(t, err)
 	text := fields.AppendString(nil, "hello")

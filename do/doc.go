@@ -30,15 +30,9 @@
 //
 // # What you can skip
 //
-// Most other names are machinery, which is exported because the daemon and packages ai and client are built on it:
-//
-//   - Schemas and their text: [Schema], [NewSchema], [ParseSchema], [ClassDecl], [FieldDecl], [Binding], [Indexes],
-//     [GuardNotice], and [Position], which is a place in a file.
-//   - Updates of a schema: [Compare], [Differences], [Merge], [Extend], [Grow], [Replace], [Unbind], [MarkTightened].
-//   - Tracking changes and running handlers: [Instance], [InstanceOf], [Bind], [Behaviour], [Around], [Link].
-//   - Routing: [Partition], [Shards], [Range], [Kind], [Role], [Incarnation], and channels such as [Control].
-//   - Encoded values and rows: [ParseGrid], [EncodeGrid], [ParseEdges], [ParseZones], [ParseDetail], [PlaceField],
-//     [PlaceMark].
+// The daemon uses the same vocabulary as games, so this package also has the addresses of its components: Partition,
+// Shards, Range, Kind, Role, Incarnation, and channels such as Control. Schema, Class and Field describe classes
+// completely, for servers and tools that have no Go types.
 //
 // # Glossary
 //

@@ -1,12 +1,15 @@
-package do
+package do_test
 
 import (
 	"fmt"
 	"testing"
 
+	. "github.com/otpd/otpd/do"
+
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
 )
 
 type hoardItem struct {
@@ -49,8 +52,8 @@ func BenchmarkOneEntry(b *testing.B) {
 			for i := range entries {
 				c.set(h, i, 0)
 			}
-			in := InstanceOf(&h.Object)
-			in.Touch(in.class.FieldByName(c.field).Number)
+			in := binding.InstanceOf(&h.Object)
+			in.Touch(in.Class.FieldByName(c.field).Number)
 			in.MarkSaved()
 
 			b.ReportAllocs()

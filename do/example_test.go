@@ -6,6 +6,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
 )
 
 // Lamp can be seen by all and switched by its owner.
@@ -48,9 +49,18 @@ func ExampleInstance() {
 	fmt.Print(string(r.Schema().Text()))
 
 	lamp := do.New[LampAI]()
-	in := do.InstanceOf(&lamp.Object)
+	in := binding.InstanceOf(&lamp.Object)
 	blink := lamp.Class().FieldByName("Blink")
-	if _, err := r.Behaviour("Lamp", do.SideAI).Handle(context.Background(), in, blink.Number, fields.AppendUint(nil, 3)); err != nil {
+	if _, err := binding.BehaviourFor(
+		r,
+		"Lamp",
+		do.SideAI,
+	).Handle(
+		context.Background(),
+		in,
+		blink.Number,
+		fields.AppendUint(nil, 3),
+	); err != nil {
 		fmt.Println(err)
 		return
 	}

@@ -1,8 +1,10 @@
-package do
+package do_test
 
 import (
 	"math"
 	"testing"
+
+	. "github.com/otpd/otpd/do"
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"

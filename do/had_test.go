@@ -7,6 +7,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 )
 
 type purse struct {
@@ -32,7 +33,7 @@ func TestHad(t *testing.T) {
 		return fields.MapOf(pairs...)
 	}
 	values := map[int][]byte{}
-	of := func(m fields.Map) uint32 { return c.Had(m, func(slot int) []byte { return values[slot] }) }
+	of := func(m fields.Map) uint32 { return fieldset.Had(c, m, func(slot int) []byte { return values[slot] }) }
 	gold, label, x := c.FieldByName("Gold"), c.FieldByName("Label"), c.FieldByName("X")
 
 	unset := of(set("Gold"))

@@ -9,6 +9,8 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/do/dc"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/evolve"
+	"github.com/otpd/otpd/internal/class/persist"
 )
 
 func indexedHero(t *testing.T, body string) *do.Schema {
@@ -27,7 +29,7 @@ func TestAnIndexIsAddedAndDroppedWithoutAStop(t *testing.T) {
 	without, with := indexedHero(t, "int32 Level db;"), indexedHero(t, "int32 Level db; //! index")
 	for _, releases := range [][2]*do.Schema{{without, with}, {with, without}} {
 		first, second := releases[0], releases[1]
-		cluster, err := do.Merge(first, second)
+		cluster, err := evolve.Merge(first, second)
 		require.NoError(t, err)
 		require.Equal(t, string(first.Text()), asReleased(cluster.Text()), "the programs of the first release see no change")
 		firstJSON, err := dc.BrowserSchema(first)
@@ -38,10 +40,10 @@ func TestAnIndexIsAddedAndDroppedWithoutAStop(t *testing.T) {
 		require.Equal(t, string(hash.ReplaceAll(firstJSON, nil)), string(hash.ReplaceAll(clusterJSON, nil)))
 
 		for _, program := range releases {
-			again, err := do.Merge(cluster, program)
+			again, err := evolve.Merge(cluster, program)
 			require.NoError(t, err)
 			require.Same(t, cluster, again)
-			text := cluster.TextFor(program)
+			text := evolve.TextFor(cluster, program)
 			require.Equal(t, string(program.Text()), asReleased(text))
 			read, err := do.ParseSchema(text)
 			require.NoError(t, err)
@@ -52,11 +54,12 @@ func TestAnIndexIsAddedAndDroppedWithoutAStop(t *testing.T) {
 
 func TestAClusterKeepsEachIndexOverTwoFields(t *testing.T) {
 	const rest = "\nint32 XP db; //! index\nint32 Gold db; //! index"
-	cluster, err := do.Merge(indexedHero(t, `int32 Level db /*3 thenby="XP" */; //! index`+rest), indexedHero(t, `int32 Level db /*3 thenby="Gold" */; //! index`+rest))
+	cluster, err := evolve.Merge(indexedHero(t, `int32 Level db /*3 thenby="XP" */; //! index`+rest),
+		indexedHero(t, `int32 Level db /*3 thenby="Gold" */; //! index`+rest))
 	require.NoError(t, err)
-	require.Equal(t, []string{"XP", "Gold"}, cluster.Class("Hero").FieldByName("Level").Indexes.ThenBy)
+	require.Equal(t, []string{"XP", "Gold"}, persist.Indexes(cluster.Class("Hero").FieldByName("Level")).ThenBy)
 	require.Equal(t, string(indexedHero(t, "int32 Level db; //! index"+rest).Text()), asReleased(cluster.Text()))
-	_, err = do.Merge(cluster, indexedHero(t, "int32 Level db; //! index\n//! gone;"))
+	_, err = evolve.Merge(cluster, indexedHero(t, "int32 Level db; //! index\n//! gone;"))
 	require.NoError(t, err)
 }
 

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"iter"
 	"reflect"
-	"slices"
 	"unsafe"
 
-	"github.com/otpd/otpd/do/internal/shadow"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/shadow"
+	"github.com/otpd/otpd/internal/class/tracking"
 )
 
 // Input is a member with what the owner of an object presses: one T, a struct, for each step of the game. The object's AI uses each
@@ -44,16 +44,16 @@ const maxInputRate = 128
 func (i *Input[T]) Take() iter.Seq[T] {
 	return func(yield func(T) bool) {
 		for i.in != nil {
-			link, ok := i.in.link.(inputLink)
+			link, ok := i.in.Link.(inputLink)
 			if !ok {
 				return
 			}
-			arg, ok := link.TakeInput(i.in.object)
+			arg, ok := link.TakeInput(i.in.Self)
 			if !ok {
 				return
 			}
 			var t T
-			_, _ = i.m.input.Decode(unsafe.Pointer(&t), arg) // the whole value was decoded when it came
+			_, _ = i.member().Input.Decode(unsafe.Pointer(&t), arg) // the whole value was decoded when it came
 			if !yield(t) {
 				return
 			}
@@ -66,7 +66,7 @@ func (i *Input[T]) Object() *Object {
 	if i.in == nil {
 		return nil
 	}
-	return i.in.object
+	return i.in.Self
 }
 
 // Origin names the input that has made an object, such as an arrow. A client that already draws its own arrow knows the
@@ -83,10 +83,10 @@ func (i *Input[T]) Origin() Origin {
 	if i.in == nil {
 		return Origin{}
 	}
-	return Origin{By: i.in.id, Input: i.in.used}
+	return Origin{By: i.in.ID, Input: i.in.UsedInput()}
 }
 
-// inputLink is a Link that paces inputs.
+// inputLink is a link that paces inputs.
 type inputLink interface {
 	// TakeInput marks the next input of an object as used and returns it, if it is due.
 	TakeInput(o *Object) (arg []byte, ok bool)
@@ -107,9 +107,6 @@ const (
 	inputWords     = fields.Input | fields.RAM | fields.OwnSend | fields.AIRecv | fields.Latest
 	predictedWords = fields.Predicted | fields.OwnRecv | fields.Latest
 )
-
-// usedMember is the member of a predicted field with the number of the last input that was used.
-const usedMember = "Input"
 
 // addInputWords completes the keywords in the tag of a member of type rt.
 func addInputWords(tag fields.Tag, rt reflect.Type) (fields.Keyword, error) {
@@ -143,10 +140,10 @@ func isInputs(t *fields.Type) bool {
 	return least == 0 && most == maxInputRate && m[1].Type.Elem().Kind() == fields.KindStruct
 }
 
-// isPredictable reports whether t has usedMember.
+// isPredictable reports whether t has tracking.UsedMember.
 func isPredictable(t *fields.Type) bool {
 	for _, m := range t.Members() {
-		if m.Name == usedMember {
+		if m.Name == tracking.UsedMember {
 			return m.Type.String() == "uint32"
 		}
 	}
@@ -179,99 +176,16 @@ func (c *Class) setInputs() error {
 	return nil
 }
 
-// compileInputs completes a member with the keyword input or predicted.
-func (m *member) compileInputs() (err error) {
-	switch k := m.field.Keywords; {
-	case k.Has(fields.Input):
-		m.input, err = fields.CodecOf(inputTypeOf(m.rt), m.field.Type.Members()[1].Type.Elem().Bare())
-		if shadow.Of(inputTypeOf(m.rt)).Flat {
-			m.window, _ = reflect.New(m.rt).Interface().(inputWindow)
-		}
-	case k.Has(fields.Predicted):
-		used, _ := m.rt.FieldByName(usedMember)
-		m.used = m.offset + used.Offset
-		m.exact = isExact(m.field.Type)
+// compileInput completes a member with the keyword input.
+func compileInput(m *member) (err error) {
+	if !m.Keywords.Has(fields.Input) {
+		return nil
+	}
+
+	m.InputType = inputTypeOf(m.GoType)
+	m.Input, err = fields.CodecOf(m.InputType, m.Type.Members()[1].Type.Elem().Bare())
+	if window, ok := reflect.New(m.GoType).Interface().(inputWindow); ok && shadow.Of(m.InputType).Flat {
+		m.Fill, m.Shadow = window.filler(), window.flatShadow()
 	}
 	return err
-}
-
-// isExact reports whether t has only bools and numbers that its encoding does not round.
-func isExact(t *fields.Type) bool {
-	switch t.Kind() {
-	case fields.KindStruct:
-		return !slices.ContainsFunc(t.Members(), func(m fields.Member) bool { return !isExact(m.Type) })
-	case fields.KindPacked:
-		return false
-	}
-	return t.Kind() == fields.KindBool || t.Numeric()
-}
-
-// usedIn returns the place of the number of the last input in the Go value of member i, or nil if that is not predicted.
-func (in *Instance) usedIn(i int) *uint32 {
-	if at := in.plan.members[i].used; at != 0 {
-		return (*uint32)(unsafe.Add(in.base, at))
-	}
-	return nil
-}
-
-// noteUsed reads the number of the last input from a value that was just decoded.
-func (in *Instance) noteUsed(i int) {
-	if p := in.usedIn(i); p != nil {
-		in.used = *p
-	}
-}
-
-// restoreUsed writes it into the Go value, which the game may have replaced as a whole.
-func (in *Instance) restoreUsed(i int) {
-	if p := in.usedIn(i); p != nil {
-		*p = in.used
-	}
-}
-
-// NextInput returns the oldest input that was received and not used. If inputs before it are missing, they are skipped. arg is valid
-// until the next value of the field arrives.
-func (in *Instance) NextInput() (number uint32, arg []byte, ok bool) {
-	if in.plan.class.input == nil {
-		return 0, nil, false
-	}
-	// Apply has checked the form.
-	i := in.plan.input
-	first, n, b, _ := readWindow(in.narrowed(&in.plan.members[i], in.saved(i)))
-	k := int(max(0, int32(in.used+1-first)))
-	if k >= n {
-		return 0, nil, false
-	}
-	for range k + 1 {
-		length, _ := fields.Skip(b)
-		arg, b = b[:length], b[length:]
-	}
-	return first + uint32(k), arg, true
-}
-
-// IdleInput returns the input of zero values, if the tag of the object's Input has the word idle.
-func (in *Instance) IdleInput() (arg []byte, ok bool) {
-	if in.plan.class.input == nil {
-		return nil, false
-	}
-	m := &in.plan.members[in.plan.input]
-	if !m.idle {
-		return nil, false
-	}
-	return m.input.Append(nil, reflect.New(inputTypeOf(m.rt)).UnsafePointer()), true
-}
-
-// UseInput marks the inputs up to a number as used. It also rounds the predicted field to what its type can hold, because that is the
-// value from which clients compute the next step.
-func (in *Instance) UseInput(number uint32) {
-	in.used = number
-	i := in.plan.predicted
-	in.distrust(i)
-	if in.plan.members[i].exact {
-		in.restoreUsed(i)
-		return
-	}
-
-	if v := in.encode(i); in.check(i, v) == nil {
-		in.decode(i, v)
-	}
 }

@@ -1,11 +1,15 @@
-package do
+package do_test
 
 import (
 	"regexp"
 	"strings"
 	"testing"
 
+	. "github.com/otpd/otpd/do"
+
 	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/internal/class/evolve"
 )
 
 type pedal struct{ Down bool }
@@ -24,7 +28,7 @@ type Cart struct {
 
 func TestInputsAndTimeoutsInTheSchema(t *testing.T) {
 	t.Parallel()
-	text := string(New[Cart]().Class().schema.Text())
+	text := string(SchemaOf(New[Cart]().Class()).Text())
 	require.Contains(t, text, "Pedal ram ownsend airecv /*2 input */; //! latest rate=30 ")
 	require.Contains(t, text, "Ride required broadcast ownrecv /*2 predicted */; //! latest ")
 	require.Contains(t, text, `ownsend /*2 timeout="1m30s" */;`)
@@ -36,9 +40,9 @@ func TestInputsAndTimeoutsInTheSchema(t *testing.T) {
 	s := parse(text)
 	require.Equal(t, text, string(s.Text()))
 
-	_, err := Merge(s, parse(strings.Replace(text, "rate=30", "rate=60", 1)))
+	_, err := evolve.Merge(s, parse(strings.Replace(text, "rate=30", "rate=60", 1)))
 	require.ErrorIs(t, err, ErrIncompatible, "the rate is the length of a step")
-	merged, err := Merge(parse(regexp.MustCompile(` /\*2 timeout.*?\*/`).ReplaceAllString(text, "")), s)
+	merged, err := evolve.Merge(parse(regexp.MustCompile(` /\*2 timeout.*?\*/`).ReplaceAllString(text, "")), s)
 	require.NoError(t, err)
 	require.Equal(t, text, string(merged.Text()), "a call can get a timeout later")
 

@@ -5,11 +5,12 @@ import (
 	"reflect"
 	"unsafe"
 
-	"github.com/otpd/otpd/do/internal/shadow"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/shadow"
+	"github.com/otpd/otpd/internal/class/tracking"
 )
 
-// An AI takes inputs from the bytes in which they came (Instance.NextInput), and the members First and Inputs only
+// An AI takes inputs from the bytes in which they came (Values.NextInput), and the members First and Inputs only
 // show them. Each player replaces these many times a second, so they are filled without reflection, and are not
 // encoded again to find out that the game has left them alone. A client repeats its inputs for a whole round trip, and
 // only the new ones among them are decoded.
@@ -17,15 +18,16 @@ import (
 // inputWindow is implemented by each Input[T], and is used if T has no slices or maps. Its methods ignore their
 // receiver.
 type inputWindow interface {
-	// fill decodes a value into the Input at p. If the value has another form, it reports false and changes nothing.
-	// Unless it is nil, before is the encoding of what the Input has now.
-	fill(p unsafe.Pointer, value, before []byte, input *fields.Codec) bool
+	// filler returns the function that decodes a value into an Input.
+	filler() tracking.FillInputs
 	// flatShadow returns how an Input is copied and compared.
 	flatShadow() shadow.Type
 }
 
-func (*Input[T]) fill(p unsafe.Pointer, value, before []byte, input *fields.Codec) bool {
-	first, n, rest, ok := readWindow(value)
+func (*Input[T]) filler() tracking.FillInputs { return fillInputs[T] }
+
+func fillInputs[T any](p unsafe.Pointer, value, before []byte, input *fields.Codec) bool {
+	first, n, rest, ok := tracking.ReadWindow(value)
 	if !ok || n == 0 || n > maxInputRate || len(value) > fields.MaxValueLen {
 		return false
 	}
@@ -74,25 +76,9 @@ func (*Input[T]) flatShadow() shadow.Type {
 	}
 }
 
-// readWindow reads the beginning of a value of an Input. The n inputs follow in rest.
-func readWindow(value []byte) (first uint32, n int, rest []byte, ok bool) {
-	members, rest, err := fields.ReadArrayHeader(value)
-	if err != nil || members != 2 {
-		return 0, 0, nil, false
-	}
-
-	number, rest, err := fields.ReadUint(rest)
-	if err != nil || number != uint64(uint32(number)) {
-		return 0, 0, nil, false
-	}
-
-	n, rest, err = fields.ReadArrayHeader(rest)
-	return uint32(number), n, rest, err == nil
-}
-
 // inputsFrom returns the n inputs of a checked value from a number on, or none if it lacks that one. value may be nil.
 func inputsFrom(value []byte, number uint32) (n int, encoded []byte) {
-	first, n, encoded, ok := readWindow(value)
+	first, n, encoded, ok := tracking.ReadWindow(value)
 	older := number - first
 	if !ok || older >= uint32(n) {
 		return 0, nil
@@ -103,32 +89,4 @@ func inputsFrom(value []byte, number uint32) (n int, encoded []byte) {
 		encoded = encoded[length:]
 	}
 	return n - int(older), encoded
-}
-
-// shadow returns how the values of a state field are copied and compared.
-func (m *member) shadow() shadow.Type {
-	if m.window != nil {
-		return m.window.flatShadow()
-	}
-	return shadow.Of(m.rt)
-}
-
-// applyInputs is Apply for member i, if that is an Input and the value is a usual one. Otherwise it reports false.
-func (in *Instance) applyInputs(i int, value []byte) (old []byte, ok bool) {
-	m := &in.plan.members[i]
-	if m.window == nil || in.longer {
-		return nil, false
-	}
-
-	var before []byte
-	if in.likeCopy(m.group, &in.plan.groups[m.group]) {
-		before = in.saved(i)
-	}
-	if filled := m.window.fill(in.pointer(i), value, before, m.input); !filled {
-		return nil, false
-	}
-
-	old = in.setSaved(i, value)
-	in.copyGroup(m.group)
-	return old, true
 }

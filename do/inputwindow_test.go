@@ -1,13 +1,17 @@
-package do
+package do_test
 
 import (
 	"slices"
 	"testing"
 	"unsafe"
 
+	. "github.com/otpd/otpd/do"
+
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
+	"github.com/otpd/otpd/internal/class/fieldset"
 )
 
 type tiller struct {
@@ -43,32 +47,33 @@ func FuzzInputWindow(f *testing.F) {
 
 	f.Fuzz(func(t *testing.T, before, value []byte, emptied bool) {
 		got := New[dinghy]()
-		in := InstanceOf(&got.Object)
-		m := &in.plan.members[in.plan.input]
+		in := binding.InstanceOf(&got.Object)
+		input := in.Class.FieldByName("Tiller")
+		m := &in.Plan.Members[in.Plan.Find(input.Number)]
 
-		_, _, _ = in.Apply(m.field.Number, before) // it need not be valid
+		_, _, _ = in.Apply(m.Number, before) // it need not be valid
 		if emptied {
 			got.Tiller.Inputs = nil
 		}
 
 		want := Input[tiller]{First: got.Tiller.First, Inputs: slices.Clone(got.Tiller.Inputs)}
-		valid := m.field.CheckForm(value) == nil
+		valid := input.CheckForm(value) == nil
 		if valid {
-			_, err := m.codec.Decode(unsafe.Pointer(&want), value)
+			_, err := m.Codec.Decode(unsafe.Pointer(&want), value)
 			require.NoError(t, err)
 		}
 
-		_, _, err := in.Apply(m.field.Number, value)
+		_, _, err := in.Apply(m.Number, value)
 		require.Equal(t, valid, err == nil)
 		require.Equal(t, want.First, got.Tiller.First)
 		require.Equal(t, want.Inputs, got.Tiller.Inputs)
 
-		for _, set := range []fields.Map{value, fields.MapOf(fields.Pair{Number: m.field.Number, Value: value})} {
+		for _, set := range []fields.Map{value, fields.MapOf(fields.Pair{Number: m.Number, Value: value})} {
 			it := set.Iter()
-			for field, v := range in.class.Entries(set) {
+			for field, v := range fieldset.Entries(in.Class, set) {
 				if set.Valid() == nil {
 					require.True(t, it.Next())
-					require.Same(t, in.class.Field(it.Number()), field)
+					require.Same(t, in.Class.Field(it.Number()), field)
 					require.Equal(t, it.Value(), v)
 				}
 			}

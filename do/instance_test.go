@@ -1,4 +1,4 @@
-package do
+package do_test
 
 import (
 	"bytes"
@@ -6,17 +6,20 @@ import (
 	"errors"
 	"testing"
 
+	. "github.com/otpd/otpd/do"
+
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
 )
 
 // changed is the text of what a save would send.
-func changed(t *testing.T, in *Instance) string {
+func changed(t *testing.T, in *binding.Instance) string {
 	t.Helper()
 	var b fields.MapBuilder
 	require.NoError(t, in.Changed(&b))
-	return mapText(t, in.class, b.Map())
+	return mapText(t, in.Class, b.Map())
 }
 
 func mapText(t *testing.T, c *Class, m fields.Map) string {
@@ -32,10 +35,10 @@ func mapText(t *testing.T, c *Class, m fields.Map) string {
 	return string(bytes.TrimSpace(out))
 }
 
-func attached(t *testing.T) (*AvatarAI, *Instance, *testLink) {
+func attached(t *testing.T) (*AvatarAI, *binding.Instance, *testLink) {
 	t.Helper()
 	a := New[AvatarAI]()
-	in := InstanceOf(&a.Object)
+	in := binding.InstanceOf(&a.Object)
 	link := &testLink{}
 	in.Attach(NewID(3, 1, 1), nil, link)
 	return a, in, link
@@ -47,7 +50,7 @@ func TestNewFillsInDefaults(t *testing.T) {
 	require.Equal(t, uint8(1), a.Level, "rule 69: the least value in range")
 	require.Equal(t, "Avatar", a.Class().Name())
 	require.Zero(t, a.ID())
-	require.Empty(t, changed(t, InstanceOf(&a.Object)))
+	require.Empty(t, changed(t, binding.InstanceOf(&a.Object)))
 }
 
 // bag is a class with what many games begin with.
@@ -59,7 +62,7 @@ type bag struct {
 // A handler that puts the first thing into a bag need not make the map.
 func TestMapsCanBeWrittenTo(t *testing.T) {
 	made := &bag{}
-	in, err := Bind(made)
+	in, err := binding.Bind(made)
 	require.NoError(t, err)
 	for name, b := range map[string]*bag{"made by New": New[bag](), "made by Go": made} {
 		b.Things["apple"]++
@@ -73,7 +76,8 @@ func TestMapsCanBeWrittenTo(t *testing.T) {
 }
 
 func TestNewOfNoClassPanicsWithTheReason(t *testing.T) {
-	require.PanicsWithError(t, "do: do.testVec2: wrong schema: it embeds neither do.Object nor a class", func() { New[testVec2]() })
+	require.PanicsWithError(t, "do: do_test.testVec2: wrong schema: it embeds neither do.Object nor a class",
+		func() { New[testVec2]() })
 }
 
 func TestObjectOutsideOfARepository(t *testing.T) {
@@ -148,7 +152,7 @@ func TestRule60MolecularSendsItsPartsAsOne(t *testing.T) {
 	a.X, a.Y, a.Gold = 1, 2, 3
 	require.NoError(t, a.Walk.Send())
 	require.Equal(t, []string{"send Walk to none"}, link.log)
-	f := in.class.FieldByName("Walk")
+	f := in.Class.FieldByName("Walk")
 	require.NoError(t, f.Check(link.arg))
 	var parts []string
 	require.NoError(t, f.Split(link.arg, func(p *Field, v []byte) { parts = append(parts, p.Name+" "+p.Type.Text(v)) }))
@@ -156,7 +160,7 @@ func TestRule60MolecularSendsItsPartsAsOne(t *testing.T) {
 	require.Equal(t, "Gold:3 X:1 Y:2", changed(t, in), "a handler that fails can still undo them")
 	in.MarkSavedField(f.Number)
 	require.Equal(t, "Gold:3", changed(t, in), "once it left, the parts count as saved")
-	in.MarkSavedField(mustField(in.class, "Gold"))
+	in.MarkSavedField(mustField(in.Class, "Gold"))
 	in.MarkSavedField(1<<14 - 1)
 	require.Empty(t, changed(t, in))
 
@@ -223,7 +227,7 @@ func TestPresence(t *testing.T) {
 	require.NoError(t, a.Unset(&a.Pos))
 	require.False(t, a.IsSet(&a.Pos))
 	require.Zero(t, a.Pos)
-	require.Equal(t, []fields.Number{mustField(in.class, "Pos")}, in.Removed(nil))
+	require.Equal(t, []fields.Number{mustField(in.Class, "Pos")}, in.Removed(nil))
 	require.Empty(t, changed(t, in))
 	a.Pos.X = 4
 	require.Empty(t, in.Removed(nil), "it was set again after it was unset")
@@ -240,7 +244,7 @@ func TestRule70Unset(t *testing.T) {
 	in.MarkSaved()
 	require.NoError(t, a.Unset(&a.HP))
 	require.Equal(t, int16(100), a.HP, "required with a default")
-	require.Equal(t, []fields.Number{mustField(in.class, "HP")}, in.Removed(nil))
+	require.Equal(t, []fields.Number{mustField(in.Class, "HP")}, in.Removed(nil))
 	in.Undo()
 	require.Equal(t, int16(3), a.HP)
 	require.ErrorContains(t, a.Unset(&a.Gold), "is required and has no default")
@@ -258,7 +262,7 @@ func TestPointersThatAreNoFields(t *testing.T) {
 
 func TestApply(t *testing.T) {
 	a, in, _ := attached(t)
-	hp := mustField(in.class, "HP")
+	hp := mustField(in.Class, "HP")
 	old, known, err := in.Apply(hp, fields.AppendInt(nil, 7))
 	require.NoError(t, err)
 	require.True(t, known)
@@ -280,7 +284,7 @@ func TestApply(t *testing.T) {
 	_, _, err = in.Apply(hp, []byte{1, 1})
 	require.ErrorIs(t, err, fields.ErrTrailing)
 	require.Equal(t, int16(101), a.HP, "a refused value changes nothing")
-	for _, n := range []fields.Number{1<<14 - 1, mustField(in.class, "Say")} {
+	for _, n := range []fields.Number{1<<14 - 1, mustField(in.Class, "Say")} {
 		_, known, err = in.Apply(n, []byte{1})
 		require.NoError(t, err)
 		require.False(t, known)
@@ -289,7 +293,7 @@ func TestApply(t *testing.T) {
 
 func TestForget(t *testing.T) {
 	a, in, _ := attached(t)
-	n := mustField(in.class, "X")
+	n := mustField(in.Class, "X")
 	_, _, err := in.Apply(n, fields.AppendFloat32(nil, 4))
 	require.NoError(t, err)
 	old, known := in.Forget(n)
@@ -309,22 +313,22 @@ func TestEntryHasAllRequiredFieldsAndWhatIsSet(t *testing.T) {
 	require.NoError(t, a.Touch(&a.Pos))
 	var b fields.MapBuilder
 	require.NoError(t, in.Entry(&b))
-	require.Equal(t, `Name:"Flippy" HP:100 Pos:{X:0 Y:0 Z:0} Gold:0 X:2 Level:1`, mapText(t, in.class, b.Map()))
+	require.Equal(t, `Name:"Flippy" HP:100 Pos:{X:0 Y:0 Z:0} Gold:0 X:2 Level:1`, mapText(t, in.Class, b.Map()))
 }
 
 func TestOneBindingPerObject(t *testing.T) {
 	a := &AvatarAI{}
 	a.HP = 9
-	in, err := Bind(a)
+	in, err := binding.Bind(a)
 	require.NoError(t, err)
-	again, err := Bind(a)
+	again, err := binding.Bind(a)
 	require.NoError(t, err)
 	require.Same(t, in, again)
 	require.Equal(t, int16(9), a.HP, "Bind leaves values as they are")
 	require.Same(t, a, in.Target())
 	require.Same(t, &a.Object, in.Object())
 	for _, v := range []any{nil, Avatar{}, (*Avatar)(nil), new(int)} {
-		_, err := Bind(v)
+		_, err := binding.Bind(v)
 		require.ErrorIs(t, err, ErrSchema)
 	}
 }
@@ -349,7 +353,7 @@ func TestUpdatesDoNotAllocate(t *testing.T) {
 			t.Fatal("changed")
 		}
 	}))
-	pos := mustField(in.class, "Pos")
+	pos := mustField(in.Class, "Pos")
 	value := fields.AppendArrayHeader(nil, 3)
 	for range 3 {
 		value = fields.AppendFloat32(value, 7)
@@ -359,7 +363,7 @@ func TestUpdatesDoNotAllocate(t *testing.T) {
 			t.Fatal(err)
 		}
 	}))
-	walk := in.class.FieldByName("Walk")
+	walk := in.Class.FieldByName("Walk")
 	arg := fields.AppendFloat32(fields.AppendFloat32(fields.AppendArrayHeader(nil, 2), 1), 2)
 	require.Zero(t, testing.AllocsPerRun(100, func() {
 		if walk.Check(arg) != nil {
@@ -369,7 +373,7 @@ func TestUpdatesDoNotAllocate(t *testing.T) {
 }
 
 func BenchmarkChangedUnchanged(b *testing.B) {
-	in := InstanceOf(&New[Avatar]().Object)
+	in := binding.InstanceOf(&New[Avatar]().Object)
 	var out fields.MapBuilder
 	b.ReportAllocs()
 	for b.Loop() {
@@ -381,9 +385,9 @@ func BenchmarkChangedUnchanged(b *testing.B) {
 }
 
 func BenchmarkApplyThreeFloats(b *testing.B) {
-	in := InstanceOf(&New[Avatar]().Object)
-	pos := mustField(in.class, "Pos")
-	value := in.class.FieldByName("Pos").Initial()
+	in := binding.InstanceOf(&New[Avatar]().Object)
+	pos := mustField(in.Class, "Pos")
+	value := in.Class.FieldByName("Pos").Initial()
 	b.ReportAllocs()
 	for b.Loop() {
 		if _, _, err := in.Apply(pos, value); err != nil {

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/binding"
 )
 
 type Lamplighter struct{ do.Object }
@@ -35,7 +36,7 @@ func TestOnBeforeLeaveIsAHookOfAIs(t *testing.T) {
 	r := do.NewRegistry()
 	require.NoError(t, r.Behave(func() *LamplighterAI { return new(LamplighterAI) }))
 
-	b, to := r.Behaviour("Lamplighter", do.SideAI), do.Location{Parent: do.WellKnown(1), Zone: 2}
+	b, to := binding.BehaviourFor(r, "Lamplighter", do.SideAI), do.Location{Parent: do.WellKnown(1), Zone: 2}
 	in, err := b.New()
 	require.NoError(t, err)
 	require.NoError(t, b.BeforeLeave(t.Context(), in, to))
@@ -52,7 +53,7 @@ func TestTheHandlerOfAFieldNeverBecomesTheLeaveHook(t *testing.T) {
 	r := do.NewRegistry()
 	require.NoError(t, r.Behave(func() *UsherAI { return new(UsherAI) }))
 
-	b := r.Behaviour("Usher", do.SideAI)
+	b := binding.BehaviourFor(r, "Usher", do.SideAI)
 	require.False(t, b.HearsLeave())
 	require.True(t, b.Handles(b.Class().Fields()[0].Number))
 }

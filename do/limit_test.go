@@ -1,7 +1,9 @@
-package do
+package do_test
 
 import (
 	"testing"
+
+	. "github.com/otpd/otpd/do"
 
 	"github.com/stretchr/testify/require"
 

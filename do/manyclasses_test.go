@@ -1,4 +1,4 @@
-package do
+package do_test
 
 // manyClasses returns 350 classes, as many as a large game has. A class needs a named Go type, which reflection cannot make.
 func manyClasses() []any {

@@ -1,7 +1,6 @@
 package do
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +9,7 @@ import (
 	"unsafe"
 
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/bridge"
 )
 
 var (
@@ -17,22 +17,37 @@ var (
 	errorType   = reflect.TypeFor[error]()
 )
 
+// matcher assigns the methods of a Go type to the handlers of its behaviour.
+type matcher struct {
+	*bridge.Behaviour
+	plan *plan
+	side Side
+}
+
+type (
+	handler    = bridge.Handler
+	directCall = bridge.DirectCall
+)
+
 // matchMethods finds the handlers among the methods of a plan's type by their names.
-func matchMethods(p *plan, side Side, construct func([]reflect.Value) []reflect.Value) (*Behaviour, error) {
-	n := len(p.members)
-	b := &Behaviour{plan: p, side: side, make: construct, added: p.added(), on: make([]*handler, n), clean: make([]*handler, n), validate: make([]*handler, n)}
-	for _, m := range p.messages {
-		b.messages.Kinds = append(b.messages.Kinds, m.kind)
+func matchMethods(p *plan, side Side, construct func([]reflect.Value) []reflect.Value) (*bridge.Behaviour, error) {
+	n := len(p.Members)
+	b := &matcher{plan: p, side: side, Behaviour: &bridge.Behaviour{
+		Plan: &p.Plan, ForSide: uint8(side), Make: construct, Added: p.added(),
+		On: make([]*handler, n), Clean: make([]*handler, n), Validate: make([]*handler, n),
+	}}
+	for _, m := range p.Messages {
+		b.MessageSet.Kinds = append(b.MessageSet.Kinds, m.Kind)
 	}
 
-	ptr := reflect.PointerTo(p.rt)
+	ptr := reflect.PointerTo(p.Type)
 	for i := range ptr.NumMethod() {
 		method := ptr.Method(i)
 		if err := b.match(method); err != nil {
-			return nil, fmt.Errorf("do: behaviour %s: method %s: %w", p.rt.Name(), method.Name, err)
+			return nil, fmt.Errorf("do: behaviour %s: method %s: %w", p.Type.Name(), method.Name, err)
 		}
 	}
-	return b, nil
+	return b.Behaviour, nil
 }
 
 // cutVerb splits the name of a method: OnHP is On and HP. ok is false for other methods, such as Online.
@@ -46,7 +61,7 @@ func cutVerb(name string) (verb, field string, ok bool) {
 }
 
 // match assigns one method to its field.
-func (b *Behaviour) match(method reflect.Method) error {
+func (b *matcher) match(method reflect.Method) error {
 	verb, name, ok := cutVerb(method.Name)
 	if !ok {
 		return nil
@@ -55,7 +70,13 @@ func (b *Behaviour) match(method reflect.Method) error {
 		for _, l := range []struct {
 			name string
 			to   **handler
-		}{{"Generate", &b.generate}, {"Disable", &b.disable}, {"Delete", &b.remove}, {"OwnerAway", &b.away}, {"OwnerBack", &b.back}} {
+		}{
+			{"Generate", &b.OnGenerate},
+			{"Disable", &b.OnDisable},
+			{"Delete", &b.OnDelete},
+			{"OwnerAway", &b.OnOwnerAway},
+			{"OwnerBack", &b.OnOwnerBack},
+		} {
 			if l.name == name {
 				h, err := newHandler(method, nil, nil, false)
 				*l.to = h
@@ -87,70 +108,70 @@ func (b *Behaviour) match(method reflect.Method) error {
 	if f == nil {
 		return fmt.Errorf("%w: class %s has no field %s", ErrSchema, b.plan.class, name)
 	}
-	i := b.plan.find(f.Number)
-	m := &b.plan.members[i]
+	i := b.plan.Find(f.Number)
+	m := &b.plan.Members[i]
 	h, err := b.handlerOf(verb, method, m)
 	if err != nil {
 		return err
 	}
 	switch verb {
 	case "On":
-		b.on[i], h.direct = h, directOf(m.rt, h)
+		b.On[i], h.Direct = h, directOf(m.GoType, h)
 		return b.audience(f)
 	case "Clean":
-		b.clean[i] = h
+		b.Clean[i] = h
 	default:
-		b.validate[i] = h
+		b.Validate[i] = h
 	}
 	return b.reviews(f)
 }
 
 // matchLeaveHook assigns OnBeforeLeave, of a class that has no field with that name.
-func (b *Behaviour) matchLeaveHook(method reflect.Method) (err error) {
+func (b *matcher) matchLeaveHook(method reflect.Method) (err error) {
 	if b.side != SideAI && b.side != SideAny {
 		return fmt.Errorf("%w: only the AI hears that an object is about to leave, and this is a %s behaviour",
 			ErrSchema, b.side)
 	}
 
-	b.leave, err = newHandler(method, reflect.TypeFor[Location](), nil, false)
+	b.OnBeforeLeave, err = newHandler(method, reflect.TypeFor[Location](), nil, false)
 	return err
 }
 
 // matchRunHook assigns OnRunHere, of a class that has no field with that name.
-func (b *Behaviour) matchRunHook(method reflect.Method) (err error) {
+func (b *matcher) matchRunHook(method reflect.Method) (err error) {
 	if b.side != SideAI && b.side != SideAny {
 		return fmt.Errorf("%w: only an AI runs objects, and this is a %s behaviour", ErrSchema, b.side)
 	}
 
-	b.runHere, err = newHandler(method, nil, nil, false)
+	b.OnRunHere, err = newHandler(method, nil, nil, false)
 	return err
 }
 
 // handlerOf returns the handler for a method about m, if its signature is right.
-func (b *Behaviour) handlerOf(verb string, method reflect.Method, m *member) (*handler, error) {
+func (b *matcher) handlerOf(verb string, method reflect.Method, m *member) (*handler, error) {
 	switch {
-	case verb == "Clean" && m.field.Kind == FieldState:
-		return newHandler(method, m.arg, m.arg, true)
-	case verb == "Validate" && m.field.Kind == FieldState:
-		return newHandler(method, m.arg, nil, true)
+	case verb == "Clean" && m.Kind == FieldState:
+		return newHandler(method, m.Arg, m.Arg, true)
+	case verb == "Validate" && m.Kind == FieldState:
+		return newHandler(method, m.Arg, nil, true)
 	case verb != "On":
-		return nil, fmt.Errorf("%w: %s is no state field: Clean and Validate are about those", ErrSchema, m.field)
-	case m.input != nil:
-		return newHandler(method, inputTypeOf(m.rt), nil, false)
-	case m.field.Kind == FieldCall:
-		return newHandler(method, m.arg, m.res, true)
+		return nil, fmt.Errorf("%w: %s is no state field: Clean and Validate are about those", ErrSchema, m.Field)
+	case m.Input != nil:
+		return newHandler(method, inputTypeOf(m.GoType), nil, false)
+	case m.Kind == FieldCall:
+		return newHandler(method, m.Arg, m.Res, true)
 	}
-	return newHandler(method, m.arg, nil, false)
+	return newHandler(method, m.Arg, nil, false)
 }
 
 // newHandler checks a method's signature: func([ctx,] arg) (res, error). arg and res may be nil for none. The error is optional
 // unless fails is true.
 func newHandler(method reflect.Method, arg, res reflect.Type, fails bool) (*handler, error) {
-	h := &handler{fn: method.Func, on: method.Type.In(0), arg: arg, answers: res != nil}
+	h := &handler{Fn: method.Func, On: method.Type.In(0), Arg: arg, Answers: res != nil}
 	ft := method.Type
 	in := 1 // after the receiver
 	if in < ft.NumIn() && ft.In(in) == contextType && arg != contextType {
-		h.ctx = true
+		h.Ctx = true
 		in++
 	}
 	ok := !ft.IsVariadic()
@@ -165,10 +186,10 @@ func newHandler(method reflect.Method, arg, res reflect.Type, fails bool) (*hand
 		out++
 	}
 	if out < ft.NumOut() && ft.Out(out) == errorType {
-		h.fails = true
+		h.Fails = true
 		out++
 	}
-	ok = ok && out == ft.NumOut() && (h.fails || !fails)
+	ok = ok && out == ft.NumOut() && (h.Fails || !fails)
 	if !ok {
 		return nil, fmt.Errorf("%w: it is %s, want %s", ErrSchema, signature(ft), wanted(arg, res, fails))
 	}
@@ -217,7 +238,7 @@ func wanted(arg, res reflect.Type, fails bool) string {
 }
 
 // audience refuses a handler that would never be called, because this side does not receive the field.
-func (b *Behaviour) audience(f *Field) error {
+func (b *matcher) audience(f *Field) error {
 	told := f.Keywords.Handlers()
 	switch b.side {
 	case SideAI:
@@ -241,7 +262,7 @@ func (b *Behaviour) audience(f *Field) error {
 }
 
 // reviews refuses a Clean or Validate method that would never be called.
-func (b *Behaviour) reviews(f *Field) error {
+func (b *matcher) reviews(f *Field) error {
 	switch {
 	case !f.Keywords.Has(fields.Review):
 		return fmt.Errorf("%w: what clients set in %s does not pass by the AI: add review", ErrSchema, f)
@@ -253,9 +274,6 @@ func (b *Behaviour) reviews(f *Field) error {
 
 // reflect.Value.Call costs more than most handlers do. Events, inputs and calls have the types of their handlers as type parameters, so they
 // can call them without it. Only the receiver's type is unknown to them, and that is a pointer, which is passed like any other.
-
-// directCall calls a method of the object at target. reply is nil if the method has none.
-type directCall func(ctx context.Context, target, arg unsafe.Pointer) (reply unsafe.Pointer, err error)
 
 // directOf returns the call of the On method of a member of the type rt, or nil if that takes reflection.
 func directOf(rt reflect.Type, h *handler) directCall {
@@ -310,7 +328,7 @@ func (*Call[Req, Res]) direct(h *handler) directCall {
 
 // methodAs returns a handler's method as a function of the type F, if the two types differ only in the receiver.
 func methodAs[F any](h *handler) (f F, ok bool) {
-	is, want := h.fn.Type(), reflect.TypeFor[F]()
+	is, want := h.Fn.Type(), reflect.TypeFor[F]()
 	ok = is.NumIn() == want.NumIn() && is.NumOut() == want.NumOut()
 	for i := 1; ok && i < is.NumIn(); i++ {
 		ok = is.In(i) == want.In(i)
@@ -319,7 +337,7 @@ func methodAs[F any](h *handler) (f F, ok bool) {
 		ok = is.Out(i) == want.Out(i)
 	}
 	if ok {
-		f = *(*F)(box(h.fn))
+		f = *(*F)(bridge.Box(h.Fn))
 	}
 	return f, ok
 }
@@ -342,10 +360,10 @@ func As[T any](target any) (t *T, ok bool) {
 	if err != nil {
 		return nil, false
 	}
-	for _, layers := range [...][]layer{p.layers, p.bases} {
+	for _, layers := range [...][]layer{p.Layers, p.bases} {
 		for _, l := range layers {
-			if l.rt == reflect.TypeFor[T]() {
-				return (*T)(unsafe.Add(at, l.offset)), true
+			if l.GoType == reflect.TypeFor[T]() {
+				return (*T)(unsafe.Add(at, l.Offset)), true
 			}
 		}
 	}
@@ -354,78 +372,12 @@ func As[T any](target any) (t *T, ok bool) {
 
 // added returns the members that a behaviour, and the behaviours that it embeds, add to the class.
 func (p *plan) added() (all []layer) {
-	for i, l := range p.layers[:len(p.layers)-1] {
-		for j := range l.rt.NumField() {
-			if f := l.rt.Field(j); l.offset+f.Offset != p.layers[i+1].offset || f.Type != p.layers[i+1].rt {
-				all = append(all, layer{f.Type, l.offset + f.Offset})
+	for i, l := range p.Layers[:len(p.Layers)-1] {
+		for j := range l.GoType.NumField() {
+			if f := l.GoType.Field(j); l.Offset+f.Offset != p.Layers[i+1].Offset || f.Type != p.Layers[i+1].GoType {
+				all = append(all, layer{GoType: f.Type, Offset: l.Offset + f.Offset})
 			}
 		}
 	}
 	return all
-}
-
-// Complete sets the members that a behaviour adds to its class, if they have Go's zero value, as the behaviour's function would
-// have. It is for objects that were not made by that function.
-func (b *Behaviour) Complete(in *Instance) error {
-	if b.make == nil || in.plan.rt != b.plan.rt {
-		return nil
-	}
-	made := unsafe.Pointer(nil)
-	for _, l := range b.added {
-		member := reflect.NewAt(l.rt, unsafe.Add(in.base, l.offset)).Elem()
-		if !member.IsZero() {
-			continue
-		}
-		if made == nil {
-			ptr, err := b.made()
-			if err != nil {
-				return err
-			}
-			made = ptr.UnsafePointer()
-		}
-		member.Set(reflect.NewAt(l.rt, unsafe.Add(made, l.offset)).Elem())
-	}
-	return nil
-}
-
-// MissedDefaults returns the fields that have Go's zero value instead of their default, because the object was not made by New.
-func (in *Instance) MissedDefaults() (missed []*Field) {
-	for i := range in.plan.members {
-		m := &in.plan.members[i]
-		if !in.defaulted && m.field.Default != nil && !bytes.Equal(m.zero, m.field.initial) && bytes.Equal(in.narrowed(m, in.encode(i)), m.zero) {
-			missed = append(missed, m.field)
-		}
-	}
-	return missed
-}
-
-// Overlooked returns what a process of a side would not do with the objects of a behaviour although the game seems to want it:
-// use another behaviour, or answer a call. It returns nil if there is nothing. Errors wrap ErrOverlooked.
-func (r *Registry) Overlooked(b *Behaviour, side Side) error {
-	class, name := b.plan.class, b.plan.rt.Name()
-	used, clients := r.behaviours[behaviourKey{class.name, side}], r.behaviours[behaviourKey{class.name, SideClient}]
-	switch {
-	case used == nil && clients != nil && clients.guessed && !r.clients.Load():
-		return fmt.Errorf("do: %w: %s is for clients, because its name does not end in %s: call it %[2]s%[3]s, or register it by BehaveAs",
-			ErrOverlooked, clients.plan.rt.Name(), side.suffix())
-	case used != nil && b.side == SideAny:
-		return fmt.Errorf("do: %w: a %s has none of the methods of %s: make it by do.New[%[3]s]", ErrOverlooked, name, used.plan.rt.Name())
-	}
-	var unanswered []string
-	for i, m := range b.plan.members {
-		if m.field.Kind != FieldCall || m.field.OwnerAnswers() || b.on[i] != nil {
-			continue
-		}
-		if _, hidden := reflect.PointerTo(b.plan.rt).MethodByName(m.field.Name); hidden {
-			return fmt.Errorf("do: %w: nothing answers the call %s: %s has a method %s: call it On%[4]s", ErrOverlooked, m.field, name, m.field.Name)
-		}
-		unanswered = append(unanswered, fmt.Sprintf("On%s %s", m.field.Name, wanted(m.arg, m.res, true)))
-	}
-	if len(unanswered) == 0 {
-		return nil
-	}
-	if b.side == SideAny {
-		name = fmt.Sprintf("a type %s%s that embeds %[1]s, and is registered by Behave,", name, side.suffix())
-	}
-	return fmt.Errorf("do: %w: nothing answers calls of %s: give %s the method %s", ErrOverlooked, class, name, strings.Join(unanswered, ", "))
 }

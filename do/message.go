@@ -7,6 +7,8 @@ import (
 	"unsafe"
 
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/tracking"
 	"github.com/otpd/otpd/internal/messagekind"
 )
 
@@ -47,19 +49,19 @@ func (m *Message[T]) SendAt(at time.Time, arg T) (ID, error) {
 		return ID{}, err
 	}
 
-	kind := m.member.kind
-	if err := m.member.limits.Check(m.member.codec.Append(nil, unsafe.Pointer(&arg))); err != nil {
-		return ID{}, fmt.Errorf("do: send %s to %s: %w", kind, m.in.id, err)
+	kind := m.member.Kind
+	if err := m.member.Limits.Check(m.member.Codec.Append(nil, unsafe.Pointer(&arg))); err != nil {
+		return ID{}, fmt.Errorf("do: send %s to %s: %w", kind, m.in.ID, err)
 	}
-	return m.in.sender.SendMessage(m.in.id, kind, arg, at)
+	return m.in.Sender.SendMessage(m.in.ID, kind, arg, at)
 }
 
 func (*Message[T]) argument() reflect.Type { return reflect.TypeFor[T]() }
 
 // messageHandle is all that a Message or an Alarm contains: it says which member of which object it is.
 type messageHandle struct {
-	in     *Instance
-	member *messageMember
+	in     *instance
+	member *tracking.Message
 }
 
 // checkAttached fails unless the member belongs to an object of an AI, or to a copy of one.
@@ -67,19 +69,11 @@ func (m *messageHandle) checkAttached() error {
 	if m.in == nil {
 		return fmt.Errorf("do: send a message: %w: it was not made by New", ErrDetached)
 	}
-	if m.in.sender == nil {
+	if m.in.Sender == nil {
 		return fmt.Errorf("do: send %s: %w: only AIs send messages, through an object, a row that was read, "+
-			"or ai.To", m.member.kind, ErrDetached)
+			"or ai.To", m.member.Kind, ErrDetached)
 	}
 	return nil
-}
-
-// messageMember is a Message or an Alarm, and its place in the Go type. It is no field of the class.
-type messageMember struct {
-	kind   *messagekind.Kind
-	offset uintptr
-	limits *fields.Type
-	codec  *fields.Codec
 }
 
 // messageArgOf returns the T of a Message[T], an empty struct for an Alarm, or nil for any other type.
@@ -95,7 +89,7 @@ func messageArgOf(rt reflect.Type) reflect.Type {
 }
 
 // message reads a member of a class that is a Message. base is the offset of the class in the plan's type.
-func (w *walker) message(class *ClassDecl, f reflect.StructField, base uintptr) error {
+func (w *walker) message(class *decl.Class, f reflect.StructField, base uintptr) error {
 	if err := checkMember(f, true); err != nil {
 		return err
 	}
@@ -110,19 +104,19 @@ func (w *walker) message(class *ClassDecl, f reflect.StructField, base uintptr) 
 		return fmt.Errorf("%w: the tag of a message has only limits for its argument, secret and was=", ErrSchema)
 	}
 
-	m := &messageMember{offset: base + f.Offset, kind: &messagekind.Kind{
+	m := &tracking.Message{Offset: base + f.Offset, Kind: &messagekind.Kind{
 		Class: class.Name, ClassWas: class.Was, Name: f.Name, Was: tag.Was,
 		Secret: tag.Secret, Alarm: f.Type == reflect.TypeFor[Alarm](), Arg: messageArgOf(f.Type),
 	}}
-	m.limits, err = fields.TypeOf(m.kind.Arg, tag)
+	m.Limits, err = fields.TypeOf(m.Kind.Arg, tag)
 	if err == nil {
-		m.codec, err = fields.CodecOf(m.kind.Arg, m.limits.Bare())
+		m.Codec, err = fields.CodecOf(m.Kind.Arg, m.Limits.Bare())
 	}
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrSchema, err)
 	}
 
-	w.plan.messages = append(w.plan.messages, m)
+	w.plan.Messages = append(w.plan.Messages, m)
 	return nil
 }
 
@@ -136,15 +130,15 @@ func hasFieldWords(t fields.Tag) bool {
 // apart, so that includes earlier names.
 func (p *plan) checkMessageNames() error {
 	taken := make(map[string]bool)
-	for _, m := range p.messages {
-		if p.class.byName[m.kind.Name] != nil {
-			return fmt.Errorf("do: class %s: message %s: %w: a field has that name, too", p.class, m.kind, ErrSchema)
+	for _, m := range p.Messages {
+		if p.class.byName[m.Kind.Name] != nil {
+			return fmt.Errorf("do: class %s: message %s: %w: a field has that name, too", p.class, m.Kind, ErrSchema)
 		}
 
-		for _, name := range []string{m.kind.Name, m.kind.Was} {
+		for _, name := range []string{m.Kind.Name, m.Kind.Was} {
 			if name != "" && taken[name] {
 				return fmt.Errorf("do: class %s: message %s: %w: %s is, or was, the name of another message",
-					p.class, m.kind, ErrSchema, name)
+					p.class, m.Kind, ErrSchema, name)
 			}
 			taken[name] = true
 		}
@@ -152,26 +146,16 @@ func (p *plan) checkMessageNames() error {
 	return nil
 }
 
-// bindMessages connects the messages of a Go object with its instance.
-func (in *Instance) bindMessages() {
-	for _, m := range in.plan.messages {
-		*(*messageHandle)(unsafe.Add(in.base, m.offset)) = messageHandle{in: in, member: m}
-	}
-}
-
-// Assign gives a state field the Go value of an encoding that it has had, as an assignment by the game would.
-func (in *Instance) Assign(n fields.Number, value []byte) { in.decode(in.plan.find(n), value) }
-
 // messageRowDecl declares the class of stored messages. Package messagerow says what its fields mean. Programs of
 // several releases share it, so it may only grow at its end.
-func messageRowDecl() ClassDecl {
-	class := ClassDecl{Name: messagekind.RowClass}
+func messageRowDecl() decl.Class {
+	class := decl.Class{Name: messagekind.RowClass}
 	add := func(name string, rt reflect.Type, text string) {
 		// All tags and types are below, and a test registers them.
 		tag, _ := fields.ParseTag("required,db" + text)
 		t, _ := fields.TypeOf(rt, tag)
-		class.Fields = append(class.Fields, FieldDecl{
-			Name: name, Keywords: tag.Keywords, Type: t, Secret: tag.Secret, Indexes: Indexes{ThenBy: tag.ThenBy},
+		class.Fields = append(class.Fields, decl.Field{
+			Name: name, Keywords: tag.Keywords, Type: t, Secret: tag.Secret, Indexes: decl.Indexes{ThenBy: tag.ThenBy},
 		})
 	}
 
@@ -197,7 +181,7 @@ func messageRowDecl() ClassDecl {
 // checkMessageRowName refuses a game's class with the name of the class of stored messages, if the game has messages.
 func (r *Registry) checkMessageRowName(p *plan) error {
 	named := r.types[messagekind.RowClass] != nil || p.types[messagekind.RowClass] != nil
-	if named && (r.hasMessages || len(p.messages) > 0) {
+	if named && (r.hasMessages || len(p.Messages) > 0) {
 		return fmt.Errorf("do: class %s: %w: otpd needs that name for messages: rename the class",
 			messagekind.RowClass, ErrSchema)
 	}

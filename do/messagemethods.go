@@ -10,23 +10,20 @@ import (
 	"github.com/otpd/otpd/internal/messagekind"
 )
 
-// Messages returns the messages of the class and their methods, in a form that only the core of an AI reads.
-func (b *Behaviour) Messages() any { return &b.messages }
-
 // matchMessage takes a method if it is the On method of a message.
-func (b *Behaviour) matchMessage(method reflect.Method, name string) (ok bool, err error) {
+func (b *matcher) matchMessage(method reflect.Method, name string) (ok bool, err error) {
 	kind := b.messageNamed(name)
 	if kind == nil {
 		return false, nil
 	}
 
 	m, err := b.messageMethod(method, kind, false)
-	b.messages.Methods = append(b.messages.Methods, m)
+	b.MessageSet.Methods = append(b.MessageSet.Methods, m)
 	return true, err
 }
 
 // matchGone takes a method if it is the one for a message whose target is gone.
-func (b *Behaviour) matchGone(method reflect.Method, name string) (ok bool, err error) {
+func (b *matcher) matchGone(method reflect.Method, name string) (ok bool, err error) {
 	name, ok = strings.CutSuffix(name, messagekind.GoneSuffix)
 	kind := b.messageNamed(name)
 	if !ok || kind == nil {
@@ -34,13 +31,13 @@ func (b *Behaviour) matchGone(method reflect.Method, name string) (ok bool, err 
 	}
 
 	m, err := b.messageMethod(method, kind, true)
-	b.messages.Gone = append(b.messages.Gone, m)
+	b.MessageSet.Gone = append(b.MessageSet.Gone, m)
 	return true, err
 }
 
 // messageNamed returns a message of the class, or nil.
-func (b *Behaviour) messageNamed(name string) *messagekind.Kind {
-	for _, kind := range b.messages.Kinds {
+func (b *matcher) messageNamed(name string) *messagekind.Kind {
+	for _, kind := range b.MessageSet.Kinds {
 		if kind.Name == name {
 			return kind
 		}
@@ -50,7 +47,7 @@ func (b *Behaviour) messageNamed(name string) *messagekind.Kind {
 
 // messageMethod checks the signature func([ctx,] argument, sender) [error]. An alarm has no argument, and only the
 // method for a target that is gone takes the sender.
-func (b *Behaviour) messageMethod(
+func (b *matcher) messageMethod(
 	method reflect.Method, kind *messagekind.Kind, takesSender bool,
 ) (messagekind.Method, error) {
 	m := messagekind.Method{Kind: kind}

@@ -5,6 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"unsafe"
+
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/bridge"
+	"github.com/otpd/otpd/internal/class/tracking"
 )
 
 // ErrDetached is wrapped by errors about objects that are in no repository: not yet created, or deleted.
@@ -18,20 +22,7 @@ var ErrNoField = errors.New("no such field")
 // is not yet created or was deleted, can be used, but its methods return zero values and errors that wrap ErrDetached. An object
 // must not be copied, and must only be used on its repository's loop.
 type Object struct {
-	in *Instance // nil until bound by New or Bind
-}
-
-// Link, for otpd's own packages, is the repository behind an Object.
-type Link interface {
-	Save(o *Object) error
-	Commit(ctx context.Context, o *Object) error
-	Delete(o *Object) error
-	Move(o *Object, to Location) error
-	// SendEvent sends an event, or an update of a molecular field, with its encoded argument; to the normal audience if to is
-	// zero. After an update, Instance.MarkSavedField marks the parts as saved.
-	SendEvent(o *Object, f *Field, arg []byte, to Channel) error
-	// Call sends a call and waits for the answer.
-	Call(ctx context.Context, o *Object, f *Field, req []byte) (reply []byte, err error)
+	in *instance // nil until bound by New or a repository
 }
 
 // ID returns the object's DoID, zero before it is created.
@@ -39,7 +30,7 @@ func (o *Object) ID() ID {
 	if o.in == nil {
 		return ID{}
 	}
-	return o.in.id
+	return o.in.ID
 }
 
 // Class returns the object's class: the cluster's once the object is in a repository. It is nil for an object that was not made
@@ -48,7 +39,7 @@ func (o *Object) Class() *Class {
 	if o.in == nil {
 		return nil
 	}
-	return o.in.class
+	return o.in.Class
 }
 
 // Location is where the object is.
@@ -56,7 +47,7 @@ func (o *Object) Location() Location {
 	if o.in == nil {
 		return Location{}
 	}
-	return o.in.location
+	return o.in.Location
 }
 
 // Owner returns the channel of the session or AI that owns the object, zero if there is none or it is not known here.
@@ -64,7 +55,7 @@ func (o *Object) Owner() Channel {
 	if o.in == nil {
 		return Channel{}
 	}
-	return o.in.owner
+	return o.in.Owner
 }
 
 // Version says how new this view of the object is.
@@ -72,7 +63,7 @@ func (o *Object) Version() Version {
 	if o.in == nil {
 		return Version{}
 	}
-	return o.in.version
+	return o.in.Version
 }
 
 // Save sends all changes since the last save as one atomic SET_FIELDS. Within a handler, they are sent when it returns nil. Save
@@ -117,25 +108,18 @@ func (o *Object) Move(to Location) error {
 }
 
 // link returns the link to the repository.
-func (o *Object) link(verb string) (Link, error) {
-	if o.in == nil || o.in.link == nil {
+func (o *Object) link(verb string) (bridge.Link[Object, Field, Location, Channel], error) {
+	if o.in == nil || o.in.Link == nil {
 		return nil, fmt.Errorf("do: %s %s: %w", verb, o.ID(), ErrDetached)
 	}
-	return o.in.link, nil
+	return o.in.Link, nil
 }
 
 // IsSet reports whether a state field, given by pointer (&a.Pos), has a value. Required fields always have one. Others have one
 // if they were set or are about to be. It returns false for a pointer that is no field.
 func (o *Object) IsSet(field any) bool {
 	in, i, err := o.find(field)
-	if err != nil {
-		return false
-	}
-	if in.plan.members[i].required() {
-		return true
-	}
-	set, removed := in.change(i)
-	return set || in.slots[i].set && !removed
+	return err == nil && in.IsSet(i)
 }
 
 // Unset removes the value of a state field, given by pointer. With the next save, a required field has its default again, and
@@ -145,12 +129,10 @@ func (o *Object) Unset(field any) error {
 	if err != nil {
 		return fmt.Errorf("do: unset: %w", err)
 	}
-	if m := &in.plan.members[i]; m.required() && m.field.Default == nil {
-		return fmt.Errorf("do: unset %s of %s: %w: it is required and has no default", m.field, o.ID(), ErrNoField)
+	if f := fieldOf(&in.Plan.Members[i]); f.Keywords.Has(fields.Required) && f.Default == nil {
+		return fmt.Errorf("do: unset %s of %s: %w: it is required and has no default", f, o.ID(), ErrNoField)
 	}
-	in.decode(i, in.initial(i))
-	in.slots[i].touched, in.slots[i].unset, in.unsets = false, true, true
-	in.distrust(i)
+	in.Unset(i)
 	return nil
 }
 
@@ -160,54 +142,57 @@ func (o *Object) Touch(field any) error {
 	if err != nil {
 		return fmt.Errorf("do: touch: %w", err)
 	}
-	in.slots[i].touched = true
-	in.distrust(i)
+	in.Touch(in.Plan.Members[i].Number)
 	return nil
 }
 
 // find returns the state field at a pointer.
-func (o *Object) find(field any) (*Instance, int, error) {
+func (o *Object) find(field any) (*instance, int, error) {
 	if o.in == nil {
 		return nil, 0, fmt.Errorf("%w: the object was not made by New", ErrDetached)
 	}
-	p, rt, ok := pointerOf(field)
-	if ok && uintptr(p) >= uintptr(o.in.base) {
-		offset := uintptr(p) - uintptr(o.in.base)
-		for i := range o.in.plan.members {
-			if m := &o.in.plan.members[i]; m.offset == offset && m.rt == rt && m.field.Kind == FieldState {
-				return o.in, i, nil
-			}
+	if p, rt, ok := pointerOf(field); ok {
+		if i := o.in.MemberAt(p, rt); i >= 0 {
+			return o.in, i, nil
 		}
 	}
-	return nil, 0, fmt.Errorf("%w: %T does not point at a state field of %s", ErrNoField, field, o.in.class)
+	return nil, 0, fmt.Errorf("%w: %T does not point at a state field of %s", ErrNoField, field, o.in.Class)
 }
 
 // handle is the first member of events, calls and molecular fields: it says which member of which object it is.
 type handle struct {
-	in *Instance
-	m  *member
+	in    *instance
+	index int // in the members of the instance's plan
 }
 
+func (h *handle) member() *member { return &h.in.Plan.Members[h.index] }
+
 // ready returns what is needed to send.
-func (h *handle) ready(verb string) (*Instance, *Field, error) {
+func (h *handle) ready(verb string) (*instance, *Field, error) {
 	if h.in == nil {
 		return nil, nil, fmt.Errorf("do: %s: %w: it was not made by New", verb, ErrDetached)
 	}
-	f := h.in.class.Field(h.m.field.Number)
+	f := h.in.Class.Field(h.member().Number)
 	switch {
-	case h.in.link == nil:
-		return nil, nil, fmt.Errorf("do: %s %s of %s: %w", verb, h.m.field, h.in.id, ErrDetached)
+	case h.in.Link == nil:
+		return nil, nil, fmt.Errorf("do: %s %s of %s: %w", verb, h.member().Field, h.in.ID, ErrDetached)
 	case f == nil:
-		return nil, nil, fmt.Errorf("do: %s %s of %s: %w in the cluster's class", verb, h.m.field, h.in.id, ErrNoField)
+		return nil, nil, fmt.Errorf("do: %s %s of %s: %w in the cluster's class", verb, h.member().Field, h.in.ID,
+			ErrNoField)
 	}
 	return h.in, f, nil
 }
 
-// encode encodes and checks an argument, so that the sender gets the error that receivers would have (rule 71).
-func (h *handle) encode(verb string, p unsafe.Pointer) ([]byte, error) {
-	arg := h.in.widened(h.m, h.m.codec.Append(nil, p), nil)
-	if err := h.in.declared(h.m).Check(arg); err != nil {
-		return nil, fmt.Errorf("do: %s %s of %s: %w", verb, h.m.field, h.in.id, err)
+// encode encodes and checks an argument of the cluster's field f, so that the sender gets the error that receivers
+// would have (rule 71).
+func (h *handle) encode(verb string, f *Field, p unsafe.Pointer) ([]byte, error) {
+	arg := h.member().Codec.Append(nil, p)
+	if h.in.Longer() {
+		arg = tracking.Reshaped(f, fieldOf(h.member()), arg, nil)
+	}
+
+	if err := f.Check(arg); err != nil {
+		return nil, fmt.Errorf("do: %s %s of %s: %w", verb, h.member().Field, h.in.ID, err)
 	}
 	return arg, nil
 }
@@ -225,11 +210,11 @@ func (e *Event[T]) SendTo(to Channel, arg T) error {
 	if err != nil {
 		return err
 	}
-	b, err := e.encode("send", unsafe.Pointer(&arg))
+	b, err := e.encode("send", f, unsafe.Pointer(&arg))
 	if err != nil {
 		return err
 	}
-	return in.link.SendEvent(in.object, f, b, to)
+	return in.Link.SendEvent(in.Self, f, b, to)
 }
 
 // Call is a member that is sent to one process, which answers: the object's AI, with ownrecv its owner, or for an UberDOG a
@@ -244,21 +229,21 @@ func (c *Call[Req, Res]) Call(ctx context.Context, req Req) (Res, error) {
 	if err != nil {
 		return res, err
 	}
-	b, err := c.encode("call", unsafe.Pointer(&req))
+	b, err := c.encode("call", f, unsafe.Pointer(&req))
 	if err != nil {
 		return res, err
 	}
-	reply, err := in.link.Call(ctx, in.object, f, b)
+	reply, err := in.Link.Call(ctx, in.Self, f, b)
 	if err != nil {
 		return res, err
 	}
-	if in.longer {
-		reply = reshaped(c.m.field.Reply, f.Reply, reply, nil)
+	if in.Longer() {
+		reply = tracking.Reshaped(fieldOf(c.member()).Reply, f.Reply, reply, nil)
 	}
-	if err := c.m.field.Reply.Bare().Check(reply); err != nil {
-		return res, fmt.Errorf("do: call %s of %s: reply: %w", f, in.id, err)
+	if err := fieldOf(c.member()).Reply.Bare().Check(reply); err != nil {
+		return res, fmt.Errorf("do: call %s of %s: reply: %w", f, in.ID, err)
 	}
-	_, err = c.m.reply.Decode(unsafe.Pointer(&res), reply)
+	_, err = c.member().Reply.Decode(unsafe.Pointer(&res), reply)
 	return res, err
 }
 
@@ -272,11 +257,11 @@ func (m *Molecular) Send() error {
 	if err != nil {
 		return err
 	}
-	arg, err := in.appendMolecular(nil, m.m)
+	arg, err := in.AppendMolecular(nil, m.member())
 	if err != nil {
 		return err
 	}
-	return in.link.SendEvent(in.object, f, arg, Channel{})
+	return in.Link.SendEvent(in.Self, f, arg, Channel{})
 }
 
 // Gone replaces a removed field, so that the fields after it keep their numbers.

@@ -8,6 +8,9 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/do/dc"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/evolve"
+	"github.com/otpd/otpd/internal/class/persist"
 )
 
 func TestAWordOfAClassIsGuarded(t *testing.T) {
@@ -21,18 +24,18 @@ func TestAWordOfAClassIsGuarded(t *testing.T) {
 	r := do.NewRegistry()
 	require.NoError(t, r.Class(Villa{}))
 	s := r.Schema()
-	require.Contains(t, string(s.Text()), do.GuardNotice+" onmap;")
+	require.Contains(t, string(s.Text()), decl.GuardNotice+" onmap;")
 
 	parsed, err := do.ParseSchema(s.Text())
 	require.NoError(t, err)
-	require.True(t, parsed.Class("Villa").ComesWithZone())
+	require.True(t, persist.ComesWithZone(parsed.Class("Villa")))
 	_, err = dc.Read(dc.Source{Name: "game.dc", Text: s.Text()})
 	require.NoError(t, err)
 
 	// A client of a release without the word skips it.
-	skipped, err := do.ParseSchema([]byte(strings.ReplaceAll(string(s.TextFor(nil)), "onmap", "unheard")))
+	skipped, err := do.ParseSchema([]byte(strings.ReplaceAll(string(evolve.TextFor(s, nil)), "onmap", "unheard")))
 	require.NoError(t, err)
-	require.Contains(t, s.SkippingFingerprints(), skipped.Fingerprint())
+	require.Contains(t, evolve.SkippingFingerprints(s), skipped.Fingerprint())
 }
 
 func TestOnMapInTheWrongPlace(t *testing.T) {

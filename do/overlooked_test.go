@@ -1,9 +1,13 @@
-package do
+package do_test
 
 import (
 	"testing"
 
+	. "github.com/otpd/otpd/do"
+
 	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/internal/class/binding"
 )
 
 type (
@@ -42,7 +46,7 @@ func TestAs(t *testing.T) {
 	require.True(t, ok)
 	require.Same(t, &big.stall, s)
 	require.True(t, s.Open)
-	in, err := Bind(s)
+	in, err := binding.Bind(s)
 	require.NoError(t, err)
 	require.Same(t, big, in.Target(), "it is the same object")
 	ai, ok := As[stallAI](big)
@@ -57,7 +61,7 @@ func TestAs(t *testing.T) {
 
 	// A copy is another object.
 	other := *big
-	in, err = Bind(&other)
+	in, err = binding.Bind(&other)
 	require.NoError(t, err)
 	require.Same(t, &other, in.Target())
 }
@@ -71,9 +75,9 @@ func TestCompleteObjectsOfNew(t *testing.T) {
 	}))
 	complete := func(b *bigStallAI) {
 		t.Helper()
-		behaviour, err := r.BehaviourOf(b)
+		behaviour, err := binding.BehaviourOf(r, b)
 		require.NoError(t, err)
-		in, err := Bind(b)
+		in, err := binding.Bind(b)
 		require.NoError(t, err)
 		require.NoError(t, behaviour.Complete(in))
 	}
@@ -97,9 +101,9 @@ func TestOverlooked(t *testing.T) {
 		for _, b := range behaviours {
 			require.NoError(t, r.Behave(b))
 		}
-		b, err := r.BehaviourOf(target)
+		b, err := binding.BehaviourOf(r, target)
 		require.NoError(t, err)
-		err = r.Overlooked(b, side)
+		err = binding.Overlooked(r, b, side)
 		if want == "" {
 			require.NoError(t, err)
 			return
@@ -116,13 +120,14 @@ func TestOverlooked(t *testing.T) {
 	say("nothing answers the call stall.Buy: muteStallAI has a method Buy: call it OnBuy", &muteStallAI{}, SideAI,
 		func() *muteStallAI { return &muteStallAI{} })
 	say("nothing answers calls of stall: give a type stallAI that embeds stall, and is registered by Behave, the method "+
-		"OnBuy func([context.Context,] do.testRequest) (do.testReceipt, error), OnSell func([context.Context,] do.testRequest) (do.testReceipt, error)",
+		"OnBuy func([context.Context,] do_test.testRequest) (do_test.testReceipt, error), "+
+		"OnSell func([context.Context,] do_test.testRequest) (do_test.testReceipt, error)",
 		&stall{}, SideAI)
 
 	// Where clients use the registry, too, a behaviour for them is no mistake.
 	r := NewRegistry()
 	require.NoError(t, r.Behave(logic))
-	r.Clients()
-	b := r.Behaviour("stall", SideAI)
-	require.ErrorContains(t, r.Overlooked(b, SideAI), "nothing answers calls of stall")
+	binding.ExpectClients(r)
+	b := binding.BehaviourFor(r, "stall", SideAI)
+	require.ErrorContains(t, binding.Overlooked(r, b, SideAI), "nothing answers calls of stall")
 }

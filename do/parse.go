@@ -6,6 +6,7 @@ import (
 
 	"github.com/otpd/otpd/do/internal/lex"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 )
 
 // maxText is the longest text of a schema in bytes.
@@ -24,21 +25,17 @@ func ParseSchema(text []byte) (*Schema, error) {
 	if p.Err != nil {
 		return nil, p.Err
 	}
-	s, err := NewSchema(p.classes, p.uberdogs)
-	if err != nil {
-		return nil, err
-	}
-	return s.WithStep(p.step), nil
+	return newSchema(p.classes, p.uberdogs, p.step)
 }
 
-func wrongText(at Position, format string, args ...any) error {
+func wrongText(at decl.Position, format string, args ...any) error {
 	return fmt.Errorf("do: %s%w: "+format, append([]any{at, ErrSchema}, args...)...)
 }
 
 // parser parses the text of a schema.
 type parser struct {
-	lex.Parser[Position]
-	classes  []ClassDecl
+	lex.Parser[decl.Position]
+	classes  []decl.Class
 	uberdogs []Binding
 	step     int
 }
@@ -103,12 +100,12 @@ func (p *parser) uberdog() {
 
 // class parses the rest of dclass NAME [: PARENT, ...] [TRAITS] { field ... };
 func (p *parser) class() {
-	d := ClassDecl{At: p.Tok.At}
+	d := decl.Class{At: p.Tok.At}
 	d.Name = p.word("the name of a class")
 	if p.Accept(":") {
 		d.Parents = p.list("the name of a parent")
 	}
-	d.Traits = Traits(p.Traits())
+	d.Traits = p.Traits()
 	d.Was = p.ClassWas()
 	p.Expect("{")
 	for p.Before("}") {
@@ -120,8 +117,8 @@ func (p *parser) class() {
 }
 
 // field parses one field, or the mark of a removed one.
-func (p *parser) field() FieldDecl {
-	d := FieldDecl{At: p.Tok.At}
+func (p *parser) field() decl.Field {
+	d := decl.Field{At: p.Tok.At}
 	switch {
 	case p.Tok.Kind == lex.Note:
 		if strings.TrimSuffix(p.Tok.Text, ";") != "gone" {
@@ -148,7 +145,7 @@ func (p *parser) field() FieldDecl {
 }
 
 // method parses the rest of (TYPE) KEYWORDS; for an event, or a call if the comment has a reply.
-func (p *parser) method(d *FieldDecl) {
+func (p *parser) method(d *decl.Field) {
 	d.Kind = FieldEvent
 	dc := "" // no argument: a struct without members
 	if p.Before(")") {
@@ -159,7 +156,7 @@ func (p *parser) method(d *FieldDecl) {
 }
 
 // state parses TYPE NAME [= DEFAULT] KEYWORDS;
-func (p *parser) state(d *FieldDecl) {
+func (p *parser) state(d *decl.Field) {
 	dc := p.dcType()
 	d.At = p.Tok.At
 	d.Name = p.word("the name of a field")
@@ -171,7 +168,7 @@ func (p *parser) state(d *FieldDecl) {
 }
 
 // tail parses KEYWORDS ; and the comment on the same line, and completes d with them.
-func (p *parser) tail(d *FieldDecl, dc, value string) {
+func (p *parser) tail(d *decl.Field, dc, value string) {
 	for p.Tok.Kind == lex.Word {
 		d.Secret = d.Secret || p.Secret
 		if p.Accept(lex.Retired) {
@@ -185,12 +182,12 @@ func (p *parser) tail(d *FieldDecl, dc, value string) {
 	}
 	d.Secret = d.Secret || p.Secret
 	d.Tightened = p.Tightened
-	d.Keywords |= d.Indexes.hidden()
+	d.Keywords |= hiddenWords(d.Indexes)
 	p.Expect(";")
-	var n note
+	var n decl.Note
 	if p.Tok.Kind == lex.Note && p.Tok.At.Line == p.Last.Line && p.Tok.Text != "gone;" {
 		var err error
-		if n, err = readNote(p.Tok.Text); err != nil {
+		if n, err = decl.ReadNote(p.Tok.Text); err != nil {
 			p.Fail("%w", err)
 		}
 		p.Advance()
@@ -198,7 +195,7 @@ func (p *parser) tail(d *FieldDecl, dc, value string) {
 	if p.Err != nil {
 		return
 	}
-	if err := n.complete(d, dc, value); err != nil {
+	if err := complete(d, n, dc, value); err != nil {
 		p.FailAt(d.At, "field %s: %w", d.Name, err)
 	}
 }

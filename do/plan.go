@@ -9,67 +9,30 @@ import (
 	"unsafe"
 
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/tracking"
 )
 
 // plan is everything that reflection finds out about the Go type of a class or behaviour. It is made once and immutable.
 type plan struct {
-	rt      reflect.Type // a struct
-	class   *Class       // of a schema with only the class and its ancestors, in which the fields have the same numbers
-	decls   []ClassDecl  // the ancestors first
-	types   map[string]reflect.Type
-	objects []uintptr // offsets of Objects in rt
-	layers  []layer   // rt, the behaviours that it embeds, and the class, in this order
-	members []member  // in the order of their fields' numbers
+	tracking.Plan
 
-	messages []*messageMember
-
-	groups []group      // of the state fields
-	copies reflect.Type // see instance.go
-
-	input, predicted int           // the indexes in members of the fields with these keywords, if class has them
-	position         [2]coordinate // X and Y
-	stamp            stampOffsets
-
-	bases      []layer // the ancestors as which an object can be used
-	renumbered bool    // see numberedAs
+	class *Class       // of a schema with only the class and its ancestors, in which the fields have the same numbers
+	decls []decl.Class // the ancestors first
+	types map[string]reflect.Type
+	bases []layer // the ancestors as which an object can be used
 }
 
-// layer is rt or a type that it embeds, with its offset.
-type layer struct {
-	rt     reflect.Type
-	offset uintptr
-}
+type (
+	layer  = tracking.Layer
+	member = tracking.Member
+)
 
-// member is a field of the class and its place in the Go type.
-type member struct {
-	field  *Field
-	offset uintptr
-	rt     reflect.Type
-	codec  *fields.Codec // of the value, argument or request
-	reply  *fields.Codec
-	arg    reflect.Type  // the type for codec
-	res    reflect.Type  // the type for reply
-	parts  []int         // of a molecular field: indexes in plan.members
-	zero   []byte        // encoding of the Go zero value of a state field
-	input  *fields.Codec // of an Input: for one input
-	window inputWindow   // of an Input; may be nil
-	idle   bool          // of an Input: its tag has that word, which only AIs need to know, so it is in no schema
-	timed  bool          // of a position: the same
-	used   uintptr       // of a predicted field: the offset of its usedMember in the plan's type
-	exact  bool          // of a predicted field: decoding gives the Go value that was encoded
+// fieldOf returns the field that a member of a Go type declares.
+func fieldOf(m *member) *Field { return m.Field.(*Field) }
 
-	// Of a state field: see instance.go.
-	group  int
-	copyAt uintptr
-	copy   func(to, value unsafe.Pointer)
-
-	reencode fields.Reencoder // nil unless it is a state field and a map
-}
-
-func (m *member) required() bool { return m.field.Keywords.Has(fields.Required) }
-
-// plans has the plan, or the error, of each Go type that New or Bind was called for. It is a pure cache: a plan depends only on
-// the Go type.
+// plans has the plan, or the error, of each Go type that New or bind was called for. It is a pure cache: a plan depends
+// only on the Go type.
 var plans sync.Map // of reflect.Type to planned
 
 type planned struct {
@@ -96,20 +59,22 @@ func makePlan(rt, subclass reflect.Type) (*plan, error) {
 	if err != nil {
 		return nil, fmt.Errorf("do: %v: %w", rt, err)
 	}
-	if i := slices.IndexFunc(layers, func(l layer) bool { return l.rt == subclass }); i >= 0 {
+	if i := slices.IndexFunc(layers, func(l layer) bool { return l.GoType == subclass }); i >= 0 {
 		layers = layers[:i+1]
 	}
-	class, offset := layers[len(layers)-1].rt, layers[len(layers)-1].offset
-	w := walker{plan: &plan{rt: rt, types: make(map[string]reflect.Type), layers: layers}, at: make(map[declared]member), names: make(map[string]string)}
+	class, offset := layers[len(layers)-1].GoType, layers[len(layers)-1].Offset
+	p := &plan{Plan: tracking.Plan{Type: rt, Layers: layers}, types: make(map[string]reflect.Type)}
+	w := walker{plan: p, at: make(map[declared]member), names: make(map[string]string)}
 	w.offsets = make(map[string]uintptr)
 	if err := w.class(class, offset); err != nil {
 		return nil, err
 	}
-	s, err := NewSchema(w.plan.decls, nil)
+	s, err := newSchema(w.plan.decls, nil, 0)
 	if err != nil {
 		return nil, err
 	}
 	w.plan.class = s.byName[class.Name()]
+	w.plan.Class = w.plan.class
 	if err := w.findBases(); err != nil {
 		return nil, err
 	}
@@ -179,7 +144,7 @@ func holdsObject(rt reflect.Type) bool {
 // layersOf finds the class in rt, which is at an offset: rt itself, or the one class that a behaviour embeds. It is the last
 // layer.
 func layersOf(rt reflect.Type, at uintptr) ([]layer, error) {
-	own := layer{rt, at}
+	own := layer{GoType: rt, Offset: at}
 	if declares(rt) {
 		return []layer{own}, nil
 	}
@@ -210,73 +175,64 @@ func (w *walker) compile() error {
 	place := make(map[string]int)
 	for i, f := range p.class.fields {
 		m := w.at[declared{f.Class.name, f.Name}]
-		m.field = f
+		m.Field, m.Number, m.Kind, m.Name = f, f.Number, f.Kind, f.Name
+		m.Keywords, m.Type, m.Initial = f.Keywords, f.Type, f.initial
 		place[f.Name] = i
 		var err error
 		if f.Kind == FieldMolecular {
-			err = m.compileParts()
+			err = compileParts(&m)
 		} else {
-			m.codec, err = fields.CodecOf(m.arg, f.Type.Bare()) // see Instance.declared
+			m.Codec, err = fields.CodecOf(m.Arg, f.Type.Bare()) // the limits of the cluster's class apply
 		}
 		if err == nil && f.Kind == FieldCall {
-			m.reply, err = fields.CodecOf(m.res, f.Reply.Bare())
+			m.Reply, err = fields.CodecOf(m.Res, f.Reply.Bare())
 		}
 		if err == nil {
-			err = m.compileInputs()
+			err = compileInput(&m)
 		}
-		if err == nil && m.timed {
-			p.stamp, err = m.compileStamp(p.class)
+		if err == nil && m.Timed {
+			p.Stamp, err = compileStamp(&m, p.class)
 		}
 		if err != nil {
 			return fmt.Errorf("do: class %s: field %s: %w: %w", f.Class, f.Name, ErrSchema, err)
 		}
-		if f.Kind == FieldState {
-			m.zero = m.codec.Append(nil, reflect.New(m.rt).UnsafePointer())
-		}
-		switch f {
-		case p.class.input:
-			p.input = i
-		case p.class.predicted:
-			p.predicted = i
-		}
-		if f == p.class.Marked(fields.Position) {
-			p.position = m.coordinates()
-		}
-		p.members = append(p.members, m)
+		p.Members = append(p.Members, m)
 	}
 	for i, f := range p.class.fields {
 		for _, part := range f.Parts {
 			if part.Kind == FieldState {
-				p.members[i].parts = append(p.members[i].parts, place[part.Name])
+				p.Members[i].Parts = append(p.Members[i].Parts, place[part.Name])
 			}
 		}
 	}
-	p.groupMembers()
+	p.Finish()
 	return nil
 }
 
 // compileParts makes the codec of a molecular field of events, whose argument is a struct with theirs. A molecular field of state
 // fields has no argument: their present values are sent.
-func (m *member) compileParts() error {
-	f := m.field
+func compileParts(m *member) error {
+	f := fieldOf(m)
 	states := f.Parts[0].Kind == FieldState // the same for all parts, because they have the same keywords
 	switch {
-	case m.rt == molecularType && !states:
+	case m.GoType == molecularType && !states:
 		return fmt.Errorf("part %s is an event, which has no value to send: declare a do.Event of a struct with the members %s", f.Parts[0].Name, strings.Join(mapped(f.Parts, fieldName), ", "))
-	case m.rt != molecularType && states:
+	case m.GoType != molecularType && states:
 		return fmt.Errorf("part %s is a state field: declare a do.Molecular, which is sent with the present values of its parts", f.Parts[0].Name)
 	case states:
-		m.arg = nil
+		m.Arg = nil
 		return nil
-	case m.arg.Kind() != reflect.Struct || m.arg.NumField() != len(f.Parts):
-		return fmt.Errorf("%v is no struct with the members %s, the arguments of its parts", m.arg, strings.Join(mapped(f.Parts, fieldName), ", "))
+	case m.Arg.Kind() != reflect.Struct || m.Arg.NumField() != len(f.Parts):
+		return fmt.Errorf("%v is no struct with the members %s, the arguments of its parts", m.Arg,
+			strings.Join(mapped(f.Parts, fieldName), ", "))
 	}
 	codecs := make([]*fields.Codec, len(f.Parts))
 	offsets := make([]uintptr, len(f.Parts))
 	for i, part := range f.Parts {
-		sf := m.arg.Field(i)
+		sf := m.Arg.Field(i)
 		if sf.Name != part.Name {
-			return fmt.Errorf("member %d of %v is %s, want %s: they stand for the parts in their order", i, m.arg, sf.Name, part.Name)
+			return fmt.Errorf("member %d of %v is %s, want %s: they stand for the parts in their order", i, m.Arg,
+				sf.Name, part.Name)
 		}
 		var err error
 		if codecs[i], err = fields.CodecOf(sf.Type, part.Type.Bare()); err != nil {
@@ -284,7 +240,7 @@ func (m *member) compileParts() error {
 		}
 		offsets[i] = sf.Offset
 	}
-	m.codec = &fields.Codec{
+	m.Codec = &fields.Codec{
 		Append: func(dst []byte, p unsafe.Pointer) []byte {
 			dst = fields.AppendArrayHeader(dst, len(codecs))
 			for i, c := range codecs {
@@ -307,23 +263,6 @@ func (m *member) compileParts() error {
 }
 
 func fieldName(f *Field) string { return f.Name }
-
-// find returns the index of the member with a number, -1 if there is none.
-func (p *plan) find(n fields.Number) int {
-	lo, hi := 0, len(p.members)
-	for lo < hi {
-		mid := (lo + hi) / 2
-		if p.members[mid].field.Number < n {
-			lo = mid + 1
-		} else {
-			hi = mid
-		}
-	}
-	if lo < len(p.members) && p.members[lo].field.Number == n {
-		return lo
-	}
-	return -1
-}
 
 // pointerOf returns the type and the address of a pointer.
 func pointerOf(v any) (p unsafe.Pointer, elem reflect.Type, ok bool) {

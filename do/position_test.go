@@ -1,14 +1,18 @@
-package do
+package do_test
 
 import (
 	"math"
 	"reflect"
 	"testing"
 
+	. "github.com/otpd/otpd/do"
+
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
+	"github.com/otpd/otpd/internal/class/fieldset"
 )
 
 type plainWalker struct {
@@ -43,16 +47,16 @@ func TestPositionIsThatOfTheEncodedValue(t *testing.T) {
 
 	rapid.Check(t, func(t *rapid.T) {
 		for _, walker := range []any{new(plainWalker), new(packedWalker), new(wrappingWalker)} {
-			in, err := Bind(walker)
+			in, err := binding.Bind(walker)
 			require.NoError(t, err)
 
 			pos := reflect.ValueOf(walker).Elem().FieldByName("Pos")
 			pos.FieldByName("X").SetFloat(coordinates.Draw(t, "x"))
 			pos.FieldByName("Y").SetFloat(coordinates.Draw(t, "y"))
 
-			f := in.class.Marked(fields.Position)
+			f := in.Class.Marked(fields.Position)
 			value, _ := in.Value(f.Number)
-			wantX, wantY, wantOK := f.Position(value)
+			wantX, wantY, wantOK := fieldset.Position(f, value)
 
 			x, y, ok := in.Position(f)
 			require.Equal(t, wantOK, ok)

@@ -6,37 +6,33 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
+
+	"github.com/otpd/otpd/internal/class/bridge"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/tracking"
 )
 
 // Registry collects the Go types of a game: its classes, including those of UberDOGs, and the behaviours of one process. Use
 // NewRegistry to make one. It must be complete before a repository is made with it. A registration that returns an error has no
 // effect.
 type Registry struct {
-	decls      []ClassDecl
-	types      map[string]reflect.Type // by class name
-	draft      *Schema                 // grows with each registration and finds its errors; never handed out, since a Schema is immutable
-	schema     func() *Schema          // builds the schema of what is registered now, once
-	behaviours map[behaviourKey]*Behaviour
-	byType     map[reflect.Type]*Behaviour
-	clients    atomic.Bool // use it, too
-	step       int
-	steps      any
+	decls  []decl.Class
+	types  map[string]reflect.Type // by class name
+	schema func() *Schema          // builds the schema of what is registered now, once
+	shared bridge.Registry
+	step   int // of the schema
+
+	// draft grows with each registration, and finds its errors. It is never handed out, since a Schema is immutable.
+	draft *Schema
 
 	hasMessages bool // a class declares a Message
 }
 
-type behaviourKey struct {
-	class string
-	side  Side
-}
-
 // NewRegistry returns an empty Registry.
 func NewRegistry() *Registry {
-	r := &Registry{
-		types: make(map[string]reflect.Type), draft: &Schema{byName: make(map[string]*Class)},
-		behaviours: make(map[behaviourKey]*Behaviour), byType: make(map[reflect.Type]*Behaviour),
-	}
+	r := &Registry{types: make(map[string]reflect.Type), draft: &Schema{byName: make(map[string]*Class)}}
+	r.shared.Behaviours = make(map[bridge.BehaviourKey]*bridge.Behaviour)
+	r.shared.ByType = make(map[reflect.Type]*bridge.Behaviour)
 	r.schema = sync.OnceValue(r.build)
 	return r
 }
@@ -48,11 +44,11 @@ func (r *Registry) build() *Schema {
 		decls = append(slices.Clip(decls), messageRowDecl())
 	}
 
-	s, err := NewSchema(decls, r.draft.uberdogs)
+	s, err := newSchema(decls, r.draft.uberdogs, r.step)
 	if err != nil {
 		panic(err) // the draft has accepted the same declarations
 	}
-	return s.WithStep(r.step)
+	return s
 }
 
 // Schema returns the schema of the registered classes, in the order of registration. Parents that were not registered come before
@@ -105,8 +101,8 @@ func (r *Registry) class(rt reflect.Type, bindings ...Binding) error {
 	if err := r.checkMessageRowName(p); err != nil {
 		return err
 	}
-	var decls []ClassDecl
-	var added []*Behaviour
+	var decls []decl.Class
+	var added []*bridge.Behaviour
 	for _, d := range p.decls {
 		if other := r.types[d.Name]; other != nil && other != p.types[d.Name] {
 			return fmt.Errorf("do: class %s: %w: %v and %v have the same name", d.Name, ErrSchema, other, p.types[d.Name])
@@ -131,11 +127,12 @@ func (r *Registry) class(rt reflect.Type, bindings ...Binding) error {
 		return err
 	}
 	r.decls, r.schema = append(r.decls, decls...), sync.OnceValue(r.build)
-	r.hasMessages = r.hasMessages || len(p.messages) > 0
+	r.hasMessages = r.hasMessages || len(p.Messages) > 0
 	for _, b := range added {
-		r.types[b.Class().name] = b.plan.rt
-		r.behaviours[behaviourKey{b.Class().name, SideAny}] = b
-		r.byType[b.plan.rt] = b
+		name := b.Plan.Class.(*Class).name
+		r.types[name] = b.Plan.Type
+		r.shared.Behaviours[bridge.BehaviourKey{Class: name, Side: uint8(SideAny)}] = b
+		r.shared.ByType[b.Plan.Type] = b
 	}
 	return nil
 }
@@ -172,7 +169,7 @@ func (r *Registry) Behave(newBehaviour any) error {
 	}
 	rt := reflect.TypeOf(newBehaviour).Out(0).Elem()
 	if err == nil {
-		r.byType[rt].guessed = true
+		r.shared.ByType[rt].Guessed = true
 		return nil
 	}
 	if p, wrong := r.planOf(rt); wrong == nil {
@@ -199,12 +196,13 @@ func (r *Registry) BehaveAs(side Side, newBehaviour any) error {
 	if err != nil {
 		return err
 	}
-	key := behaviourKey{p.class.name, side}
-	if o := r.behaviours[key]; o != nil && side != SideAny {
-		err := fmt.Errorf("do: behaviour %s: %w: class %s has the %s behaviour %s already", rt.Name(), ErrSchema, p.class, side, o.plan.rt.Name())
-		for _, q := range []*plan{p, o.plan} {
-			if n := len(q.layers); n > 2 && bare(q.layers[n-2].rt) {
-				return fmt.Errorf("%w. If %s is a class, call Class before Behave", err, q.layers[n-2].rt.Name())
+	key := bridge.BehaviourKey{Class: p.class.name, Side: uint8(side)}
+	if o := r.shared.Behaviours[key]; o != nil && side != SideAny {
+		err := fmt.Errorf("do: behaviour %s: %w: class %s has the %s behaviour %s already", rt.Name(), ErrSchema,
+			p.class, side, o.Plan.Type.Name())
+		for _, q := range []*tracking.Plan{&p.Plan, o.Plan} {
+			if n := len(q.Layers); n > 2 && bare(q.Layers[n-2].GoType) {
+				return fmt.Errorf("%w. If %s is a class, call Class before Behave", err, q.Layers[n-2].GoType.Name())
 			}
 		}
 		return err
@@ -216,39 +214,17 @@ func (r *Registry) BehaveAs(side Side, newBehaviour any) error {
 	} else if r.types[p.class.name] != p.types[p.class.name] {
 		return fmt.Errorf("do: behaviour %s: %w: %v and %v have the same name", rt.Name(), ErrSchema, r.types[p.class.name], p.types[p.class.name])
 	}
-	r.behaviours[key] = b
-	r.byType[rt] = b
+	r.shared.Behaviours[key] = b
+	r.shared.ByType[rt] = b
 	return nil
 }
-
-// Clients says that clients also use the registry, so that behaviours for clients are expected in it. Any goroutine may call it.
-func (r *Registry) Clients() { r.clients.Store(true) }
 
 // sideOf returns the side that a type's name tells.
 func sideOf(name string) Side {
 	for _, s := range []Side{SideAI, SideUberDOG, SideOwner} {
-		if strings.HasSuffix(name, s.suffix()) {
+		if strings.HasSuffix(name, bridge.Suffix(uint8(s))) {
 			return s
 		}
 	}
 	return SideClient
-}
-
-// Behaviour returns the behaviour of a class on a side. That is the class's own if none was registered for the side, and nil if
-// the class is not known here.
-func (r *Registry) Behaviour(class string, side Side) *Behaviour {
-	if b := r.behaviours[behaviourKey{class, side}]; b != nil {
-		return b
-	}
-	return r.behaviours[behaviourKey{class, SideAny}]
-}
-
-// BehaviourOf returns the behaviour with the type of target, a pointer to a struct.
-func (r *Registry) BehaviourOf(target any) (*Behaviour, error) {
-	if _, rt, ok := pointerOf(target); ok {
-		if b := r.byType[rt]; b != nil {
-			return b, nil
-		}
-	}
-	return nil, fmt.Errorf("do: %T: %w: it is not registered: call Behave with a function that makes it, or Register of its package", target, ErrSchema)
 }

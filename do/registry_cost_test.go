@@ -1,8 +1,10 @@
-package do
+package do_test
 
 import (
 	"reflect"
 	"testing"
+
+	. "github.com/otpd/otpd/do"
 
 	"github.com/stretchr/testify/require"
 )
@@ -20,7 +22,7 @@ type npc struct {
 func registerAll(tb testing.TB, classes []any) {
 	r := NewRegistry()
 	for _, c := range classes {
-		plans.Delete(reflect.TypeOf(c).Elem())
+		ForgetPlan(reflect.TypeOf(c).Elem())
 		require.NoError(tb, r.Class(c))
 	}
 	require.Len(tb, r.Schema().Classes(), len(classes)+2)

@@ -1,12 +1,15 @@
-package do
+package do_test
 
 import (
 	"context"
 	"testing"
 
+	. "github.com/otpd/otpd/do"
+
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
 )
 
 func TestRegistryMakesTheSchemaOfWhatWasRegistered(t *testing.T) {
@@ -48,7 +51,7 @@ func TestBehaviourRegistersItsClass(t *testing.T) {
 	r := NewRegistry()
 	require.NoError(t, r.Behave(func() *AvatarAI { return &AvatarAI{fail: errEmpty} }))
 	require.NotNil(t, r.Schema().Class("Avatar"))
-	b := r.Behaviour("Avatar", SideAI)
+	b := binding.BehaviourFor(r, "Avatar", SideAI)
 	require.Equal(t, SideAI, b.Side())
 	require.Equal(t, "AvatarAI", b.GoType().Name())
 	require.Equal(t, "Avatar", b.Class().Name())
@@ -58,22 +61,24 @@ func TestBehaviourRegistersItsClass(t *testing.T) {
 	require.Equal(t, errEmpty, a.fail, "made by the function")
 	require.Equal(t, int16(100), a.HP, "and filled with defaults")
 
-	require.Equal(t, SideAny, r.Behaviour("Avatar", SideClient).Side(), "the class's own, where no other is registered")
-	in, err = r.Behaviour("Avatar", SideClient).New()
+	require.Equal(t, SideAny, binding.BehaviourFor(r, "Avatar", SideClient).Side(),
+		"the class's own, where no other is registered")
+	in, err = binding.BehaviourFor(r, "Avatar", SideClient).New()
 	require.NoError(t, err)
 	require.IsType(t, &Avatar{}, in.Target())
-	require.Nil(t, r.Behaviour("Nobody", SideAI))
+	require.Nil(t, binding.BehaviourFor(r, "Nobody", SideAI))
 
-	of, err := r.BehaviourOf(a)
+	of, err := binding.BehaviourOf(r, a)
 	require.NoError(t, err)
 	require.Same(t, b, of)
-	_, err = r.BehaviourOf(&testVec2{})
-	require.EqualError(t, err, "do: *do.testVec2: wrong schema: it is not registered: call Behave with a function that makes it, or Register of its package")
+	_, err = binding.BehaviourOf(r, &testVec2{})
+	require.EqualError(t, err, "do: *do_test.testVec2: wrong schema: it is not registered: "+
+		"call Behave with a function that makes it, or Register of its package")
 
 	require.NoError(t, r.Behave(func() *AvatarOV { return new(AvatarOV) }))
-	require.Equal(t, SideOwner, r.Behaviour("Avatar", SideOwner).Side())
+	require.Equal(t, SideOwner, binding.BehaviourFor(r, "Avatar", SideOwner).Side())
 	require.NoError(t, r.BehaveAs(SideUberDOG, func() *Shop { return nil }))
-	_, err = r.Behaviour("Auth", SideUberDOG).New()
+	_, err = binding.BehaviourFor(r, "Auth", SideUberDOG).New()
 	require.ErrorContains(t, err, "its function returned nil")
 }
 
@@ -87,11 +92,11 @@ type Shop struct{ Auth }
 
 func (s *Shop) OnLogin(name string) {}
 
-func bound(t *testing.T) (*Behaviour, *AvatarAI, *Instance) {
+func bound(t *testing.T) (*binding.Behaviour, *AvatarAI, *binding.Instance) {
 	t.Helper()
 	r := NewRegistry()
 	require.NoError(t, r.Behave(func() *AvatarAI { return new(AvatarAI) }))
-	b := r.Behaviour("Avatar", SideAI)
+	b := binding.BehaviourFor(r, "Avatar", SideAI)
 	in, err := b.New()
 	require.NoError(t, err)
 	return b, in.Target().(*AvatarAI), in
@@ -145,7 +150,7 @@ func TestCallHandlerAnswers(t *testing.T) {
 
 	r := NewRegistry()
 	require.NoError(t, r.Class(Avatar{}))
-	none := r.Behaviour("Avatar", SideAI)
+	none := binding.BehaviourFor(r, "Avatar", SideAI)
 	in, err = none.New()
 	require.NoError(t, err)
 	_, err = none.Handle(context.Background(), in, buy.Number, req)
@@ -203,9 +208,9 @@ func TestSeveralParents(t *testing.T) {
 	}
 	require.Equal(t, []string{"Flyer", "Named", "Bird"}, levels)
 	b := New[BirdAI]()
-	in := InstanceOf(&b.Object)
+	in := binding.InstanceOf(&b.Object)
 	for _, o := range []*Object{&b.Named.Object, &b.Flyer.Object} {
-		require.Same(t, in, InstanceOf(o), "one object, whichever parent's methods are used")
+		require.Same(t, in, binding.InstanceOf(o), "one object, whichever parent's methods are used")
 	}
 	b.Altitude, b.Name = 3, "Owl"
 	require.Equal(t, `Altitude:3 Name:"Owl"`, changed(t, in))
@@ -223,7 +228,7 @@ func (l *LateAI) OnTags(old []string) { l.seen += int64(len(old)) }
 func TestBehaviourWithDataInFrontOfItsClass(t *testing.T) {
 	r := NewRegistry()
 	require.NoError(t, r.Behave(func() *LateAI { return &LateAI{seen: 1} }))
-	b := r.Behaviour("Avatar", SideAI)
+	b := binding.BehaviourFor(r, "Avatar", SideAI)
 	in, err := b.New()
 	require.NoError(t, err)
 	l := in.Target().(*LateAI)
@@ -247,7 +252,7 @@ func TestRegistrationThatFailsChangesNothing(t *testing.T) {
 	require.Error(t, r.UberDOG(ID{}, Auth{}, false))
 	require.Error(t, r.Behave(func() *wrongMethodAI { return nil }))
 	require.Equal(t, before, string(r.Schema().Text()))
-	require.Nil(t, r.Behaviour("Avatar", SideAny))
+	require.Nil(t, binding.BehaviourFor(r, "Avatar", SideAny))
 	require.NoError(t, r.UberDOG(WellKnown(1), Auth{}, false))
 	require.NoError(t, r.Class(Avatar{}))
 }

@@ -1,11 +1,14 @@
-package do
+package do_test
 
 import (
 	"testing"
 
+	. "github.com/otpd/otpd/do"
+
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/evolve"
 )
 
 func classA(t *testing.T, body string) *Schema { return parse(t, "dclass A {\n"+body+"\n}") }
@@ -26,7 +29,7 @@ func TestMergeOfRemovedFields(t *testing.T) {
 		{name: "another field in its place", cluster: retired, offered: "int8 Debt required db broadcast;", err: "field 0 is int8 Gold"},
 	} {
 		cluster, offered := classA(t, test.cluster), classA(t, test.offered)
-		running, err := Merge(cluster, offered)
+		running, err := evolve.Merge(cluster, offered)
 		if test.err != "" {
 			require.ErrorContains(t, err, test.err, test.name)
 			continue
@@ -34,15 +37,15 @@ func TestMergeOfRemovedFields(t *testing.T) {
 		require.NoError(t, err, test.name)
 		require.Equal(t, string(classA(t, test.running).Text()), string(running.Text()), test.name)
 		if test.waiting != "" {
-			waiting, err := Extend(cluster, offered)
+			waiting, err := evolve.Extend(cluster, offered)
 			require.NoError(t, err, test.name)
 			require.Equal(t, string(classA(t, test.waiting).Text()), string(waiting.Text()), test.name)
 		}
 	}
 	s := classA(t, retired)
 	require.Equal(t, classA(t, gold).Fingerprint(), s.Fingerprint())
-	require.Equal(t, fields.RAM|fields.DB, s.Enforced().Class("A").FieldByName("Gold").Keywords)
-	require.Equal(t, s.Text(), s.Enforced().Text())
+	require.Equal(t, fields.RAM|fields.DB, evolve.Enforced(s).Class("A").FieldByName("Gold").Keywords)
+	require.Equal(t, s.Text(), evolve.Enforced(s).Text())
 }
 
 func TestDifferencesSayWhoEnforcesATighterLimit(t *testing.T) {
@@ -53,18 +56,18 @@ func TestDifferencesSayWhoEnforcesATighterLimit(t *testing.T) {
 		{"Say(int8) clsend broadcast;", "Say(int8) clsend broadcast; //! rate=1", "nobody enforces it"},
 		{"int8 X ram clsend broadcast;", "int8(0-5) X ram clsend broadcast;", "sets back what clients set beyond it"},
 	} {
-		d := Differences(classA(t, test[0]), classA(t, test[1]))
+		d := evolve.Differences(classA(t, test[0]), classA(t, test[1]))
 		require.True(t, d[0].Tighter(), d)
 		require.Contains(t, d[0].Text, test[2])
 	}
-	require.False(t, Differences(classA(t, "int8(0-5) X ram;"), classA(t, "int8 X ram;"))[0].Tighter())
+	require.False(t, evolve.Differences(classA(t, "int8(0-5) X ram;"), classA(t, "int8 X ram;"))[0].Tighter())
 
-	fit, why := Compare(classA(t, "int8 X ram;"), classA(t, "int8(1-5) X ram;"))
-	require.Equal(t, Incompatible, fit)
+	fit, why := evolve.Compare(classA(t, "int8 X ram;"), classA(t, "int8(1-5) X ram;"))
+	require.Equal(t, evolve.Incompatible, fit)
 	require.Contains(t, why, "its limits change the initial value from 0 to 1")
 
 	// The cluster would have no pattern at all, and so pass on anything.
 	const say = `Say(string) clsend broadcast; //! type="string(pattern \"`
-	fit, _ = Compare(classA(t, say+`a+\")"`), classA(t, say+`b+\")"`))
-	require.Equal(t, Incompatible, fit)
+	fit, _ = evolve.Compare(classA(t, say+`a+\")"`), classA(t, say+`b+\")"`))
+	require.Equal(t, evolve.Incompatible, fit)
 }

@@ -9,6 +9,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/do/dc"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/evolve"
 )
 
 func siloSchema(field string) (*do.Schema, error) {
@@ -24,7 +26,7 @@ func TestSaveWithoutLatestIsGuarded(t *testing.T) {
 	r := do.NewRegistry()
 	require.NoError(t, r.Class(Silo{}))
 	s := r.Schema()
-	require.Contains(t, string(s.Text()), do.GuardNotice+" ledger save_without_latest;")
+	require.Contains(t, string(s.Text()), decl.GuardNotice+" ledger save_without_latest;")
 	require.Equal(t, 1, strings.Count(string(s.Text()), "save="), "only the latest field has what 0.5.0 reads")
 
 	parsed, err := do.ParseSchema(s.Text())
@@ -35,9 +37,10 @@ func TestSaveWithoutLatestIsGuarded(t *testing.T) {
 	require.NoError(t, err)
 
 	// A client of a release without the word skips it.
-	skipped, err := do.ParseSchema([]byte(strings.ReplaceAll(string(s.TextFor(nil)), "save_without_latest", "unheard")))
+	skipped, err := do.ParseSchema(
+		[]byte(strings.ReplaceAll(string(evolve.TextFor(s, nil)), "save_without_latest", "unheard")))
 	require.NoError(t, err)
-	require.Contains(t, s.SkippingFingerprints(), skipped.Fingerprint())
+	require.Contains(t, evolve.SkippingFingerprints(s), skipped.Fingerprint())
 }
 
 func TestSaveInTheWrongPlace(t *testing.T) {
@@ -68,7 +71,7 @@ func TestARunningGameCanAddSave(t *testing.T) {
 		b, err := siloSchema(game)
 		require.NoError(t, err)
 
-		both, err := do.Merge(a, b)
+		both, err := evolve.Merge(a, b)
 		require.NoError(t, err)
 		return both.Class("Silo").Stored()[0].Save
 	}

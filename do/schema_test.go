@@ -1,14 +1,18 @@
-package do
+package do_test
 
 import (
 	"fmt"
 	"strings"
 	"testing"
 
+	. "github.com/otpd/otpd/do"
+
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/evolve"
 )
 
 func parse(t *testing.T, text string) *Schema {
@@ -113,7 +117,7 @@ func TestParseSchemaSaysWhere(t *testing.T) {
 		require.ErrorIs(t, err, ErrSchema, "%s", test.text)
 		require.EqualError(t, err, test.want, "%s", test.text)
 	}
-	_, err := ParseSchema(make([]byte, maxText+1))
+	_, err := ParseSchema(make([]byte, MaxText+1))
 	require.ErrorIs(t, err, ErrSchema)
 }
 
@@ -137,7 +141,11 @@ func TestWhatDCFilesUse(t *testing.T) {
 }
 
 func names(cs []*Class) string {
-	return strings.Join(mapped(cs, (*Class).Name), " ")
+	var names []string
+	for _, c := range cs {
+		names = append(names, c.Name())
+	}
+	return strings.Join(names, " ")
 }
 
 func TestLinearisationIsC3(t *testing.T) {
@@ -314,9 +322,9 @@ var typeTexts = []string{
 
 // drawSchema makes a random schema without Go types.
 func drawSchema(t *rapid.T) *Schema {
-	var decls []ClassDecl
+	var decls []decl.Class
 	for i := range rapid.IntRange(0, 5).Draw(t, "classes") {
-		d := ClassDecl{Name: fmt.Sprintf("C%d", i)}
+		d := decl.Class{Name: fmt.Sprintf("C%d", i)}
 		if i > 0 && rapid.Bool().Draw(t, "inherits") {
 			d.Parents = []string{fmt.Sprintf("C%d", rapid.IntRange(0, i-1).Draw(t, "parent"))}
 		}
@@ -325,15 +333,15 @@ func drawSchema(t *rapid.T) *Schema {
 		}
 		decls = append(decls, d)
 	}
-	s, err := NewSchema(decls, nil)
+	s, err := evolve.NewSchema(decls, nil)
 	if err != nil {
 		t.Fatalf("%v", err)
 	}
 	return s
 }
 
-func drawField(t *rapid.T, name string) FieldDecl {
-	f := FieldDecl{Name: name, Kind: FieldKind(rapid.IntRange(0, 2).Draw(t, "kind"))}
+func drawField(t *rapid.T, name string) decl.Field {
+	f := decl.Field{Name: name, Kind: FieldKind(rapid.IntRange(0, 2).Draw(t, "kind"))}
 	drawn := func(label string) *fields.Type {
 		typ, err := fields.ParseType(rapid.SampledFrom(typeTexts).Draw(t, label))
 		if err != nil {

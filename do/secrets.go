@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 )
 
 // secretWords are the keywords that keep something from clients who see its zone. Both restrict broadcast, and a tag
@@ -12,7 +13,7 @@ const secretWords = fields.Hidden | fields.Watched
 
 // secretRules are the contradictions of hidden, watched, seehidden and seewatched.
 var secretRules = []keywordRule{
-	{inState | inEvent | inCall, func(f *FieldDecl) bool {
+	{inState | inEvent | inCall, func(f *decl.Field) bool {
 		return f.Keywords.Has(fields.Hidden) && (!f.Keywords.Any(inMemory) || f.Type.Kind() != fields.KindBool)
 	}, "hidden needs a bool with required or ram, which hides the whole object: to hide one field, use watched"},
 	{inState, both(fields.Hidden, fields.Latest), "hidden cannot be latest: each of its values counts"},
@@ -30,7 +31,7 @@ var secretRules = []keywordRule{
 		inState, both(fields.Watched, fields.ClSend),
 		"watched hides the value from clients which clsend lets set it: use a call",
 	},
-	{inState, func(f *FieldDecl) bool {
+	{inState, func(f *decl.Field) bool {
 		return f.Keywords.Has(fields.Watched|fields.OwnSend) && !f.Keywords.Has(fields.OwnRecv)
 	}, "watched hides the value from the owner which ownsend lets set it: add ownrecv"},
 	{
@@ -38,7 +39,7 @@ var secretRules = []keywordRule{
 		"otpd itself acts on this field, which would give its value away: it cannot be watched",
 	},
 	{inState | inEvent, without(secretWords, fields.Broadcast), "hidden and watched need broadcast"},
-	{inState | inEvent | inCall, func(f *FieldDecl) bool {
+	{inState | inEvent | inCall, func(f *decl.Field) bool {
 		return f.Words.Any(fields.SeeHidden|fields.SeeWatched) && !f.Keywords.Has(fields.Watch)
 	}, "seehidden and seewatched need watch: they say what a watch field reveals"},
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/evolve"
 )
 
 func secretSchema(members string) (*do.Schema, error) {
@@ -45,7 +46,7 @@ func TestAFieldStaysWatchedAfterARollback(t *testing.T) {
 
 	cluster := before
 	for _, release := range []*do.Schema{after, before} {
-		cluster, err = do.Merge(cluster, release)
+		cluster, err = evolve.Merge(cluster, release)
 		require.NoError(t, err)
 		require.Equal(t, string(after.Text()), string(cluster.Text()))
 	}

@@ -1,9 +1,14 @@
-package do
+package do_test
 
 import (
 	"testing"
 
+	. "github.com/otpd/otpd/do"
+
 	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/internal/class/binding"
+	"github.com/otpd/otpd/internal/class/evolve"
 )
 
 type (
@@ -58,7 +63,7 @@ func TestAsReturnsBaseClasses(t *testing.T) {
 	require.Same(t, &torch.Burning, burning)
 	fence, _ := As[Fence](torch)
 	require.Same(t, &torch.Fence, fence)
-	in, err := Bind(burning)
+	in, err := binding.Bind(burning)
 	require.NoError(t, err)
 	require.Same(t, torch, in.Target(), "a pointer to a base class is the same object")
 	_, ok := As[ThingAI](torch)
@@ -90,10 +95,10 @@ func TestASubclassNeedsNoField(t *testing.T) {
 	require.False(t, parsed.Class("Fence").Traits().Subclasses, "the word is not inherited")
 
 	fence := New[FenceAI]()
-	b, err := r.BehaviourOf(fence)
+	b, err := binding.BehaviourOf(r, fence)
 	require.NoError(t, err)
 	require.Equal(t, "Fence", b.Class().Name())
-	require.NoError(t, b.Complete(InstanceOf(&fence.Object)))
+	require.NoError(t, b.Complete(binding.InstanceOf(&fence.Object)))
 	require.Equal(t, "made", fence.Note)
 	require.EqualValues(t, 7, fence.Chunk)
 }
@@ -117,7 +122,7 @@ func TestTheWordSubclassesIsACompatibleChange(t *testing.T) {
 	with, err := ParseSchema([]byte("dclass A /*2 private */ /*3 subclasses */ {};"))
 	require.NoError(t, err)
 	for _, pair := range [][2]*Schema{{without, with}, {with, without}} {
-		merged, err := Merge(pair[0], pair[1])
+		merged, err := evolve.Merge(pair[0], pair[1])
 		require.NoError(t, err)
 		require.Equal(t, with.Text(), merged.Text())
 	}

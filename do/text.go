@@ -7,6 +7,7 @@ import (
 
 	"github.com/otpd/otpd/do/internal/lex"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 )
 
 // The canonical text of a schema uses the syntax of .dc files where that is sufficient, so that tools for these can read it:
@@ -43,7 +44,7 @@ func schemaText(s *Schema, marks bool) []byte {
 		b.WriteString(";\n")
 	}
 	if marks {
-		b.WriteString(s.guard())
+		b.WriteString(decl.GuardLine(s.guarded()))
 	}
 	return []byte(b.String())
 }
@@ -75,7 +76,7 @@ func classText(c *Class, marks bool) string {
 }
 
 // fieldLine returns the line of one field, without the indentation.
-func fieldLine(f *FieldDecl) string {
+func fieldLine(f *decl.Field) string {
 	var b strings.Builder
 	fieldText(&b, f, false)
 	return b.String()
@@ -84,17 +85,14 @@ func fieldLine(f *FieldDecl) string {
 // dcWords are the keywords of .dc. The others are in the comment.
 const dcWords = (kept | clients | fields.Hearers) &^ laterWords
 
-// laterWords are the keywords that the first release does not know. They stand between the words of .dc as /*! WORD */,
-// which its programs skip like any comment: so clients and AI processes of that release still read the schema.
-const laterWords = ^(fields.Open<<1 - 1)
-
-// thirdWords are those of them that the second release does not know either. It refuses unknown words in /*! */, so they stand in
-// /*2 WORD */, like timeout="30s". Readers skip comments with a higher number than they know.
-const thirdWords = ^(fields.PartyID<<1 - 1)
-
-// fourthWords are those that the third release does not know either. They stand in /*3 WORD */, except for
-// fields.Guarded: see guard.go.
-const fourthWords = ^(fields.Watch<<1 - 1)
+// The keywords that came after fields.Open stand between the words of .dc, in comments of three generations. Stored
+// schemas and deployed.dc files have these comments, and fingerprints cover them, so a keyword must keep its comment. A
+// reader skips comments with a higher number than it knows.
+const (
+	laterWords  = ^(fields.Open<<1 - 1)    // in /*! WORD */, except for the next two sets
+	thirdWords  = ^(fields.PartyID<<1 - 1) // in /*2 WORD */, like timeout="30s"
+	fourthWords = ^(fields.Watch<<1 - 1)   // in /*3 WORD */, except for fields.Guarded: see guard.go
+)
 
 const (
 	fourthOpen = "/*3"
@@ -112,7 +110,7 @@ func comment(open string, words []string) string {
 }
 
 // fieldText writes one field.
-func fieldText(b *strings.Builder, f *FieldDecl, marks bool) {
+func fieldText(b *strings.Builder, f *decl.Field, marks bool) {
 	if f.Gone {
 		b.WriteString("//! gone;")
 		return
@@ -122,7 +120,7 @@ func fieldText(b *strings.Builder, f *FieldDecl, marks bool) {
 		return
 	}
 	var extra []string
-	if k := f.Keywords &^ (dcWords | laterWords | f.Indexes.hidden()); k != 0 {
+	if k := f.Keywords &^ (dcWords | laterWords | hiddenWords(f.Indexes)); k != 0 {
 		extra = append(extra, k.String())
 	}
 	if f.Rate != 0 {
@@ -162,14 +160,14 @@ func fieldText(b *strings.Builder, f *FieldDecl, marks bool) {
 		third = append(third, "timeout="+strconv.Quote(f.Timeout.String()))
 	}
 	b.WriteString(comment(thirdOpen, third))
-	b.WriteString(f.Indexes.text())
+	b.WriteString(indexText(f.Indexes))
 	fourth := strings.Fields((f.Keywords & fourthWords &^ fields.Guarded).String())
-	if f.Save != 0 && !f.savesWithoutLatest() {
+	if f.Save != 0 && !f.SavesWithoutLatest() {
 		fourth = append(fourth, "save="+strconv.Quote(f.Save.String()))
 	}
 	b.WriteString(comment(fourthOpen, fourth))
-	b.WriteString(strings.Join(guardedComments(f.allWords()), ""))
-	b.WriteString(f.guardedSave())
+	b.WriteString(strings.Join(guardedComments(f.AllWords()), ""))
+	b.WriteString(guardedSave(f))
 	if marks {
 		b.WriteString(wasText(f.Was))
 	}
@@ -188,109 +186,20 @@ func fieldText(b *strings.Builder, f *FieldDecl, marks bool) {
 	}
 }
 
-// note is the contents of a field's structured comment.
-type note struct {
-	keywords        fields.Keyword
-	rate            float64
-	typ, reply, def string
-	hasDefault      bool
-}
-
-// readNote parses words, and word=value where the value is a word or quoted.
-func readNote(s string) (n note, err error) {
-	for s = strings.TrimSpace(s); s != ""; s = strings.TrimSpace(s) {
-		end := strings.IndexAny(s, " =")
-		if end < 0 || s[end] == ' ' {
-			word, rest, _ := strings.Cut(s, " ")
-			k, err := fields.ParseKeyword(word)
-			if err != nil {
-				return n, err
-			}
-			n.keywords |= k
-			s = rest
-			continue
-		}
-		word, value := s[:end], ""
-		s = s[end+1:]
-		if quoted, err := strconv.QuotedPrefix(s); err == nil {
-			s = s[len(quoted):]
-			value, _ = strconv.Unquote(quoted) // QuotedPrefix accepts only valid literals
-		} else {
-			value, s, _ = strings.Cut(s, " ")
-		}
-		switch word {
-		case "rate":
-			n.rate, err = strconv.ParseFloat(value, 64)
-		case "type":
-			n.typ = value
-		case "reply":
-			n.reply = value
-		case "default":
-			n.def, n.hasDefault = value, true
-		default:
-			err = fmt.Errorf("%q is none of rate=, type=, reply=, default=", word+"=")
-		}
-		if err != nil {
-			return n, err
-		}
-	}
-	return n, nil
-}
-
-// Annotate applies a structured comment of a .dc file, the text after //!, to d, whose kind is set. Its type is t unless the
-// comment has another.
-func (d *FieldDecl) Annotate(comment string, t *fields.Type) error {
-	n, err := readNote(comment)
-	if err != nil {
-		return err
-	}
-	return n.into(d, t)
-}
-
 // complete applies the note, the .dc type and the .dc default to d.
-func (n note) complete(d *FieldDecl, dc, value string) (err error) {
+func complete(d *decl.Field, n decl.Note, dc, value string) (err error) {
 	var t *fields.Type
-	if d.Kind != FieldMolecular && n.typ == "" {
+	if d.Kind != FieldMolecular && n.Type == "" {
 		if t, err = typeOfDC(dc); err != nil {
 			return err
 		}
 	}
-	if err := n.into(d, t); err != nil || value == "" {
+	if err := n.Into(d, t); err != nil || value == "" {
 		return err
 	}
-	if n.hasDefault {
+	if n.HasDefault {
 		return fmt.Errorf("it has two defaults")
 	}
 	d.Default, err = d.Type.ParseText(value)
-	return err
-}
-
-// into applies the note and the type t to d.
-func (n note) into(d *FieldDecl, t *fields.Type) (err error) {
-	d.Keywords |= n.keywords
-	d.Rate = n.rate
-	if d.Kind == FieldMolecular {
-		if n.typ != "" || n.reply != "" || n.hasDefault {
-			return fmt.Errorf("a molecular has no type, reply or default")
-		}
-		return nil
-	}
-	if d.Type = t; n.typ != "" {
-		if d.Type, err = fields.ParseType(n.typ); err != nil {
-			return err
-		}
-	}
-	if n.reply != "" {
-		if d.Kind != FieldEvent {
-			return fmt.Errorf("only a call has a reply")
-		}
-		d.Kind = FieldCall
-		if d.Reply, err = fields.ParseType(n.reply); err != nil {
-			return err
-		}
-	}
-	if n.hasDefault {
-		d.Default, err = d.Type.ParseText(n.def)
-	}
 	return err
 }

@@ -1,12 +1,15 @@
-package do
+package do_test
 
 import (
 	"testing"
 	"time"
 
+	. "github.com/otpd/otpd/do"
+
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/evolve"
 )
 
 type Instanced struct {
@@ -36,14 +39,14 @@ func TestTraitsAreInTheSchemaAndInherited(t *testing.T) {
 
 	other, err := ParseSchema([]byte("dclass Other {};"))
 	require.NoError(t, err)
-	merged, err := Merge(other, s)
+	merged, err := evolve.Merge(other, s)
 	require.NoError(t, err)
 	require.Equal(t, s.Class("crypt").Traits(), merged.Class("crypt").Traits())
 
 	public, err := ParseSchema([]byte("dclass Instanced {};"))
 	require.NoError(t, err)
-	fit, why := Compare(s, public)
-	require.Equal(t, Incompatible, fit)
+	fit, why := evolve.Compare(s, public)
+	require.Equal(t, evolve.Incompatible, fit)
 	require.Equal(t, `class Instanced has the traits "private,autodelete=1m0s" in the old schema and "" in the new`, why)
 }
 

@@ -1,4 +1,4 @@
-package do
+package do_test
 
 import (
 	"fmt"
@@ -7,9 +7,12 @@ import (
 	"testing"
 	"time"
 
+	. "github.com/otpd/otpd/do"
+
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
 )
 
 type Slot struct {
@@ -91,23 +94,27 @@ func (h *Hoarder) mutate(r *rand.Rand) {
 func TestCopiesHideNoChange(t *testing.T) {
 	for seed := range uint64(30) {
 		r, h := rand.New(rand.NewPCG(seed, 0)), New[Hoarder]()
-		in := InstanceOf(&h.Object)
+		in := binding.InstanceOf(&h.Object)
 		for step := range 2000 {
-			i := r.IntN(len(in.slots))
-			m := &in.plan.members[i]
+			i := r.IntN(len(in.Plan.Members))
+			m := &in.Plan.Members[i]
 			switch r.IntN(20) {
 			case 0, 1, 2, 3:
 				in.MarkSaved()
 			case 4:
 				in.Undo()
 			case 5:
-				in.Touch(m.field.Number)
+				in.Touch(m.Number)
 			case 6:
 				require.NoError(t, h.Unset([]any{&h.A, &h.B, &h.Bag}[r.IntN(3)]))
 			case 7: // somebody else sets it, and the game sets it back
 				a := h.A
-				if _, _, err := in.Apply(in.plan.members[0].field.Number, fields.AppendInt(nil, 7)); err != nil || r.IntN(2) == 0 {
-					in.Forget(in.plan.members[0].field.Number)
+				if _, _, err := in.Apply(
+					in.Plan.Members[0].Number,
+					fields.AppendInt(nil, 7),
+				); err != nil ||
+					r.IntN(2) == 0 {
+					in.Forget(in.Plan.Members[0].Number)
 				}
 				h.A = a
 			default:
@@ -118,16 +125,16 @@ func TestCopiesHideNoChange(t *testing.T) {
 			}
 			var want, skimmed, got, gotSkimmed []string
 			var removed []fields.Number
-			for i, m := range in.plan.members {
-				set, gone := in.change(i)
+			for i, m := range in.Plan.Members {
+				set, gone := in.Change(i)
 				if set {
-					want = append(want, m.field.Name)
+					want = append(want, m.Name)
 				}
-				if set && m.field.Name != "Gold" && m.field.Name != "Bag" {
-					skimmed = append(skimmed, m.field.Name)
+				if set && m.Name != "Gold" && m.Name != "Bag" {
+					skimmed = append(skimmed, m.Name)
 				}
 				if gone {
-					removed = append(removed, m.field.Number)
+					removed = append(removed, m.Number)
 				}
 			}
 			in.Skim(func(f *Field, _ []byte, _ error) { gotSkimmed = append(gotSkimmed, f.Name) })
@@ -137,12 +144,12 @@ func TestCopiesHideNoChange(t *testing.T) {
 	}
 }
 
-func hoarder(entries int) *Instance {
+func hoarder(entries int) *binding.Instance {
 	h := New[Hoarder]()
 	for i := range entries {
 		h.Bag[fmt.Sprint("slot", i)] = Slot{Kind: "sword"}
 	}
-	in := InstanceOf(&h.Object)
+	in := binding.InstanceOf(&h.Object)
 	in.MarkSaved()
 	in.MarkSaved()
 	return in

@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/bridge"
+	"github.com/otpd/otpd/internal/class/decl"
 )
 
 // walker reads the class declarations in a Go struct and its embedded structs.
@@ -23,7 +25,7 @@ type declared struct{ class, name string }
 
 // class reads the struct rt, which is at offset base in the plan's type. Parents come first.
 func (w *walker) class(rt reflect.Type, base uintptr) error {
-	d := ClassDecl{Name: rt.Name()}
+	d := decl.Class{Name: rt.Name()}
 	fail := func(format string, args ...any) error {
 		return fmt.Errorf("do: class %s: %w: "+format, append([]any{rt.Name(), ErrSchema}, args...)...)
 	}
@@ -37,7 +39,8 @@ func (w *walker) class(rt reflect.Type, base uintptr) error {
 	case typeName(rt) != rt.Name():
 		return fail("a class cannot have type parameters")
 	case other == rt:
-		return fail(`it is embedded twice in %v: if the fields of the first are to count, give the later parent the tag do:"shared"`, w.plan.rt)
+		return fail(`it is embedded twice in %v: if the fields of the first are to count, `+
+			`give the later parent the tag do:"shared"`, w.plan.Type)
 	case other != nil:
 		return fail("%v and %v have the same name", other, rt)
 	case !holdsObject(rt):
@@ -69,11 +72,11 @@ func (w *walker) class(rt reflect.Type, base uintptr) error {
 			}
 			continue
 		}
-		decl, err := w.member(rt, f, base)
+		field, err := w.member(rt, f, base)
 		if err != nil {
 			return fmt.Errorf("do: class %s: field %s: %w", rt.Name(), f.Name, err)
 		}
-		d.Fields = append(d.Fields, decl)
+		d.Fields = append(d.Fields, field)
 	}
 	if len(d.Parents) > 1 && !direct {
 		return fail("its parents %s and %s each hold a do.Object: embed do.Object first, too, so that Save and the others are not ambiguous", d.Parents[0], d.Parents[1])
@@ -87,7 +90,7 @@ func (w *walker) objects(rt reflect.Type, base uintptr) {
 	for i := range rt.NumField() {
 		f := rt.Field(i)
 		if f.Type == objectType {
-			w.plan.objects = append(w.plan.objects, base+f.Offset)
+			w.plan.Objects = append(w.plan.Objects, base+f.Offset)
 		} else if f.Anonymous && holdsObject(f.Type) {
 			w.objects(f.Type, base+f.Offset)
 		}
@@ -95,12 +98,14 @@ func (w *walker) objects(rt reflect.Type, base uintptr) {
 }
 
 // embedded reads an embedded struct: Object, or a parent.
-func (w *walker) embedded(d *ClassDecl, f reflect.StructField, base uintptr, fail func(string, ...any) error) error {
+func (w *walker) embedded(d *decl.Class, f reflect.StructField, base uintptr, fail func(string, ...any) error) error {
 	tag, tagged := f.Tag.Lookup("do")
 	if tagged && f.Type == objectType {
 		var err error
 		if d.Was, tag, err = cutWas(tag); err == nil && (tag != "" || d.Was == "") {
-			d.Traits, err = parseTraits(tag)
+			var traits Traits
+			traits, err = parseTraits(tag)
+			d.Traits = decl.Traits(traits)
 		}
 		if err != nil {
 			return fail("the tag of do.Object: %v", err)
@@ -114,7 +119,7 @@ func (w *walker) embedded(d *ClassDecl, f reflect.StructField, base uintptr, fai
 	case tagged && len(d.Parents) == 0:
 		return fail(`%s is embedded and has the tag do:"shared", which is only for a parent that follows another`, f.Name)
 	case f.Type == objectType:
-		w.plan.objects = append(w.plan.objects, base+f.Offset)
+		w.plan.Objects = append(w.plan.Objects, base+f.Offset)
 		return nil
 	case f.Type.Kind() == reflect.Pointer:
 		return fail("it embeds %s by pointer: embed it by value", f.Name)
@@ -133,14 +138,14 @@ func (w *walker) embedded(d *ClassDecl, f reflect.StructField, base uintptr, fai
 }
 
 // member reads one member of the class rt.
-func (w *walker) member(rt reflect.Type, f reflect.StructField, base uintptr) (FieldDecl, error) {
+func (w *walker) member(rt reflect.Type, f reflect.StructField, base uintptr) (decl.Field, error) {
 	text, tagged := f.Tag.Lookup("do")
-	d := FieldDecl{Name: f.Name}
+	d := decl.Field{Name: f.Name}
 	switch {
 	case f.Type == goneType && tagged:
 		return d, fmt.Errorf("%w: a do.Gone has no tag", ErrSchema)
 	case f.Type == goneType:
-		return FieldDecl{Gone: true}, nil
+		return decl.Field{Gone: true}, nil
 	}
 	if err := checkMember(f, tagged); err != nil {
 		return d, err
@@ -152,7 +157,7 @@ func (w *walker) member(rt reflect.Type, f reflect.StructField, base uintptr) (F
 	if err != nil {
 		return d, fmt.Errorf("%w: %w", ErrSchema, err)
 	}
-	m := member{offset: base + f.Offset, rt: f.Type, arg: f.Type, idle: tag.Idle, timed: tag.Timed}
+	m := member{Offset: base + f.Offset, GoType: f.Type, Arg: f.Type, Idle: tag.Idle, Timed: tag.Timed}
 	s, isSent := sentOf(f.Type)
 	d.Rate, d.Timeout, d.Save, d.Secret = tag.Rate, tag.Timeout, tag.Save, tag.Secret
 	d.Words = tag.Words
@@ -160,7 +165,7 @@ func (w *walker) member(rt reflect.Type, f reflect.StructField, base uintptr) (F
 		return d, err
 	}
 	if isSent {
-		d.Kind, m.arg, m.res = s.declared()
+		d.Kind, m.Arg, m.Res = s.declared()
 	}
 	switch {
 	case f.Type == molecularType, tag.Of != nil && d.Kind == FieldEvent:
@@ -172,17 +177,17 @@ func (w *walker) member(rt reflect.Type, f reflect.StructField, base uintptr) (F
 		return d, fmt.Errorf("%w: of= names the parts of a do.Molecular, or of a do.Event whose parts are events", ErrSchema)
 	}
 	if d.Kind != FieldMolecular {
-		if d.Type, err = fields.TypeOf(m.arg, tag); err != nil {
+		if d.Type, err = fields.TypeOf(m.Arg, tag); err != nil {
 			return d, fmt.Errorf("%w: %w", ErrSchema, err)
 		}
 	}
 	if d.Kind == FieldCall {
-		if d.Reply, err = fields.TypeOf(m.res, fields.Tag{}); err != nil {
+		if d.Reply, err = fields.TypeOf(m.Res, fields.Tag{}); err != nil {
 			return d, fmt.Errorf("%w: reply: %w", ErrSchema, err)
 		}
 	}
 	d.Indexes.ThenBy = tag.ThenBy
-	d.Was = wasOf(d.Kind, tag, m.arg, d.Type)
+	d.Was = wasOf(d.Kind, tag, m.Arg, d.Type)
 	if err := setDefault(&d, tag); err != nil {
 		return d, err
 	}
@@ -206,7 +211,7 @@ func (w *walker) checkName(name string, redefines bool) error {
 }
 
 // setDefault parses the default in a tag.
-func setDefault(d *FieldDecl, tag fields.Tag) (err error) {
+func setDefault(d *decl.Field, tag fields.Tag) (err error) {
 	switch {
 	case !tag.HasDefault:
 		return nil
@@ -275,9 +280,9 @@ func (r *Registry) planOf(rt reflect.Type) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, l := range p.layers[:len(p.layers)-1] {
-		if r.types[l.rt.Name()] == l.rt {
-			return makePlan(rt, l.rt)
+	for _, l := range p.Layers[:len(p.Layers)-1] {
+		if r.types[l.GoType.Name()] == l.GoType {
+			return makePlan(rt, l.GoType)
 		}
 	}
 	return p, nil
@@ -293,9 +298,10 @@ func classPlanOf(rt reflect.Type) (*plan, error) {
 
 // checkNoBehaviour refuses a new class that an earlier registration has taken for a behaviour of its parent, or for a part of one.
 func (r *Registry) checkNoBehaviour(class reflect.Type) error {
-	var first *Behaviour
-	for _, b := range r.byType {
-		if slices.ContainsFunc(b.plan.layers, func(l layer) bool { return l.rt == class }) && (first == nil || b.plan.rt.Name() < first.plan.rt.Name()) {
+	var first *bridge.Behaviour
+	for _, b := range r.shared.ByType {
+		if slices.ContainsFunc(b.Plan.Layers, func(l layer) bool { return l.GoType == class }) &&
+			(first == nil || b.Plan.Type.Name() < first.Plan.Type.Name()) {
 			first = b
 		}
 	}
@@ -303,7 +309,7 @@ func (r *Registry) checkNoBehaviour(class reflect.Type) error {
 		return nil
 	}
 	return fmt.Errorf("do: class %s: %w: it declares nothing, so %s was registered as a behaviour of %s: if %[1]s is a class, call Class before Behave",
-		class.Name(), ErrSchema, first.plan.rt.Name(), first.plan.class)
+		class.Name(), ErrSchema, first.Plan.Type.Name(), first.Plan.Class)
 }
 
 // findBases notes the ancestors as which As returns an object. An ancestor is left out if one of its members is hidden, or is the second
@@ -311,7 +317,7 @@ func (r *Registry) checkNoBehaviour(class reflect.Type) error {
 func (w *walker) findBases() error {
 	p := w.plan
 	for _, a := range p.class.linear[:len(p.class.linear)-1] {
-		base := layer{p.types[a.name], w.offsets[a.name]}
+		base := layer{GoType: p.types[a.name], Offset: w.offsets[a.name]}
 		dead := w.deadMember(base)
 		switch {
 		case dead == "":
@@ -326,10 +332,10 @@ func (w *walker) findBases() error {
 
 // deadMember returns the name of a field that Go code reaches through an embedded class in another place than where the plan has it.
 func (w *walker) deadMember(base layer) string {
-	for _, f := range w.plan.class.schema.byName[base.rt.Name()].fields {
+	for _, f := range w.plan.class.schema.byName[base.GoType.Name()].fields {
 		live := w.plan.class.byName[f.Name]
-		offset, _ := offsetOf(base.rt, w.plan.types[f.Class.name])
-		if live.Class != f.Class || base.offset+offset != w.offsets[f.Class.name] {
+		offset, _ := offsetOf(base.GoType, w.plan.types[f.Class.name])
+		if live.Class != f.Class || base.Offset+offset != w.offsets[f.Class.name] {
 			return f.Name
 		}
 	}
@@ -350,31 +356,4 @@ func offsetOf(rt, class reflect.Type) (offset uintptr, ok bool) {
 		}
 	}
 	return 0, false
-}
-
-// numberedAs returns the plan with the numbers that its fields have in c, which is its class or a subclass. They differ in a subclass with
-// several parents. The order of the members stays, because C3 keeps the order of a parent's ancestors.
-func (p *plan) numberedAs(c *Class) *plan {
-	if c.name == p.class.name && !p.renumbered {
-		return p
-	}
-	q := p
-	for i := range p.members {
-		f := p.members[i].field
-		level := slices.IndexFunc(c.linear, func(a *Class) bool { return a.name == f.Class.name })
-		n, err := fields.NewNumber(level, f.Number.Index())
-		if level < 0 || err != nil {
-			return p // c is no subclass
-		}
-		if n == f.Number {
-			continue
-		}
-		if q == p {
-			q = new(*p)
-			q.members, q.renumbered = slices.Clone(p.members), true
-		}
-		q.members[i].field = new(*f)
-		q.members[i].field.Number = n
-	}
-	return q
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 )
 
 // Earlier names are for migrations alone. Like secret, they are in the text of a schema, and in no fingerprint:
@@ -32,7 +33,7 @@ func wasText(was map[string]string) string {
 
 // hasMarks reports whether the text of c in a schema has more than its fingerprint covers.
 func (c *Class) hasMarks() bool {
-	return c.was != "" || slices.ContainsFunc(c.own, func(f FieldDecl) bool {
+	return c.was != "" || slices.ContainsFunc(c.own, func(f decl.Field) bool {
 		return f.Secret || f.Retired || f.Tightened || len(f.Was) > 0
 	})
 }
@@ -138,9 +139,9 @@ func hasMember(t *fields.Type, path []string) bool {
 const idleWords = fields.Required | clients | fields.Hearers&^fields.AIRecv | fields.Marks | fields.Watch |
 	fields.Awake | fields.Hidden
 
-// Enforced, for otpd's own packages, returns s as servers apply it: its retired fields keep their values, but clients can neither see nor set
+// enforced returns s as servers apply it: its retired fields keep their values, but clients can neither see nor set
 // them, and they mark nothing. Text and Fingerprint are those of s.
-func (s *Schema) Enforced() *Schema {
+func (s *Schema) enforced() *Schema {
 	if !slices.ContainsFunc(s.classes, func(c *Class) bool { return slices.ContainsFunc(c.own, isRetired) }) {
 		return s
 	}
@@ -152,7 +153,7 @@ func (s *Schema) Enforced() *Schema {
 	for _, c := range e.classes {
 		c.marks = 0
 		for _, f := range c.fields {
-			if f.Retired() {
+			if f.retired() {
 				if f.Keywords &^= idleWords; f.Stored() {
 					f.Keywords |= fields.RAM
 				}
@@ -164,45 +165,10 @@ func (s *Schema) Enforced() *Schema {
 	return e
 }
 
-// Retired, for otpd's own packages, reports whether the game has replaced the field by Gone, and the cluster only keeps it for a rollback. A
+// retired reports whether the game has replaced the field by Gone, and the cluster only keeps it for a rollback. A
 // molecular field is retired if a part is.
-func (f *Field) Retired() bool {
-	return f.Class.own[f.Number.Index()].Retired || slices.ContainsFunc(f.Parts, (*Field).Retired)
+func (f *Field) retired() bool {
+	return f.Class.own[f.Number.Index()].Retired || slices.ContainsFunc(f.Parts, (*Field).retired)
 }
 
-func isRetired(f FieldDecl) bool { return f.Retired }
-
-// unused reports whether the declaration is only there to keep its number.
-func (f *FieldDecl) unused() bool { return f.Gone || f.Retired }
-
-// keeper decides whether a field that is gone in one of two schemas stays declared when they are merged.
-type keeper func(f *FieldDecl) bool
-
-// keepers are tried in turn until the merged schema is valid: a class may have only one field with each mark, for example.
-var keepers = []keeper{
-	func(*FieldDecl) bool { return true },
-	func(f *FieldDecl) bool {
-		return f.Kind != FieldMolecular && !f.Keywords.Any(fields.Marks|fields.Hidden|fields.Input|fields.Predicted)
-	},
-	func(*FieldDecl) bool { return false },
-}
-
-// hasName reports whether a class or one of its subclasses has a field with that name, which some databases compare without case.
-func (c *Class) hasName(name string) bool {
-	return slices.ContainsFunc(c.schema.classes, func(k *Class) bool {
-		return k.IsA(c) && slices.ContainsFunc(k.fields, func(f *Field) bool { return strings.EqualFold(f.Name, name) })
-	})
-}
-
-// checkStored refuses an offer with a db field that the merged schema lacks: the program would run with zeros in place of its values.
-func checkStored(merged, offered *Schema) error {
-	for _, c := range offered.classes {
-		for i, f := range c.own {
-			if !f.unused() && f.Keywords.Has(fields.DB) && merged.byName[c.name].own[i].Gone {
-				return fmt.Errorf("class %s: field %d (%s) is gone in the old schema, where another field has taken its name or its keyword: "+
-					"put a do.Gone in its place, or stop the daemon and run otpd migrate up --replace with the new schema", c, i, f.Name)
-			}
-		}
-	}
-	return nil
-}
+func isRetired(f decl.Field) bool { return f.Retired }

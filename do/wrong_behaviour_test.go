@@ -1,8 +1,10 @@
-package do
+package do_test
 
 import (
 	"context"
 	"testing"
+
+	. "github.com/otpd/otpd/do"
 
 	"github.com/stretchr/testify/require"
 )
@@ -55,15 +57,23 @@ func TestWrongBehaviours(t *testing.T) {
 		want string
 	}{
 		{nil, `do: behaviour <nil>: wrong schema: want a function like func() *AvatarAI`},
-		{Avatar{}, `do: behaviour do.Avatar: wrong schema: want a function like func() *AvatarAI`},
-		{func() AvatarAI { return AvatarAI{} }, `do: behaviour func() do.AvatarAI: wrong schema: want a function like func() *AvatarAI`},
-		{func(int) *AvatarAI { return nil }, `do: behaviour func(int) *do.AvatarAI: wrong schema: want a function like func() *AvatarAI`},
-		{(func() *AvatarAI)(nil), `do: behaviour func() *do.AvatarAI: wrong schema: want a function like func() *AvatarAI`},
+		{Avatar{}, `do: behaviour do_test.Avatar: wrong schema: ` +
+			`want a function like func() *AvatarAI`},
+		{func() AvatarAI { return AvatarAI{} }, `do: behaviour func() do_test.AvatarAI: wrong schema: ` +
+			`want a function like func() *AvatarAI`},
+		{func(int) *AvatarAI { return nil }, `do: behaviour func(int) *do_test.AvatarAI: wrong schema: ` +
+			`want a function like func() *AvatarAI`},
+		{(func() *AvatarAI)(nil), `do: behaviour func() *do_test.AvatarAI: wrong schema: ` +
+			`want a function like func() *AvatarAI`},
 		{func() *noFieldAI { return nil }, `do: behaviour noFieldAI: method OnFoo: wrong schema: class Avatar has no field Foo`},
 		{func() *oldTypeAI { return nil }, `do: behaviour oldTypeAI: method OnHP: wrong schema: it is func(int32), want func([context.Context,] int16) [error]`},
 		{func() *eventArgsAI { return nil }, `do: behaviour eventArgsAI: method OnSay: wrong schema: it is func(context.Context, string, string), want func([context.Context,] string) [error]`},
-		{func() *callResultAI { return nil }, `do: behaviour callResultAI: method OnBuy: wrong schema: it is func(context.Context, do.testRequest) (int, error), want func([context.Context,] do.testRequest) (do.testReceipt, error)`},
-		{func() *callNoErrAI { return nil }, `do: behaviour callNoErrAI: method OnBuy: wrong schema: it is func(do.testRequest) do.testReceipt, want func([context.Context,] do.testRequest) (do.testReceipt, error)`},
+		{func() *callResultAI { return nil }, `do: behaviour callResultAI: method OnBuy: wrong schema: ` +
+			`it is func(context.Context, do_test.testRequest) (int, error), ` +
+			`want func([context.Context,] do_test.testRequest) (do_test.testReceipt, error)`},
+		{func() *callNoErrAI { return nil }, `do: behaviour callNoErrAI: method OnBuy: wrong schema: ` +
+			`it is func(do_test.testRequest) do_test.testReceipt, ` +
+			`want func([context.Context,] do_test.testRequest) (do_test.testReceipt, error)`},
 		{func() *hookArgsAI { return nil }, `do: behaviour hookArgsAI: method OnGenerate: wrong schema: it is func(int), want func([context.Context]) [error]`},
 		{func() *noAirecvAI { return nil }, `do: behaviour noAirecvAI: method OnPos: wrong schema: clients may set Avatar.Pos, but the AI never hears of it: add airecv`},
 		{func() *noReviewAI { return nil }, `do: behaviour noReviewAI: method ValidateHP: wrong schema: what clients set in Avatar.HP does not pass by the AI: add review`},
@@ -73,9 +83,13 @@ func TestWrongBehaviours(t *testing.T) {
 		{func() *deafClient { return nil }, `do: behaviour deafClient: method OnLevel: wrong schema: clients never hear of Avatar.Level: it is neither broadcast nor ownrecv. If it is for AIs, call it deafClientAI`},
 		{func() *deafOV { return nil }, `do: behaviour deafOV: method OnHP: wrong schema: an owner view only hears ownrecv fields, and Avatar.HP is not one`},
 		{func() *variadicAI { return nil }, `do: behaviour variadicAI: method OnTags: wrong schema: it is func(...string), want func([context.Context,] []string) [error]`},
-		{func() *twoClassesAI { return nil }, `do: do.twoClassesAI: wrong schema: it embeds the classes Avatar and Auth: a behaviour embeds one, and a class with several parents embeds do.Object first`},
-		{func() *noClassAI { return &noClassAI{n: 1} }, `do: do.noClassAI: wrong schema: it embeds neither do.Object nor a class`},
-		{func() *byPointerAI { return nil }, `do: do.byPointerAI: wrong schema: it embeds Avatar by pointer: embed it by value`},
+		{func() *twoClassesAI { return nil }, `do: do_test.twoClassesAI: wrong schema: ` +
+			`it embeds the classes Avatar and Auth: ` +
+			`a behaviour embeds one, and a class with several parents embeds do.Object first`},
+		{func() *noClassAI { return &noClassAI{n: 1} }, `do: do_test.noClassAI: wrong schema: ` +
+			`it embeds neither do.Object nor a class`},
+		{func() *byPointerAI { return nil }, `do: do_test.byPointerAI: wrong schema: ` +
+			`it embeds Avatar by pointer: embed it by value`},
 		{func() *molecularAI { return nil }, `do: behaviour molecularAI: method OnWalk: wrong schema: it is func(float32), want func([context.Context]) [error]`},
 	}
 	for _, test := range tests {

@@ -1,7 +1,9 @@
-package do
+package do_test
 
 import (
 	"testing"
+
+	. "github.com/otpd/otpd/do"
 
 	"github.com/stretchr/testify/require"
 )
@@ -286,7 +288,7 @@ func TestWrongClasses(t *testing.T) {
 	}{
 		{7, `do: register int: wrong schema: want a class, like Avatar{}`},
 		{nil, `do: register <nil>: wrong schema: want a class, like Avatar{}`},
-		{testVec2{}, `do: do.testVec2: wrong schema: it embeds neither do.Object nor a class`},
+		{testVec2{}, `do: do_test.testVec2: wrong schema: it embeds neither do.Object nor a class`},
 		{noObject{}, `do: class noObject: wrong schema: it does not embed do.Object, or a class that does`},
 		{objectMember{}, `do: class objectMember: wrong schema: it does not embed do.Object, or a class that does`},
 		{objectPointer{}, `do: class objectPointer: wrong schema: it does not embed do.Object, or a class that does`},
@@ -346,7 +348,8 @@ func TestWrongClasses(t *testing.T) {
 		{caseOnly{}, `do: class caseOnly: field Hp: wrong schema: it differs from HP only in case, and both are db: some databases take them for one`},
 		{ambiguous{}, `do: class ambiguous: field Name: wrong schema: the name is ambiguous: Named has a field Name, too. Take another name; or add redefines to the tag, so that this one counts; or, of two parents, give the later one the tag do:"shared", so that the first one's counts`},
 		{twoObjects{}, `do: class twoObjects: wrong schema: its parents Named and Flyer each hold a do.Object: embed do.Object first, too, so that Save and the others are not ambiguous`},
-		{diamond{}, `do: class Named: wrong schema: it is embedded twice in do.diamond: if the fields of the first are to count, give the later parent the tag do:"shared"`},
+		{diamond{}, `do: class Named: wrong schema: it is embedded twice in do_test.diamond: ` +
+			`if the fields of the first are to count, give the later parent the tag do:"shared"`},
 		{goneTag{}, `do: class goneTag: field Old: wrong schema: a do.Gone has no tag`},
 		{ofState{}, `do: class ofState: field HP: wrong schema: of= names the parts of a do.Molecular, or of a do.Event whose parts are events`},
 		{noParts{}, `do: class noParts: field Walk: wrong schema: a molecular names its parts (of=X|Y)`},
@@ -378,5 +381,6 @@ func TestSameNameInTwoPlaces(t *testing.T) {
 	}
 	r := NewRegistry()
 	require.NoError(t, r.Class(Avatar{}))
-	require.EqualError(t, r.Class(Named{}), "do: class Named: wrong schema: do.Named and do.Named have the same name")
+	require.EqualError(t, r.Class(Named{}),
+		"do: class Named: wrong schema: do_test.Named and do_test.Named have the same name")
 }

@@ -1,11 +1,15 @@
-package do
+package do_test
 
 import (
 	"testing"
 
+	. "github.com/otpd/otpd/do"
+
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
+	"github.com/otpd/otpd/internal/class/fieldset"
 )
 
 type quarter struct {
@@ -46,7 +50,7 @@ func TestZoneWordsInText(t *testing.T) {
 	require.Equal(t, "Inside", q.Marked(fields.Auto).Name)
 	require.Nil(t, q.Marked(fields.Position))
 	require.Equal(t, "Pos", again.Class("walkerOn").Marked(fields.Position).Name)
-	zones, err := ParseZones(q.Marked(fields.Auto).Initial())
+	zones, err := fieldset.ParseZones(q.Marked(fields.Auto).Initial())
 	require.NoError(t, err)
 	require.Equal(t, []Zone{1}, zones)
 }
@@ -57,17 +61,17 @@ func TestZoneValues(t *testing.T) {
 	q.Ground = Grid{Start: 100, Cols: 4, Rows: 3, Cell: 10, Radius: 1, Hysteresis: 2}
 	q.Doors = []Edge{{Name: "door", From: 1, To: Location{WellKnown(7), 105}, See: true}}
 	var b fields.MapBuilder
-	in := InstanceOf(&q.Object)
+	in := binding.InstanceOf(&q.Object)
 	require.NoError(t, in.Entry(&b))
 	value := func(k fields.Keyword) []byte {
 		v, ok := b.Map().Get(s.Class("quarter").Marked(k).Number)
 		require.True(t, ok)
 		return v
 	}
-	grid, err := ParseGrid(value(fields.Grid))
+	grid, err := fieldset.ParseGrid(value(fields.Grid))
 	require.NoError(t, err)
 	require.Equal(t, q.Ground, grid)
-	edges, err := ParseEdges(value(fields.Edges))
+	edges, err := fieldset.ParseEdges(value(fields.Edges))
 	require.NoError(t, err)
 	require.Equal(t, q.Doors, edges)
 
@@ -92,7 +96,7 @@ func TestZoneValues(t *testing.T) {
 	q.Doors = []Edge{e, e}
 	wrong(doors, fields.Edges, "it is there twice")
 	require.Error(t, doors.Check([]byte{1}))
-	_, err = ParseGrid([]byte{0x90})
+	_, err = fieldset.ParseGrid([]byte{0x90})
 	require.Error(t, err)
 }
 
@@ -101,16 +105,16 @@ func TestPosition(t *testing.T) {
 	w := New[walkerOn]()
 	w.Pos = spot{At: 1 << 40, X: 12.5, Y: -3.5}
 	var b fields.MapBuilder
-	require.NoError(t, InstanceOf(&w.Object).Changed(&b))
+	require.NoError(t, binding.InstanceOf(&w.Object).Changed(&b))
 	v, ok := b.Map().Get(f.Number)
 	require.True(t, ok)
-	x, y, ok := f.Position(v)
+	x, y, ok := fieldset.Position(f, v)
 	require.True(t, ok)
 	require.Equal(t, [2]float64{12.5, -3.5}, [2]float64{x, y})
-	require.Zero(t, testing.AllocsPerRun(100, func() { f.Position(v) }))
-	_, _, ok = f.Position(v[:3])
+	require.Zero(t, testing.AllocsPerRun(100, func() { fieldset.Position(f, v) }))
+	_, _, ok = fieldset.Position(f, v[:3])
 	require.False(t, ok)
-	_, _, ok = zoneClasses(t).Class("walkerOn").FieldByName("Mood").Position(v)
+	_, _, ok = fieldset.Position(zoneClasses(t).Class("walkerOn").FieldByName("Mood"), v)
 	require.False(t, ok)
 }
 

@@ -129,8 +129,7 @@ const Marks = Position | Grid | Edges | Auto | Open | Limit | PartyID
 const Guarded = ^(NoLookalike<<1 - 1)
 
 // keywordNames is the table of keywords, in the order of their bits. It is full: a new one goes into Words.
-// It is a variable because the tests of release 0.5.0 have the linker add a made-up keyword.
-var keywordNames = "required ram db broadcast clsend clrecv ownsend ownrecv airecv ai latest review index unique " +
+const keywordNames = "required ram db broadcast clsend clrecv ownsend ownrecv airecv ai latest review index unique " +
 	"position grid edges auto open limit party partyid input predicted nocase watch nolookalike awake onmap " +
 	"hidden watched"
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Words, for otpd's own packages, is a wider Keyword. Programs rely on that type having 32 bits, which are used up.
+// Words, for otpd's own packages, is a wider Keyword. That type has 32 bits, which are used up.
 // They are the low bits of Words, and the keywords that came later are above them.
 type Words uint64
 
@@ -29,8 +29,8 @@ const (
 	// Detail, for otpd's own packages, marks the field that says how often the far cells of a grid are sent.
 	Detail
 
-	// saveWithoutLatest is what a schema's text calls the save= of a field that is not latest. Earlier releases could
-	// not read such a field with save=. It is no word of a tag, and in no field's Words.
+	// saveWithoutLatest is what a schema's text calls the save= of a field that is not latest. Stored schemas have
+	// that name. It is no word of a tag, and in no field's Words.
 	saveWithoutLatest
 )
 

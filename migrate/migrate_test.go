@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/internal/stored/migration"
 	"github.com/otpd/otpd/migrate"
 )
@@ -46,7 +47,7 @@ func convert(t *testing.T, class string, done int, steps ...migrate.Step) (strin
 	t.Helper()
 	old, err := do.ParseSchema([]byte(before))
 	require.NoError(t, err)
-	old = old.WithStep(done)
+	old = evolve.WithStep(old, done)
 	r, err := game(steps...)
 	require.NoError(t, err)
 	change, err := migration.New(old, r.Schema(), migration.Options{Steps: migration.StepsOf(r)})

@@ -13,6 +13,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 	"github.com/otpd/otpd/internal/rig/tier"
 )
 
@@ -25,7 +26,7 @@ func crowdedMine(t *testing.T, things int, db database.Backend, options ...Optio
 	w.rest()
 
 	schema := w.game.Schema()
-	row := fields.MapOf(fields.Pair{Number: do.PlaceField, Value: fields.AppendString(nil, gallery(1).String())})
+	row := fields.MapOf(fields.Pair{Number: decl.PlaceField, Value: fields.AppendString(nil, gallery(1).String())})
 	ops := make([]database.Op, things-2)
 	for i := range ops {
 		id := do.NewID(do.Partition(1+i%4), 1, uint64(i))

@@ -12,6 +12,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/binding"
 )
 
 // The world is that of leaving_test.go, with behaviours that have OnBeforeLeave.
@@ -84,7 +85,7 @@ func (w *haulage) pack(t *testing.T) {
 	parent := w.carter
 	for _, partition := range []do.Partition{2, 3} {
 		w.Do(w.east, func(ctx context.Context) error {
-			target, err := haulClasses(t, w.east, w.behave).Behaviour("Pannier", do.SideAI).New()
+			target, err := binding.BehaviourFor(haulClasses(t, w.east, w.behave), "Pannier", do.SideAI).New()
 			if err != nil {
 				return err
 			}

@@ -12,6 +12,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/binding"
 )
 
 type Point struct{ X, Y float64 }
@@ -104,7 +105,7 @@ func give[T any](y *airfield, id do.ID, l Link) (*client.Repository, *T) {
 	y.Advance(time.Second)
 	me := client.Find[T](c, id)
 	y.Do(c, func(ctx context.Context) error {
-		in, err := do.Bind(me)
+		in, err := binding.Bind(me)
 		require.NoError(y.t, err)
 		view, err := c.Follow(in.Object(), 0)
 		require.NoError(y.t, err)

@@ -60,11 +60,7 @@ func TestQueryThatNoIndexServesIsNamed(t *testing.T) {
 			_, err := ai.Count[Ladder](ctx, repo, ai.Where("Wins", ">", 5), season)
 			return err
 		},
-		"thenby=Rating to the tag of Ladder.Season": func(ctx context.Context, repo *ai.Repository) error {
-			//lint:ignore SA1019 games that still use it get the advice, too
-			_, err := ai.QueryBy[Ladder](ctx, repo, "Season", int32(3), best, nil, 10)
-			return err
-		},
+		"thenby=Rating to the tag of Ladder.Season": selecting[Ladder](best, season),
 	} {
 		require.Contains(t, adviceOn(t, "0.7.0", query), want)
 	}

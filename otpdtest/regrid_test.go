@@ -11,6 +11,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/stored/migration"
 	"github.com/otpd/otpd/migrate"
 )
@@ -148,7 +149,7 @@ func TestEachWayToChangeAStoredGridFails(t *testing.T) {
 			require.NoError(t, err)
 			return geometry
 		}
-		require.Equal(t, largeDeck.Geometry(), recorded())
+		require.Equal(t, persist.Geometry(largeDeck), recorded())
 		w.Do(w.game, func(context.Context) error { return barge.Delete() })
 		require.Empty(t, recorded())
 	})
@@ -295,7 +296,7 @@ func TestAPlanNeitherRegridsNorRemoves(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, result.Report.Lines(), "Pile: 3 rows, 3 removed for good")
 	require.Contains(t, result.Report.Lines(),
-		"grid of #70: from {"+islandCells.Geometry()+"} to {"+largerIsland.Geometry()+"}")
+		"grid of #70: from {"+persist.Geometry(islandCells)+"} to {"+persist.Geometry(largerIsland)+"}")
 
 	require.Len(t, rowsOf[Pile](w), 3)
 	require.ErrorIs(t, w.startWith("game", "second", largerIsland), ai.CodeDenied)

@@ -153,10 +153,11 @@ func TestQueriesLeaveOutASubclassThatTheProgramLacks(t *testing.T) {
 	next, err := ai.Connect(w.Context("next"), ai.Config{Registry: reg, Name: "next", Log: slog.New(slog.NewTextHandler(log, nil))})
 	require.NoError(t, err)
 	w.Do(next, func(ctx context.Context) error {
-		//lint:ignore SA1019 it has to keep working
-		rows, err := ai.ListPage[Placed](ctx, next, do.ID{}, 0)
-		require.Empty(t, rows)
-		return err
+		for _, err := range ai.List[Placed](ctx, next) {
+			require.Error(t, err, "there is no row of the class itself")
+			return err
+		}
+		return nil
 	})
 	require.Contains(t, log.String(), "leave out the rows of Brazier")
 	err = next.DoWait(t.Context(), func(ctx context.Context) error {

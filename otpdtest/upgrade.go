@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/binding"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/internal/operator/rollout"
 	"github.com/otpd/otpd/internal/stored/migration"
 	"github.com/otpd/otpd/internal/sys/textfile"
@@ -46,7 +48,7 @@ func (w *World) Upgrade(next *do.Registry) (Report, error) {
 	if err != nil {
 		return Report{}, fmt.Errorf("otpdtest: upgrade: %w", err)
 	}
-	next.Clients()
+	binding.ExpectClients(next)
 	w.registry = next
 	return report, nil
 }
@@ -222,7 +224,7 @@ func CheckDeployment(t testing.TB, file string, next *do.Registry, accepted Need
 		return
 	}
 	lines := []string{"otpdtest: the schema differs from " + file + ":"}
-	for _, d := range do.Differences(deployed, next.Schema()) {
+	for _, d := range evolve.Differences(deployed, next.Schema()) {
 		lines = append(lines, "  "+d.Text)
 	}
 	lines = append(append(lines, advice.Lines()...), refresh)

@@ -14,6 +14,7 @@ import (
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/rig/cluster"
 	"github.com/otpd/otpd/wire"
@@ -91,8 +92,9 @@ func ReportEvery(interval time.Duration) Option {
 	}
 }
 
-// Beats, for otpd's own packages, has the agent hold its output for a beat after any input, as it does under load.
-func Beats(on bool) Option { return func(c *config) { c.beats = on } }
+// WorkInBeats has the agent hold its output for a beat after any input, as it does under load. Games have no option for
+// that: internal/test/games makes one.
+func (c *config) WorkInBeats() { c.beats = true }
 
 // Database sets the backend for stored objects. The default is a new one in memory. It may be the backend of an earlier world, or
 // SQLite from package database/sqldb. The caller has to close it.
@@ -122,7 +124,7 @@ func New(t testing.TB, registry *do.Registry, options ...Option) *World {
 		w.cfg.data = database.NewMemory()
 	}
 	if registry != nil {
-		registry.Clients()
+		binding.ExpectClients(registry)
 	}
 	w.ctx, w.cancel = context.WithCancel(context.Background())
 	w.rand = rand.New(rand.NewPCG(w.cfg.seed, 1))

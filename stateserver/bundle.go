@@ -8,6 +8,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -540,7 +541,8 @@ func (d *draft) deletedAbove(id do.ID, after, from, until int, path map[do.ID]bo
 // conflict refuses a step that replaces values of which its writer has not heard.
 func (d *draft) conflict(step int, k *class, o *object) *wire.Failed {
 	op := &d.ops[step]
-	if op.Had == 0 || k.Had(op.Fields, func(slot int) []byte { return d.value(step, k, o, slot) }) == op.Had {
+	value := func(slot int) []byte { return d.value(step, k, o, slot) }
+	if op.Had == 0 || fieldset.Had(k.Class, op.Fields, value) == op.Had {
 		return nil
 	}
 	return refused(wire.CodeConflict, overwrites)

@@ -170,7 +170,7 @@ func (cs *causes) appendWhole(notes []wire.Note, from *origin, id do.ID, o *obje
 	switch {
 	case o == nil:
 		return append(notes, cs.note(from, wire.NoteWhole, id, do.Location{}))
-	case len(o.class.Ledger()) > 0:
+	case o.class.hasLedger:
 		return append(notes, cs.note(from, wire.NoteWhole, id, o.location()))
 	}
 	return notes

@@ -11,6 +11,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -70,7 +71,7 @@ func (m *market) write(context uint32, b *wire.Bundle, id do.ID, pays int64) {
 		fields.Pair{Number: m.avatar.FieldByName("Gold").Number, Value: fields.AppendInt(nil, m.number(o, "Gold")+pays)},
 		fields.Pair{Number: m.avatar.FieldByName("Secret").Number, Value: fields.AppendInt(nil, e.stamp)},
 	)
-	b.Ops = append(b.Ops, wire.Op{Kind: wire.OpSet, DO: id, Fields: set, Had: m.avatar.Had(set, o.value)})
+	b.Ops = append(b.Ops, wire.Op{Kind: wire.OpSet, DO: id, Fields: set, Had: fieldset.Had(m.avatar, set, o.value)})
 	m.bundles[context].writes[id] = e
 }
 

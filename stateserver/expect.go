@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -67,7 +68,7 @@ func namedBy(b *wire.Bundle) map[do.ID]bool {
 // checkSame refuses a bundle unless an object, which may be nil, has the expected parent and values. The refusal has
 // the present values.
 func checkSame(e *wire.Expected, o *object) *wire.Failed {
-	if o != nil && o.location().Parent == e.Parent && o.class.Had(e.Fields, o.value) == e.Had {
+	if o != nil && o.location().Parent == e.Parent && fieldset.Had(o.class.Class, e.Fields, o.value) == e.Had {
 		return nil
 	}
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -46,7 +47,7 @@ func (fs *fieldSets) check(k *class, m fields.Map) (c checked, code wire.Code, t
 	c.found = fs.scratch[:0]
 
 	// Positions and inputs are read only once.
-	lone, value := k.Lone(m)
+	lone, value := fieldset.Lone(k.Class, m)
 	if lone != nil && lone.Keywords&(fields.Latest|fields.DB) == fields.Latest && lone.Check(value) == nil {
 		fs.scratch = append(fs.scratch[:0], found{lone, value})
 		c = checked{n: 1, any: lone.Keywords, to: lone.Keywords.Audience(), latest: true, found: fs.scratch}
@@ -71,7 +72,7 @@ func (fs *fieldSets) check(k *class, m fields.Map) (c checked, code wire.Code, t
 		c.n++
 		c.found = append(c.found, found{f, it.Value()})
 		c.any |= f.Keywords
-		c.to |= f.Audience()
+		c.to |= fieldset.Audience(f)
 		c.latest = c.latest && f.Keywords.Has(fields.Latest)
 		c.molecular = c.molecular || f.Kind == do.FieldMolecular
 	}
@@ -107,7 +108,7 @@ func (s *State) setFields(m *wire.Message, b *wire.SetFields, out *wire.Outbox) 
 	case code != wire.CodeOK:
 	case b.Row != 0:
 		code, text = wire.CodeConflict, aliveAgain
-	case b.Had != 0 && o.class.Had(b.Fields, o.value) != b.Had:
+	case b.Had != 0 && fieldset.Had(o.class.Class, b.Fields, o.value) != b.Had:
 		code, text = wire.CodeConflict, overwrites
 	case isReport(m, b) && !o.loan().covers(m.From, &c):
 		code, text = wire.CodeConflict, loanEnded
@@ -369,7 +370,7 @@ func (s *State) deleteFields(m *wire.Message, b *wire.DeleteFields, out *wire.Ou
 		}
 	}
 	set, c, code, text := unsetting(o.class, slices.Values(b.Fields))
-	if code == wire.CodeOK && b.Had != 0 && o.class.Had(set, o.value) != b.Had {
+	if code == wire.CodeOK && b.Had != 0 && fieldset.Had(o.class.Class, set, o.value) != b.Had {
 		f := &wire.Failed{Code: wire.CodeConflict, Text: overwrites, Version: o.version(), Now: o.serial, Fields: o.current(set)}
 		return s.failWith(r, f, out)
 	}
@@ -401,7 +402,7 @@ func unsetting(class *class, numbers iter.Seq[fields.Number]) (set fields.Map, c
 			pairs = append(pairs, fields.Pair{Number: n, Value: removed})
 		}
 		c.any |= f.Keywords
-		c.to |= f.Audience()
+		c.to |= fieldset.Audience(f)
 	}
 	return fields.MapOf(pairs...), c, wire.CodeOK, ""
 }

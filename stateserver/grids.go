@@ -8,6 +8,9 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/fieldset"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -59,7 +62,7 @@ func (o *object) grid() do.Grid {
 	if o == nil || !o.class.Marks().Has(fields.Grid) {
 		return do.Grid{}
 	}
-	g, _ := do.ParseGrid(o.value(o.class.Marked(fields.Grid).Slot)) // it was checked when it was stored
+	g, _ := fieldset.ParseGrid(o.value(o.class.Marked(fields.Grid).Slot)) // it was checked when it was stored
 	return g
 }
 
@@ -82,9 +85,9 @@ func (gs *grids) claims(id do.ID, k *class, values fields.Map) []gridClaim {
 		return nil
 	}
 
-	next, _ := do.ParseGrid(value)
-	geometry := next.Geometry()
-	if geometry == "" || geometry == s.objects[id].grid().Geometry() {
+	next, _ := fieldset.ParseGrid(value)
+	geometry := persist.Geometry(next)
+	if geometry == "" || geometry == persist.Geometry(s.objects[id].grid()) {
 		return nil
 	}
 	return []gridClaim{{id, geometry}}
@@ -167,7 +170,7 @@ func (gs *grids) step(out *wire.Outbox) {
 		id := gs.unsure[0]
 		gs.unsure = gs.unsure[1:]
 
-		if geometry := s.objects[id].grid().Geometry(); geometry != "" || gs.queued[id] {
+		if geometry := persist.Geometry(s.objects[id].grid()); geometry != "" || gs.queued[id] {
 			gs.begin(&gridQuestion{gridClaim: gridClaim{id, geometry}})
 			out.SendTo(database, s.self, &wire.DBGrid{Context: gs.open.context, Parent: id, Geometry: geometry})
 		}
@@ -188,7 +191,7 @@ func (gs *grids) try(q *gridQuestion, out *wire.Outbox) {
 
 	var unwritten []do.ID
 	for _, w := range s.rows.dirtyRows() {
-		_, placed := w.unwritten(do.PlaceField)
+		_, placed := w.unwritten(decl.PlaceField)
 		_, createdOrErased := w.unwritten(kindField)
 		if placed || createdOrErased {
 			unwritten = append(unwritten, w.id)
@@ -202,7 +205,7 @@ func (gs *grids) try(q *gridQuestion, out *wire.Outbox) {
 		old := s.objects[q.parent].grid()
 		out.SendTo(database, s.self, &wire.DBGrid{
 			Context: q.context, Parent: q.parent, Geometry: q.geometry,
-			Old: old.Geometry(), InUse: gs.inUse(q.parent, old), Trial: true,
+			Old: persist.Geometry(old), InUse: gs.inUse(q.parent, old), Trial: true,
 		})
 	}, out)
 }
@@ -236,7 +239,7 @@ func (gs *grids) answered(code wire.Code, text string, out *wire.Outbox) error {
 	switch {
 	case q.block != nil:
 		gs.decide(q, code, text)
-	case code == wire.CodeOK, o.grid().Geometry() != q.geometry:
+	case code == wire.CodeOK, persist.Geometry(o.grid()) != q.geometry:
 	case code == wire.CodeDenied && o != nil && s.waits.blockOf(o.id) == nil:
 		return gs.setBack(o, text, out)
 	case code == wire.CodeDenied, passes(code):
@@ -270,15 +273,16 @@ func movesCells(c gridClaim, recorded string) string {
 // setBack gives a parent the geometry with which its cells are stored. It always returns an error, for the log.
 func (gs *grids) setBack(o *object, recorded string, out *wire.Outbox) error {
 	wrong := o.grid()
-	right, err := wrong.WithGeometry(recorded)
+	right, err := persist.WithGeometry(wrong, recorded)
 	if err != nil {
 		return fmt.Errorf("stateserver: the recorded grid of %s: %w", o.id, err)
 	}
 
-	set := fields.MapOf(fields.Pair{Number: o.class.Marked(fields.Grid).Number, Value: do.EncodeGrid(right)})
+	set := fields.MapOf(fields.Pair{Number: o.class.Marked(fields.Grid).Number, Value: fieldset.EncodeGrid(right)})
 	c, _, _ := gs.state.sets.check(o.class, set) // the grid is valid
 	gs.state.sets.apply(o, set, c, o.channel(), true, out)
-	return fmt.Errorf("stateserver: %w: %s", errGridKept, movesCells(gridClaim{o.id, wrong.Geometry()}, recorded))
+	return fmt.Errorf("stateserver: %w: %s", errGridKept,
+		movesCells(gridClaim{o.id, persist.Geometry(wrong)}, recorded))
 }
 
 // expire ends a question whose answer is overdue.

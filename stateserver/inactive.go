@@ -7,6 +7,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/internal/sys/agenda"
 	"github.com/otpd/otpd/wire"
 )
@@ -206,7 +208,7 @@ func (s *State) objectOf(k *class, id do.ID, version uint64, row, more fields.Ma
 	}
 	o := &object{id: id, class: k, values: packValues(values)}
 	s.inactives.recentlyDeleted.drop(id)
-	_, s.rows.attach(o, version).parent = row.Get(do.ParentField)
+	_, s.rows.attach(o, version).parent = row.Get(decl.ParentField)
 	return o, wire.CodeOK, nil
 }
 
@@ -290,7 +292,7 @@ func (d *inactive) had(set fields.Map, sum uint32) bool {
 			return true
 		}
 	}
-	return d.class.Had(set, func(slot int) []byte { return d.value(d.class.stored[slot].Field) }) == sum
+	return fieldset.Had(d.class.Class, set, func(slot int) []byte { return d.value(d.class.stored[slot].Field) }) == sum
 }
 
 // refuse refuses a request. The answer has the version of the row.

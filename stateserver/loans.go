@@ -6,6 +6,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/internal/rules/bypass"
 	"github.com/otpd/otpd/wire"
 )
@@ -111,7 +112,7 @@ func (ls *loans) answer(done *wire.SetDone, o *object, ai do.Channel, set *wire.
 // lend reports whether it grants the loan that an applied set asks for. An AI also asks for a loan that it has, when it
 // has lost track of the object's serial.
 func (ls *loans) lend(o *object, ai do.Channel, set *wire.Set, out *wire.Outbox) bool {
-	f, _ := o.class.Lone(set.Fields)
+	f, _ := fieldset.Lone(o.class.Class, set.Fields)
 	switch l := o.loan(); {
 	case f == nil, !ls.allows(o, ai, f, set.Paced):
 		return false
@@ -251,7 +252,7 @@ func (ls *loans) correct(l *loan, out *wire.Outbox) {
 	}
 
 	set := fields.MapOf(fields.Pair{Number: f.Number, Value: slices.Clone(o.value(f.Slot))})
-	c := checked{n: 1, any: f.Keywords, to: f.Audience(), latest: true, skips: bypass.MaxAhead}
+	c := checked{n: 1, any: f.Keywords, to: fieldset.Audience(f), latest: true, skips: bypass.MaxAhead}
 	ls.sets.announce(o, set, c, o.channel(), l.ai, out)
 }
 

@@ -61,7 +61,7 @@ func (fs *fieldSets) changesRow(o *object, c *checked) bool {
 	}
 
 	return !w.behind || fs.rows.hasManyNotes(w) || slices.ContainsFunc(c.found, func(f found) bool {
-		return f.field.Keywords.Has(fields.DB) && (f.field.Save == 0 || f.field.Words.Has(fields.Ledger))
+		return f.field.Keywords.Has(fields.DB) && (f.field.Save == 0 || f.field.Has(fields.Ledger))
 	})
 }
 

@@ -39,14 +39,14 @@ type rowNotes struct {
 
 // noteSet notes a set of an object with a row, before it is stored.
 func (rs *rows) noteSet(o *object, set fields.Map) {
-	if len(o.class.Ledger()) > 0 {
+	if o.class.hasLedger {
 		rs.noteValues(o.row(), o.class, wire.NoteSet, o.location(), set)
 	}
 }
 
 // noteValues notes a creation, or a set if it has marked fields. The values have been checked.
 func (rs *rows) noteValues(w *rowWriter, k *class, kind wire.NoteKind, at do.Location, values fields.Map) {
-	if len(k.Ledger()) == 0 {
+	if !k.hasLedger {
 		return
 	}
 
@@ -55,7 +55,7 @@ func (rs *rows) noteValues(w *rowWriter, k *class, kind wire.NoteKind, at do.Loc
 	add := func(f *do.Field, value []byte) {
 		if ledger.Reads(f) {
 			pairs = append(pairs, fields.Pair{Number: f.Number, Value: value})
-			matters = matters || f.Words.Has(fields.Ledger)
+			matters = matters || f.Has(fields.Ledger)
 		}
 	}
 	for it := values.Iter(); it.Next(); {
@@ -86,7 +86,7 @@ func (rs *rows) noteGone(w *wire.DBWrite, k *class) {
 
 // noteErased notes the removal of a row, which has just become dirty for it.
 func (rs *rows) noteErased(from *origin, id do.ID, k *class, at do.Location) {
-	if len(k.Ledger()) > 0 {
+	if k.hasLedger {
 		rs.addNote(rs.all[id], rs.causes.note(from, wire.NoteDelete, id, at))
 	}
 }

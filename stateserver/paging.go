@@ -9,6 +9,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/internal/sys/agenda"
 	"github.com/otpd/otpd/wire"
 )
@@ -122,7 +123,7 @@ func (p *paging) hold(from do.Channel, b *wire.HoldZones, out *wire.Outbox) {
 	}
 	var grid do.Grid
 	if f := o.class.Marked(fields.Grid); f != nil && b.Ahead {
-		grid, _ = do.ParseGrid(o.value(f.Slot)) // without one, no cell has neighbors
+		grid, _ = fieldset.ParseGrid(o.value(f.Slot)) // without one, no cell has neighbors
 		grid.Radius = 1
 	}
 	var ahead []do.Zone

@@ -5,27 +5,28 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 	"github.com/otpd/otpd/wire"
 )
 
 // The row of a persistent object is created, moved and removed by the batch, like any other change. Its location is the value of
-// do.PlaceField. That it is new or has to go is the value of one more field, which never reaches the database. So these changes replace
-// each other, are tried again, and get into images just as values do.
+// decl.PlaceField. That it is new or has to go is the value of one more field, which never reaches the database. So
+// these changes replace each other, are tried again, and get into images just as values do.
 
 // kindField is that field. Its value is the wire.DBWriteKind.
-const kindField = do.PlaceField - 1
+const kindField = decl.PlaceField - 1
 
 var (
 	putRow   = fields.Pair{Number: kindField, Value: fields.AppendUint(nil, uint64(wire.DBWritePut))}
 	eraseRow = fields.Pair{Number: kindField, Value: fields.AppendUint(nil, uint64(wire.DBWriteErase))}
-	isParent = fields.Pair{Number: do.ParentField, Value: fields.AppendBool(nil, true)}
+	isParent = fields.Pair{Number: decl.ParentField, Value: fields.AppendBool(nil, true)}
 )
 
 func placePair(place string) fields.Pair {
-	return fields.Pair{Number: do.PlaceField, Value: fields.AppendString(nil, place)}
+	return fields.Pair{Number: decl.PlaceField, Value: fields.AppendString(nil, place)}
 }
 
-// placeOf returns the text of an encoded do.PlaceField. It is empty for nil.
+// placeOf returns the text of an encoded decl.PlaceField. It is empty for nil.
 func placeOf(value []byte) string {
 	text, _, _ := fields.ReadString(value)
 	return string(text)
@@ -149,7 +150,7 @@ func (s *State) giveRow(o *object, given fields.Map, at do.Location, inserted *w
 		s.rows.noteValues(w, o.class, wire.NoteCreate, at, given)
 		return
 	}
-	_, w.parent = inserted.Fields.Get(do.ParentField)
+	_, w.parent = inserted.Fields.Get(decl.ParentField)
 }
 
 // persistent reports whether the object is persistent. It is not after a DeleteDisk.
@@ -188,7 +189,7 @@ func (s *State) markParent(parent do.ID, class uint32) *rowWriter {
 		s.grids.changed(o)
 		s.rows.place(w, isParent)
 	}
-	if _, lacks := w.unwritten(do.ParentField); !lacks {
+	if _, lacks := w.unwritten(decl.ParentField); !lacks {
 		return nil
 	}
 	return w
@@ -218,7 +219,7 @@ func storesAsParent(rows []wire.DBWrite, id do.ID) bool {
 	if i < 0 {
 		return false
 	}
-	_, marked := rows[i].Fields.Get(do.ParentField)
+	_, marked := rows[i].Fields.Get(decl.ParentField)
 	return marked
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -38,7 +39,7 @@ func (rv *revivals) begin(before []*class, out *wire.Outbox) {
 			switch was := old.Field(f.Number); {
 			case was == nil && old.Declares(f.Number) && f.Keywords.Has(fields.DB):
 				stored[old.number] = append(stored[old.number], f.Number)
-			case was != nil && was.Retired() && !f.Retired():
+			case was != nil && evolve.Retired(was) && !evolve.Retired(f.Field):
 				shown[old.number] = append(shown[old.number], f.Number)
 			}
 		}

@@ -66,7 +66,7 @@ type rowWriter struct {
 	group    *group        // of dirty; nil if there is nothing to write
 	stuck    bool          // the database refused the last attempt of its group
 	behind   bool          // the object has changes that are not in dirty yet: see postpone
-	parent   bool          // it has do.ParentField
+	parent   bool          // it has decl.ParentField
 	gone     bool          // the object has left memory
 	used     int64         // time of the last message for the object, if Config.IdleUnload is set
 

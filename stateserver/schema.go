@@ -7,6 +7,9 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/evolve"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/rules/bypass"
 	"github.com/otpd/otpd/wire"
 )
@@ -21,7 +24,7 @@ type schemas struct {
 	schemaVersion uint32
 	classes       []*class // by number
 	hasPlaces     bool     // the schema has persistent or paged classes, and there is a database
-	markClass     uint32   // the number of do.PlaceMark, if the schema has it
+	markClass     uint32   // the number of decl.PlaceMark, if the schema has it
 	partitions    int      // of the cluster, with partition 0; 0 until a schema record has told
 	asked         uint32   // context of the SchemaGet on its way, 0: none
 	askedAt       int64
@@ -114,7 +117,7 @@ func (ss *schemas) newSchema(b *wire.SchemaRecord, out *wire.Outbox) error {
 		return fmt.Errorf("stateserver: schema version %d: %w", b.Version, err)
 	}
 	if ss.schema != nil {
-		if fit, why := do.Compare(ss.schema, schema); fit == do.Incompatible {
+		if fit, why := evolve.Compare(ss.schema, schema); fit == evolve.Incompatible {
 			return fmt.Errorf("stateserver: schema version %d: %w: %s", b.Version, do.ErrIncompatible, why)
 		}
 		if slices.ContainsFunc(ss.classes, func(k *class) bool { return !covers(schema.ByNumber(k.number), k.Class) }) {
@@ -166,6 +169,7 @@ type class struct {
 	persistent, comesWithZone bool
 	takesRequests             bool // its AI handles calls, events or reviews
 	retires                   bool // it has a retired field
+	hasLedger                 bool // it has a field with the keyword ledger
 	watchable                 bool // some class of the schema has a field with the keyword watch or hidden
 	amongHidden               bool // some class of the schema has a field with the keyword hidden
 }
@@ -178,9 +182,10 @@ type storedField struct {
 }
 
 func newClass(c *do.Class) *class {
-	k := &class{Class: c, number: c.Number(), retires: slices.ContainsFunc(c.Stored(), (*do.Field).Retired)}
-	k.persistent, k.comesWithZone = c.Traits().Persistent, c.ComesWithZone()
+	k := &class{Class: c, number: c.Number(), retires: slices.ContainsFunc(c.Stored(), evolve.Retired)}
+	k.persistent, k.comesWithZone = c.Traits().Persistent, persist.ComesWithZone(c)
 	k.takesRequests = takesRequests(c)
+	k.hasLedger = len(persist.Ledger(c)) > 0
 	for slot, f := range c.Stored() {
 		sf := storedField{Field: f, key: fields.AppendUint(nil, uint64(f.Number))}
 		if f.Keywords.Has(fields.Required) {
@@ -245,10 +250,10 @@ func (ss *schemas) isA(number uint32, kind *do.Class) bool {
 // learn replaces the schema. Objects keep their values. Fields that were added to their classes are unset, and required ones have
 // their initial value.
 func (ss *schemas) learn(schema *do.Schema) {
-	schema = schema.Enforced()
+	schema = evolve.Enforced(schema)
 	ss.schema = schema
-	ss.causes.wanted = schema.HasLedger()
-	if mark := schema.Class(do.PlaceMark); mark != nil && !ss.cfg.NoDatabase {
+	ss.causes.wanted = persist.HasLedger(schema)
+	if mark := schema.Class(decl.PlaceMark); mark != nil && !ss.cfg.NoDatabase {
 		ss.markClass, ss.hasPlaces = mark.Number(), true
 	}
 	ss.classes = make([]*class, len(schema.Classes()))

@@ -6,6 +6,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -71,7 +72,7 @@ func (s *State) applyPlain(o *object, set *wire.Set, from do.Channel, out *wire.
 	}
 	c, code, _ := s.sets.check(o.class, values)
 	if code != wire.CodeOK || c.molecular || c.any.Any(fields.Unique) || c.any.Has(fields.Review) && from != o.ai ||
-		set.Had != 0 && o.class.Had(values, o.value) != set.Had {
+		set.Had != 0 && fieldset.Had(o.class.Class, values, o.value) != set.Had {
 		return false
 	}
 	if c.any.Has(fields.Grid) { // it may need a trial
@@ -169,7 +170,7 @@ func endsSession(m *wire.Message, b *wire.DeleteFields, o *object) bool {
 // whole returns a set with its patches applied. value returns the present value of a field, nil if it is unset. A patch of another
 // value is a conflict.
 func (k *class) whole(set fields.Map, value func(*do.Field) []byte) (fields.Map, *wire.Failed) {
-	whole, err := k.Patch(set, func(f *do.Field) []byte {
+	whole, err := fieldset.Patch(k.Class, set, func(f *do.Field) []byte {
 		if v := value(f); v != nil {
 			return v
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -121,14 +122,14 @@ func (db *shelf) write(writes ...wire.DBWrite) (rows []wire.DBRow, refusal *wire
 }
 
 func placeOfRow(row wire.DBObject) string {
-	value, _ := row.Fields.Get(do.PlaceField)
+	value, _ := row.Fields.Get(decl.PlaceField)
 	return placeOf(value)
 }
 
 // page answers a query for a place, or for all places with a prefix.
 func (db *shelf) page(q *wire.DBSelect) (rows []wire.DBObject) {
 	where, place := q.Where[0], placeOf(q.Where[0].Value)
-	if where.Field == do.PlaceField && place == db.endless {
+	if where.Field == decl.PlaceField && place == db.endless {
 		return endlessPage[:q.Limit]
 	}
 	order := func(a, b wire.DBObject) int {
@@ -139,7 +140,7 @@ func (db *shelf) page(q *wire.DBSelect) (rows []wire.DBObject) {
 	}
 	last := wire.DBObject{DO: q.After}
 	if q.Order != nil && q.Order[0].Value != nil {
-		last.Fields = fields.MapOf(fields.Pair{Number: do.PlaceField, Value: q.Order[0].Value})
+		last.Fields = fields.MapOf(fields.Pair{Number: decl.PlaceField, Value: q.Order[0].Value})
 	}
 	for _, row := range db.rows {
 		if row.Class != q.Class {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 	"github.com/otpd/otpd/internal/test/scenario"
 	"github.com/otpd/otpd/wire"
 )
@@ -193,7 +194,7 @@ func (s *storedStage) fromAI(m wire.Message) wire.Message {
 func (s *storedStage) zoneStep(at do.Location, turn uint32, generated bool) wire.Op {
 	op := wire.Op{Kind: wire.OpZone, DO: s.markID(at.String()), Location: at, Had: turn, Class: wire.AnyClass}
 	if generated {
-		op.Class = s.world.Schema.Class(do.PlaceMark).Number()
+		op.Class = s.world.Schema.Class(decl.PlaceMark).Number()
 	}
 	return op
 }
@@ -267,7 +268,10 @@ func (s *storedStage) store(cmd *scenario.Command) error {
 			place = at.String()
 		}
 		id := s.markID(place)
-		s.db.rows[id] = wire.DBObject{DO: id, Class: s.world.Schema.Class(do.PlaceMark).Number(), Row: 1, Fields: fields.MapOf(placePair(place))}
+		s.db.rows[id] = wire.DBObject{
+			DO: id, Class: s.world.Schema.Class(decl.PlaceMark).Number(), Row: 1,
+			Fields: fields.MapOf(placePair(place)),
+		}
 		return nil
 	}
 	name, _ := cmd.Get("class")

@@ -6,11 +6,13 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/wire"
 )
 
 // sweepKind says which rows go with a deleted parent. A sweep is about all zones, so its orders and its image have the
-// kind in place of a zone. Its tombstone has do.ParentField if it spares.
+// kind in place of a zone. Its tombstone has decl.ParentField if it spares.
 type sweepKind do.Zone
 
 const (
@@ -39,7 +41,7 @@ func sweepBelow(id do.ID, b *wire.Bundle) sweepKind {
 
 // storedSweep returns the sweep that the row of a tombstone stands for.
 func storedSweep(row fields.Map) sweepKind {
-	if value, _ := row.Get(do.ParentField); bytes.Equal(value, isParent.Value) {
+	if value, _ := row.Get(decl.ParentField); bytes.Equal(value, isParent.Value) {
 		return sweepUnowned
 	}
 	return sweepAll
@@ -56,7 +58,7 @@ func (kind sweepKind) tombstone(parent do.ID) (id do.ID, pairs []fields.Pair) {
 
 // spares reports whether a sweep leaves a row in the database.
 func (kind sweepKind) spares(k *class, row fields.Map) bool {
-	f := k.AccountField()
+	f := persist.AccountField(k.Class)
 	if kind != sweepUnowned || f == nil {
 		return false
 	}
@@ -94,7 +96,7 @@ func (zr *zoneReads) sweepRow(r *zoneRead, k *class, row *wire.DBObject) {
 		return
 	}
 
-	_, parent := row.Fields.Get(do.ParentField)
+	_, parent := row.Fields.Get(decl.ParentField)
 	s.erase(row.DO, k, parent, kind)
 	s.rows.noteErased(&origin{request: &wire.DeleteChildren{Parent: r.At.Parent}}, row.DO, k, do.Location{})
 	tomb, _ := tombstone(row.DO)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -126,7 +127,7 @@ func (zr *zoneReads) unload(b *wire.PageZone, from do.Channel, out *wire.Outbox)
 // begin begins to read all rows. The database does not know yet of some that have been unloaded there.
 func (zr *zoneReads) begin(r *zoneRead) {
 	s := zr.state
-	where := wire.DBCondition{Field: do.PlaceField, Is: wire.Prefix}
+	where := wire.DBCondition{Field: decl.PlaceField, Is: wire.Prefix}
 	place := r.At.Parent.String() + "/"
 	switch {
 	case r.At.IsZero():
@@ -141,13 +142,13 @@ func (zr *zoneReads) begin(r *zoneRead) {
 		}
 		q := &wire.DBSelect{Class: k.number, Where: []wire.DBCondition{where}, Limit: pageRows}
 		if where.Is == wire.Prefix {
-			q.Order = []wire.DBOrder{{Field: do.PlaceField}}
+			q.Order = []wire.DBOrder{{Field: decl.PlaceField}}
 		}
 		r.next = append(r.next, q)
 	}
 	r.planSurvey(s.markClass)
 	for _, w := range s.rows.dirtyRows() {
-		value, _ := w.unwritten(do.PlaceField)
+		value, _ := w.unwritten(decl.PlaceField)
 		if at := placeOf(value); w.gone && (at == place || where.Is == wire.Prefix && strings.HasPrefix(at, place)) {
 			r.waits = append(r.waits, w.id)
 			s.rows.hurry(w)
@@ -332,8 +333,8 @@ func (zr *zoneReads) found(b *wire.DBFound, out *wire.Outbox) (err error) {
 	case len(b.Objects) == pageRows:
 		last := &b.Objects[pageRows-1]
 		if q.After = last.DO; q.Order != nil {
-			place, _ := last.Fields.Get(do.PlaceField)
-			q.Order = []wire.DBOrder{{Field: do.PlaceField, Value: place}}
+			place, _ := last.Fields.Get(decl.PlaceField)
+			q.Order = []wire.DBOrder{{Field: decl.PlaceField, Value: place}}
 		}
 		r.next = append(r.next, &q)
 	}
@@ -343,7 +344,7 @@ func (zr *zoneReads) found(b *wire.DBFound, out *wire.Outbox) (err error) {
 // take activates or erases one row.
 func (zr *zoneReads) take(r *zoneRead, row *wire.DBObject, out *wire.Outbox) error {
 	s, k := zr.state, zr.state.class(row.Class)
-	value, _ := row.Fields.Get(do.PlaceField)
+	value, _ := row.Fields.Get(decl.PlaceField)
 	touched := zr.touched[row.DO] >= r.since
 	switch parent, err := do.ParseID(strings.TrimPrefix(placeOf(value), deleted)); {
 	case r.At.IsZero() && err == nil && !touched && s.rows.all[row.DO] == nil:
@@ -369,7 +370,7 @@ func (zr *zoneReads) take(r *zoneRead, row *wire.DBObject, out *wire.Outbox) err
 		zr.sweepRow(r, k, row)
 		return nil
 	}
-	_, parent := row.Fields.Get(do.ParentField)
+	_, parent := row.Fields.Get(decl.ParentField)
 	at, err := do.ParseLocation(placeOf(value))
 	if err != nil {
 		return fmt.Errorf("stateserver: the row of %s %s is %w: %w", k.Name(), row.DO, errNotLoaded, err)

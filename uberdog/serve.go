@@ -8,6 +8,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/binding"
 )
 
 // ErrBinding means that the schema binds the id to another class, or to none.
@@ -16,7 +17,7 @@ var ErrBinding = errors.New("wrong binding")
 // Serve makes the repository's process serve the UberDOG at id with obj, a pointer to a registered behaviour of the class that
 // the schema binds to id. Call it on the loop, or before the loop runs.
 func Serve(r *ai.Repository, id do.ID, obj any) error {
-	in, err := do.Bind(obj)
+	in, err := binding.Bind(obj)
 	if err != nil {
 		return fmt.Errorf("uberdog: serve %s: %w", id, err)
 	}
@@ -41,7 +42,7 @@ func bound(s *do.Schema, id do.ID, class *do.Class) error {
 }
 
 // declared returns the class of an object that is to serve id.
-func declared(s *do.Schema, id do.ID, in *do.Instance) *do.Class {
+func declared(s *do.Schema, id do.ID, in *binding.Instance) *do.Class {
 	for _, b := range s.UberDOGs() {
 		if b.ID == id && embeds(in.GoType(), b.Class) {
 			return s.Class(b.Class)

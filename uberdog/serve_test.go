@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/binding"
 )
 
 type Friends struct {
@@ -40,7 +41,7 @@ func TestBindingDecidesTheClass(t *testing.T) {
 	require.EqualError(t, bound(s, do.WellKnown(1), s.Class("Counter")), "wrong binding: the schema has class Friends there, not Counter")
 	require.EqualError(t, bound(s, do.WellKnown(3), s.Class("Friends")), "wrong binding: the schema has no UberDOG there: use Registry.UberDOG")
 
-	in, err := do.Bind(&FriendsUD{})
+	in, err := binding.Bind(&FriendsUD{})
 	require.NoError(t, err)
 	require.Equal(t, "Friends", in.Object().Class().Name(), "a behaviour is of its class")
 }

@@ -11,7 +11,7 @@ import "github.com/otpd/otpd/do"
 type DBGrid struct {
 	Context  uint32
 	Parent   do.ID
-	Geometry string // as do.Grid.Geometry writes it; empty: the parent was deleted, and its record goes
+	Geometry string // as persist.Geometry writes it; empty: the parent was deleted, and its record goes
 	Old      string // the geometry in memory, which counts if none is recorded
 	InUse    bool   // cells have persistent objects in memory, so they count as stored
 	Trial    bool   // the parent may never get the geometry, so an outdated record is only removed

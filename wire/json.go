@@ -13,6 +13,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 )
 
 // JSON is the client link for clients that write and read JSON, one object at a time:
@@ -375,7 +376,7 @@ func (j *JSON) appendGround(dst []byte, f *ClientGround) []byte {
 		Grid   *do.Grid `json:"grid,omitempty"`
 	}{Parent: f.Parent.String()}
 	delete(j.grids, f.Parent)
-	if g, err := do.ParseGrid(f.Grid); err == nil && g != (do.Grid{}) {
+	if g, err := fieldset.ParseGrid(f.Grid); err == nil && g != (do.Grid{}) {
 		if j.grids == nil {
 			j.grids = map[do.ID]do.Grid{}
 		}
@@ -393,7 +394,7 @@ func (j *JSON) set(f *ClientSet) Frame {
 	}
 	at := o.destination()
 	grid := j.grids[at.Parent]
-	x, y, ok := j.class(o.class).PositionIn(f.Fields)
+	x, y, ok := fieldset.PositionIn(j.class(o.class), f.Fields)
 	if !ok || !grid.Contains(at.Zone) {
 		return f
 	}

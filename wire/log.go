@@ -256,7 +256,7 @@ type RowImage struct {
 	Fields fields.Map
 	Delete []fields.Number // fields to remove
 	Stamp  uint64          // always 0. Saved worlds have the member
-	Parent bool            // the row has do.ParentField
+	Parent bool            // the row has decl.ParentField
 	Notes  []Note          // for the ledger
 }
 

@@ -100,8 +100,8 @@ func (m *GetAllResp) code(c *coder) {
 // that GetAllResp returned, or these values already. Otherwise it is refused (Conflict), because the next life did not start with
 // it.
 //
-// Had is do.Class.Had of the values that the writer knew. If the fields have others now, the set is refused (Conflict), and
-// Failed has the present ones.
+// Had is fieldset.Had of the values that the writer knew. If the fields have others now, the set is refused (Conflict),
+// and Failed has the present ones.
 //
 //	AI, agent for a client → the object
 type SetFields struct {

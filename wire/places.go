@@ -7,6 +7,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 )
 
 // How zones wake and sleep: see do.Traits.Paged. docs/development/consistency.md has the steps.
@@ -14,7 +15,7 @@ import (
 // HoldEvery is how often a HoldZones is repeated, in nanoseconds. A hold lasts twice as long.
 const HoldEvery = int64(1e9)
 
-// MarkID returns the id of a row of do.PlaceMark. It is in the partition of the parent, and the same each time.
+// MarkID returns the id of a row of decl.PlaceMark. It is in the partition of the parent, and the same each time.
 func MarkID(parent do.ID, place string) do.ID {
 	sum := sha256.Sum256([]byte(place))
 	return do.NewID(parent.Partition(), int64(binary.BigEndian.Uint64(sum[8:])>>1), binary.BigEndian.Uint64(sum[:]))
@@ -25,7 +26,7 @@ const TombstonePrefix = "deleted/"
 
 // StoredAt returns the location in the row of a persistent object, zero if it has none.
 func StoredAt(row fields.Map) do.Location {
-	value, _ := row.Get(do.PlaceField)
+	value, _ := row.Get(decl.PlaceField)
 	text, _, _ := fields.ReadString(value)
 	at, _ := do.ParseLocation(string(text))
 	return at

@@ -31,6 +31,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/internal/repository/scorekeeper"
 	"github.com/otpd/otpd/internal/stored/scores"
 )
@@ -124,7 +125,7 @@ func (b Board) change(verb string, c scores.Change) error {
 	return b.wrap(verb, err)
 }
 
-func keeperOf(r *ai.Repository) *scorekeeper.Keeper { return r.ScoreKeeper().(*scorekeeper.Keeper) }
+func keeperOf(r *ai.Repository) *scorekeeper.Keeper { return aicore.Of(r).Scores() }
 
 func invalid(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrInvalid, fmt.Sprintf(format, args...))

@@ -268,9 +268,8 @@ func (g Group) member(ctx context.Context, account do.ID) ([]ai.Row[GroupMember]
 
 // memberships returns all rows with an id in a field.
 func memberships(ctx context.Context, r *ai.Repository, field string, id do.ID) (all []ai.Row[GroupMember], err error) {
-	for after := (do.ID{}); ; after = all[len(all)-1].ID {
-		//lint:ignore SA1019 Select needs a database.Querier, and groups work with any backend
-		rows, err := ai.QueryAfter[GroupMember](ctx, r, field, id, after, page)
+	for last := (*ai.Row[GroupMember])(nil); ; last = &all[len(all)-1] {
+		rows, err := ai.Select(ctx, r, ai.Order{}, last, page, ai.Where(field, "=", id))
 		if err != nil {
 			return nil, err
 		}
@@ -304,8 +303,7 @@ const sweepRows = 4
 // sweep deletes a few rows of a group that is retired or has expired. Whatever creates a row sweeps first, so such rows do not pile up, no
 // process needs a timer, and no call takes long.
 func sweep(ctx context.Context, r *ai.Repository) error {
-	//lint:ignore SA1019 Select needs a database.Querier, and groups work with any backend
-	oldest, err := ai.ListBy[AccountGroup](ctx, r, ai.Order{By: "Expires"}, nil, 1)
+	oldest, err := ai.Select[AccountGroup](ctx, r, ai.Order{By: "Expires"}, nil, 1)
 	if len(oldest) == 0 || !expired(r, oldest[0]) {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -244,7 +245,7 @@ func replace(ctx context.Context, r *ai.Repository, old, next ai.Row[Job]) error
 }
 
 func creation(r *ai.Repository, row ai.Row[Job]) (wire.DBWrite, error) {
-	in, err := do.Bind(row.Object)
+	in, err := binding.Bind(row.Object)
 	if err != nil {
 		return wire.DBWrite{}, err
 	}

@@ -31,6 +31,7 @@ import (
 
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/decl"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/daemon/collector"
 	"github.com/otpd/otpd/internal/rig/relay"
@@ -155,9 +156,9 @@ func (s stored) fill(b *testing.B, all []zones) {
 	}
 	began, tables, total := time.Now(), 0, 0
 	for _, z := range all {
-		for _, class := range []string{do.PlaceMark, "Tree", "Wall", "Chest", "Crop"} {
+		for _, class := range []string{decl.PlaceMark, "Tree", "Wall", "Chest", "Crop"} {
 			each, columns, values := 1, "", ""
-			if tables++; class != do.PlaceMark {
+			if tables++; class != decl.PlaceMark {
 				each, columns = z.things/4, `, "Wood", "Pos"`
 				values = fmt.Sprintf(`, 5, ('{"X":' || (z %% %[1]d * %[2]d - %[3]d + n * 7 %% %[2]d) || ',"Y":' || (z / %[1]d * %[2]d - %[3]d + n * 13 %% %[2]d) || '}')%[4]s`,
 					s.side, cellEdge, s.side*cellEdge/2, asJSON)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -247,7 +248,7 @@ func (w *world) walk(x *walker) (set fields.Map, had uint32) {
 
 	_, body := w.hero.Inputs()
 	set = fields.MapOf(fields.Pair{Number: body.Number, Value: x.body})
-	return set, w.hero.Had(set, func(int) []byte { return before })
+	return set, fieldset.Had(w.hero, set, func(int) []byte { return before })
 }
 
 func (w *world) gold() fields.Map {

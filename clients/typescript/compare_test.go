@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/evolve"
 )
 
 // comparedTypes differ in limits, in their shape, or in both.
@@ -37,8 +38,8 @@ var comparedSchemas = []string{
 	"dclass A { };\n//! uberdog #2 A;", "dclass B { };\n//! uberdog #1 B;",
 }
 
-// For every pair of schemas the library finds the difference that do.Compare finds, or none. Where neither's limits include the other's, it
-// waits for the release to be deployed: then the cluster has limits that include both.
+// For every pair of schemas the library finds the difference that evolve.Compare finds, or none. Where neither's limits
+// include the other's, it waits for the release to be deployed: then the cluster has limits that include both.
 func TestSchemasAreComparedAsInGo(t *testing.T) {
 	t.Parallel()
 	var texts []string
@@ -60,11 +61,12 @@ func TestSchemasAreComparedAsInGo(t *testing.T) {
 	var deployed [][3]json.RawMessage // the cluster, and the clients of both releases
 	for i, server := range schemas {
 		for j, own := range schemas {
-			fit, why := do.Compare(server, own)
-			if fit != do.Incompatible {
+			fit, why := evolve.Compare(server, own)
+			if fit != evolve.Incompatible {
 				why = ""
 			}
-			if both, err := do.Merge(server, own); err == nil && got[i][j] != "" && both != server && both.Fingerprint() != own.Fingerprint() {
+			both, err := evolve.Merge(server, own)
+			if err == nil && got[i][j] != "" && both != server && both.Fingerprint() != own.Fingerprint() {
 				_, b := described(t, string(both.Text()))
 				deployed = append(deployed, [3]json.RawMessage{b, input[i], input[j]})
 				continue

@@ -110,7 +110,7 @@ type evolving struct {
 	cfg daemon.Config
 }
 
-func evolve(t *testing.T, r *do.Registry) *evolving {
+func newEvolving(t *testing.T, r *do.Registry) *evolving {
 	e := &evolving{t: t, dir: t.TempDir()}
 	e.cfg = daemon.Config{
 		Listen: "127.0.0.1:0", Bus: "127.0.0.1:0", Data: filepath.Join(e.dir, "data"), Dev: true, Partitions: 2, Shards: 2, Agents: 1,
@@ -228,7 +228,7 @@ func (e *evolving) shows(c *client.Repository, id do.ID, want map[string]string)
 // version continue to work, both those that are connected and those that connect later.
 func TestClientOfAnOlderSchema(t *testing.T) {
 	older, newer := olderGame(t), newerGame(t)
-	e := evolve(t, older.Registry)
+	e := newEvolving(t, older.Registry)
 	early := e.dial(older.Registry, nil)
 	require.NoError(t, e.on(early, func() error {
 		require.Equal(t, older.Schema().Fingerprint(), early.Schema().Fingerprint())
@@ -270,7 +270,7 @@ func TestClientOfAnOlderSchema(t *testing.T) {
 // goes on.
 func TestClientOfANewerSchema(t *testing.T) {
 	older, newer := olderGame(t), newerGame(t)
-	e := evolve(t, older.Registry)
+	e := newEvolving(t, older.Registry)
 	game := e.join(older.Registry)
 	e.put(game, ai.Place{ID: dollhouse}, func() (any, *do.Object) { return older.create(0, 0) })
 	doll := e.put(game, ai.Place{At: do.Location{Parent: dollhouse, Zone: 1}}, func() (any, *do.Object) { return older.create(2, 0) })
@@ -284,7 +284,7 @@ func TestClientOfANewerSchema(t *testing.T) {
 
 // An error in the file prevents the start, and is reported with its position. So does a schema that contradicts the cluster's.
 func TestSchemaFileIsRefused(t *testing.T) {
-	e := evolve(t, newerGame(t).Registry)
+	e := newEvolving(t, newerGame(t).Registry)
 	require.NoError(t, e.Stop())
 	start := func(path string) error {
 		cfg := e.cfg

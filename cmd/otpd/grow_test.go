@@ -55,7 +55,7 @@ func TestTypesGrow(t *testing.T) {
 	shorter, logic := registered(t, Porter{}), do.NewRegistry()
 	require.NoError(t, logic.Behave(func() *PorterAI { return &PorterAI{} }))
 	longer, wear := longerPorter(t)
-	e := evolve(t, shorter)
+	e := newEvolving(t, shorter)
 	restart := func(between func()) {
 		require.NoError(t, e.Stop())
 		between()

@@ -13,6 +13,7 @@ import (
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -58,12 +59,12 @@ func TestLooserLimits(t *testing.T) {
 	heard := make(chan string, 4)
 	olderAI := do.NewRegistry()
 	require.NoError(t, olderAI.Behave(func() *NoticeAI { return &NoticeAI{heard: heard} }))
-	e := evolve(t, older)
+	e := newEvolving(t, older)
 	first := e.join(olderAI)
 	create := func() (any, *do.Object) { n := do.New[Notice](); return n, &n.Object }
 	e.put(first, ai.Place{ID: dollhouse}, create)
 	notice := e.put(first, ai.Place{At: do.Location{Parent: dollhouse, Zone: 1}}, func() (any, *do.Object) {
-		b, err := olderAI.Behaviour("Notice", do.SideAI).New()
+		b, err := binding.BehaviourFor(olderAI, "Notice", do.SideAI).New()
 		require.NoError(t, err)
 		return b.Target(), b.Object()
 	})

@@ -11,6 +11,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/binding"
 )
 
 // movedDC is a schema with features of older servers: Trunk redefines a field of Closet (rule 153), greet is a molecular field
@@ -103,12 +104,12 @@ func TestRule153AndMolecularEventsOfAnImportedWorld(t *testing.T) {
 	for side, heard := range sides {
 		require.NoError(t, both.BehaveAs(side, func() *hearing { return &hearing{heard: heard} }))
 	}
-	e := evolve(t, plain)
+	e := newEvolving(t, plain)
 	game := e.join(both)
 	create := func() (any, *do.Object) { x := do.New[Trunk](); x.SetOwner.Name = "Ann"; return x, &x.Object }
 	e.put(game, ai.Place{ID: dollhouse}, create)
 	trunk := e.put(game, ai.Place{At: do.Location{Parent: dollhouse, Zone: 1}}, func() (any, *do.Object) {
-		in, err := both.Behaviour("Trunk", do.SideAI).New()
+		in, err := binding.BehaviourFor(both, "Trunk", do.SideAI).New()
 		require.NoError(t, err)
 		in.Target().(*hearing).SetOwner.Name = "Bob"
 		return in.Target(), in.Object()

@@ -49,7 +49,7 @@ func secondMule(t *testing.T) *do.Registry {
 func TestTheWorldSurvivesAReplacedSchema(t *testing.T) {
 	first, create := firstMule(t)
 	second := secondMule(t)
-	e := evolve(t, first)
+	e := newEvolving(t, first)
 	restart := func(between func()) {
 		require.NoError(t, e.Stop())
 		between()

@@ -17,6 +17,7 @@ import (
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/do/dc"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/operator/rollout"
 	"github.com/otpd/otpd/internal/stored/migration"
@@ -148,7 +149,7 @@ func (c schemaDiffCmd) Run(out io.Writer, notices noticeWriter) error {
 	if err != nil {
 		return fmt.Errorf("schema diff: %w", err)
 	}
-	for _, d := range do.Differences(older, newer) {
+	for _, d := range evolve.Differences(older, newer) {
 		verdict := "incompatible"
 		if d.Compatible {
 			verdict = "compatible  "
@@ -156,23 +157,23 @@ func (c schemaDiffCmd) Run(out io.Writer, notices noticeWriter) error {
 		fmt.Fprintf(out, "%s  %s\n", verdict, d.Text)
 	}
 	// Schemas with only compatible differences may still have no common superset.
-	compat, _ := do.Compare(older, newer)
-	_, err = do.Merge(older, newer)
+	compat, _ := evolve.Compare(older, newer)
+	_, err = evolve.Merge(older, newer)
 	if err != nil {
-		compat, err = do.Incompatible, fmt.Errorf("schema diff: %w", err)
+		compat, err = evolve.Incompatible, fmt.Errorf("schema diff: %w", err)
 	}
 	pending := cmp.Or(migration.Pending(older, newer), strings.Join(migration.LoadingChanges(older, newer), "; "))
 	if pending != "" {
 		fmt.Fprintf(out, "incompatible  %s\n", pending)
-		compat, err = do.Incompatible, cmp.Or(err, fmt.Errorf("schema diff: %w: %s", do.ErrIncompatible, pending))
+		compat, err = evolve.Incompatible, cmp.Or(err, fmt.Errorf("schema diff: %w: %s", do.ErrIncompatible, pending))
 	} else if database.Grown(older, newer) != nil {
 		fmt.Fprintln(out, "types have grown: otpd migrate up --grow keeps all values, and programs with the old schema keep the rest")
 	}
 	// A schema that no database takes gets no advice, but can be compared.
-	if advice, err := rollout.Advise(older, newer); err == nil && (compat != do.Same || len(advice.Notes) > 0) {
+	if advice, err := rollout.Advise(older, newer); err == nil && (compat != evolve.Same || len(advice.Notes) > 0) {
 		fmt.Fprintln(notices, strings.Join(advice.Lines(), "\n"))
 	}
-	if compat == do.Same {
+	if compat == evolve.Same {
 		fmt.Fprintln(out, "the schemas are the same")
 		return nil
 	}

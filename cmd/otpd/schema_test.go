@@ -86,7 +86,7 @@ type SchemaClass struct {
 }
 
 func TestSchemaExportOfARunningDaemon(t *testing.T) {
-	d := evolve(t, registered(t, SchemaClass{}))
+	d := newEvolving(t, registered(t, SchemaClass{}))
 	dir := d.cfg.Data
 	file := "file:" + filepath.Join(dir, daemon.JoinFile)
 	for _, from := range []schemaExportCmd{{Join: d.JoinURL()}, {Schema: d.JoinURL()}, {Join: file}, {Schema: file}, {Data: dir}, {Schema: dir}} {

@@ -13,6 +13,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 )
 
 func (s *suite) oneFailure(t *testing.T) {
@@ -126,7 +127,7 @@ func scalarTypes() (types []string) {
 
 func (s *suite) uniqueField(t *testing.T) {
 	long := "F0123456789012345678901234567890123456789012345678901234567890"
-	d := s.openWith(t, do.ClassDecl{Name: "Account", Fields: []do.FieldDecl{
+	d := s.openWith(t, decl.Class{Name: "Account", Fields: []decl.Field{
 		field(t, "Login", "string", "db unique"),
 		field(t, long, "int32", "db unique"),
 		field(t, long+"b", "int32", "db unique"),

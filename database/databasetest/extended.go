@@ -14,6 +14,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -50,7 +51,7 @@ func (s *suite) texts(t *testing.T) {
 		"\U0010ffff", "\U0010ffff\U0010ffffa",
 	}
 	require.True(t, slices.IsSorted(texts))
-	d := s.openWith(t, do.ClassDecl{Name: "Hero", Fields: []do.FieldDecl{
+	d := s.openWith(t, decl.Class{Name: "Hero", Fields: []decl.Field{
 		field(t, "Index", "string", "db index"), field(t, "Unique", "string", "db unique"), field(t, "Name", "string", "db unique nocase"),
 	}}).extended()
 	hero := d.class("Hero")
@@ -91,7 +92,14 @@ func (s *suite) texts(t *testing.T) {
 // are absent.
 func (s *suite) twoFields(t *testing.T) {
 	names := []string{"A", "B", "C"}
-	class := do.ClassDecl{Name: "Score", Fields: []do.FieldDecl{field(t, "A", "int16", "db index"), field(t, "B", "string", "db index"), field(t, "C", "uint64", "db index")}}
+	class := decl.Class{
+		Name: "Score",
+		Fields: []decl.Field{
+			field(t, "A", "int16", "db index"),
+			field(t, "B", "string", "db index"),
+			field(t, "C", "uint64", "db index"),
+		},
+	}
 	class.Fields[0].Indexes.ThenBy, class.Fields[1].Indexes.ThenBy = []string{"B", "C"}, []string{"C"}
 	d := s.openWith(t, class).extended()
 	value := func(i, v int) string {
@@ -137,14 +145,14 @@ func (s *suite) twoFields(t *testing.T) {
 	}
 }
 
-func withDefault(t *testing.T, f do.FieldDecl, value string) do.FieldDecl {
+func withDefault(t *testing.T, f decl.Field, value string) decl.Field {
 	f.Default = text(t, f.Type, value)
 	return f
 }
 
 // newField appends fields to a class with rows. Later rows lack them too, as those of an older program do.
 func (s *suite) newField(t *testing.T) {
-	class := do.ClassDecl{Name: "Hero", Fields: []do.FieldDecl{field(t, "Gold", "int32", "required db")}}
+	class := decl.Class{Name: "Hero", Fields: []decl.Field{field(t, "Gold", "int32", "required db")}}
 	d := s.openWith(t, class).extended()
 	d.do(d.create(id(1), "Hero"), d.create(id(2), "Hero"), d.create(id(3), "Hero"))
 	class.Fields = append(class.Fields,
@@ -190,7 +198,7 @@ func (s *suite) newField(t *testing.T) {
 
 // newFieldTypes gives old rows each value of each type, as the default of a field that gets its index in a later release.
 func (s *suite) newFieldTypes(t *testing.T) {
-	class := do.ClassDecl{Name: "Typed", Fields: []do.FieldDecl{field(t, "Gold", "int32", "db")}}
+	class := decl.Class{Name: "Typed", Fields: []decl.Field{field(t, "Gold", "int32", "db")}}
 	d := s.openWith(t, class).extended()
 	d.must(d.create(id(1), "Typed"))
 	for i, c := range ascending {

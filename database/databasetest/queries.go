@@ -15,6 +15,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -53,7 +54,10 @@ func meets(a int, is wire.Comparison, b int) bool {
 // queries compares random selects, counts and ranks with a sorted slice. Many values are equal, and some are absent.
 func (s *suite) queries(t *testing.T) {
 	names := []string{"A", "B"}
-	d := s.openWith(t, do.ClassDecl{Name: "Score", Fields: []do.FieldDecl{field(t, "A", "int16(0..9)", "db index"), field(t, "B", "int16(0..9)", "db index")}}).querier()
+	d := s.openWith(t, decl.Class{
+		Name:   "Score",
+		Fields: []decl.Field{field(t, "A", "int16(0..9)", "db index"), field(t, "B", "int16(0..9)", "db index")},
+	}).querier()
 	random := rand.New(rand.NewPCG(1, 2))
 	type row struct {
 		id     do.ID
@@ -118,7 +122,7 @@ func (s *suite) queries(t *testing.T) {
 }
 
 func (s *suite) ranges(t *testing.T) {
-	class := do.ClassDecl{Name: "Typed"}
+	class := decl.Class{Name: "Typed"}
 	for i, c := range ascending {
 		class.Fields = append(class.Fields, field(t, fmt.Sprint("F", i), c.typ, "db index"))
 	}
@@ -153,8 +157,8 @@ func (s *suite) wrongQueries(t *testing.T) {
 	d.fails(database.ErrField, op(database.OpRank, team))
 }
 
-func named(t *testing.T, keywords string) do.ClassDecl {
-	return do.ClassDecl{Name: "Hero", Fields: []do.FieldDecl{field(t, "Name", "string(max 24)", keywords)}}
+func named(t *testing.T, keywords string) decl.Class {
+	return decl.Class{Name: "Hero", Fields: []decl.Field{field(t, "Name", "string(max 24)", keywords)}}
 }
 
 func (s *suite) noCase(t *testing.T) {
@@ -218,8 +222,10 @@ func (s *suite) noCaseMigration(t *testing.T) {
 }
 
 func (s *suite) deleteByBaseClass(t *testing.T) {
-	item := do.ClassDecl{Name: "Item", Fields: []do.FieldDecl{field(t, "Worth", "int32", "db")}, Traits: do.Traits{Subclasses: true}}
-	d := s.openWith(t, item, do.ClassDecl{Name: "Cone", Parents: []string{"Item"}}, avatar(t)).extended()
+	item := decl.Class{
+		Name: "Item", Fields: []decl.Field{field(t, "Worth", "int32", "db")}, Traits: decl.Traits{Subclasses: true},
+	}
+	d := s.openWith(t, item, decl.Class{Name: "Cone", Parents: []string{"Item"}}, avatar(t)).extended()
 	d.do(d.create(id(1), "Cone", "Worth", "1"), d.create(id(2), "Item", "Worth", "1"), d.create(id(3), "Avatar", "Name", "a"))
 	remove := func(n uint64, class string) database.Op {
 		return database.Op{Kind: database.OpTransact, ID: id(10 + n), Parts: []database.Op{{Kind: database.OpDelete, ID: id(n), Class: d.class(class)}}}

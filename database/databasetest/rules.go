@@ -6,12 +6,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/database"
-	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 )
 
 func (s *suite) onlyDBFields(t *testing.T) {
-	d := s.openWith(t, avatar(t), do.ClassDecl{Name: "Tree", Fields: []do.FieldDecl{field(t, "Height", "int8", "ram")}})
+	d := s.openWith(t, avatar(t), decl.Class{Name: "Tree", Fields: []decl.Field{field(t, "Height", "int8", "ram")}})
 	d.fails(database.ErrField, d.create(id(1), "Avatar", "Name", `"a"`, "Pos", "{X:1 Y:2}"))
 	d.fails(database.ErrNotFound, database.Op{Kind: database.OpGet, ID: id(1), Class: d.class("Avatar")})
 	d.must(d.create(id(1), "Avatar", "Name", `"a"`, "HP", "15"))
@@ -99,7 +99,7 @@ func (s *suite) ifEmpty(t *testing.T) {
 }
 
 func (s *suite) taken(t *testing.T) {
-	d := s.openWith(t, avatar(t), do.ClassDecl{Name: "Pet", Fields: []do.FieldDecl{field(t, "Name", "string", "db")}})
+	d := s.openWith(t, avatar(t), decl.Class{Name: "Pet", Fields: []decl.Field{field(t, "Name", "string", "db")}})
 	d.must(d.create(id(1), "Avatar", "Name", `"a"`))
 	d.fails(database.ErrExists, d.create(id(1), "Avatar", "Name", `"b"`))
 	d.fails(database.ErrExists, d.create(id(1), "Pet", "Name", `"c"`))

@@ -10,10 +10,11 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 )
 
 func (s *suite) classFromRow(t *testing.T) {
-	d := s.openWith(t, avatar(t), do.ClassDecl{Name: "Pet", Fields: []do.FieldDecl{field(t, "Owner", "id", "db")}})
+	d := s.openWith(t, avatar(t), decl.Class{Name: "Pet", Fields: []decl.Field{field(t, "Owner", "id", "db")}})
 	rs := d.do(
 		d.create(id(1), "Avatar", "Name", `"a"`),
 		d.create(id(2), "Pet"),
@@ -31,8 +32,10 @@ func (s *suite) classFromRow(t *testing.T) {
 }
 
 func (s *suite) heirs(t *testing.T) {
-	base := do.ClassDecl{Name: "Base", Fields: []do.FieldDecl{field(t, "Name", "string", "db unique"), field(t, "Note", "string", "ram")}}
-	child := do.ClassDecl{Name: "Child", Parents: []string{"Base"}, Fields: []do.FieldDecl{field(t, "Age", "uint8", "db")}}
+	base := decl.Class{
+		Name: "Base", Fields: []decl.Field{field(t, "Name", "string", "db unique"), field(t, "Note", "string", "ram")},
+	}
+	child := decl.Class{Name: "Child", Parents: []string{"Base"}, Fields: []decl.Field{field(t, "Age", "uint8", "db")}}
 	d := s.openWith(t, base, child)
 	d.must(d.create(id(1), "Base", "Name", `"x"`))
 	d.must(d.create(id(2), "Child", "Name", `"x"`, "Age", "9"))
@@ -109,9 +112,9 @@ func (s *suite) additive(t *testing.T) {
 	d.must(d.create(id(1), "Avatar", "Name", `"a"`, "Gold", "7"))
 
 	grown := avatar(t)
-	grown.Fields[2] = do.FieldDecl{Name: "Gold", Gone: true}
+	grown.Fields[2] = decl.Field{Name: "Gold", Gone: true}
 	grown.Fields = append(grown.Fields, field(t, "Born", "time", "db index"), field(t, "Tags", "[]string", "db"))
-	next := schemaOf(t, grown, do.ClassDecl{Name: "Pet", Fields: []do.FieldDecl{field(t, "Name", "string", "db")}})
+	next := schemaOf(t, grown, decl.Class{Name: "Pet", Fields: []decl.Field{field(t, "Name", "string", "db")}})
 	plan, err := d.Plan(d.ctx, next)
 	require.NoError(t, err)
 	require.Len(t, plan.Additive, 4, "two columns, an index, a table: %v", plan.Additive)
@@ -157,14 +160,14 @@ func (s *suite) destructive(t *testing.T) {
 
 func (s *suite) badNames(t *testing.T) {
 	d := s.openEmpty(t)
-	db := func(names ...string) []do.FieldDecl {
-		var out []do.FieldDecl
+	db := func(names ...string) []decl.Field {
+		var out []decl.Field
 		for _, n := range names {
 			out = append(out, field(t, n, "int8", "db"))
 		}
 		return out
 	}
-	for what, classes := range map[string][]do.ClassDecl{
+	for what, classes := range map[string][]decl.Class{
 		"classes by case":    {{Name: "Pet", Fields: db("A")}, {Name: "PET", Fields: db("A")}},
 		"SQLite's own":       {{Name: "Sqlite_x", Fields: db("A")}},
 		"PostgreSQL columns": {{Name: "Pet", Fields: db("xmin")}},
@@ -172,14 +175,16 @@ func (s *suite) badNames(t *testing.T) {
 		_, err := d.SetSchema(d.ctx, 0, schemaOf(t, classes...))
 		require.ErrorIs(t, err, database.ErrSchema, what)
 	}
-	d.apply(schemaOf(t, do.ClassDecl{Name: "Pet", Fields: []do.FieldDecl{field(t, "Ab", "int8", "db"), field(t, "aB", "int8", "ram")}}))
+	pet := decl.Class{Name: "Pet", Fields: []decl.Field{field(t, "Ab", "int8", "db"), field(t, "aB", "int8", "ram")}}
+	d.apply(schemaOf(t, pet))
 }
 
 // Some names are ambiguous: class A_B with field C, and class A with field B_C.
 func (s *suite) joinedNames(t *testing.T) {
-	unique := func(name string) []do.FieldDecl { return []do.FieldDecl{field(t, name, "string", "db unique")} }
-	one, other := do.ClassDecl{Name: "A_B", Fields: unique("C")}, do.ClassDecl{Name: "A", Fields: unique("B_C")}
-	for what, first := range map[string][]do.ClassDecl{"together": {one, other}, "one first": {one}, "the other first": {other}} {
+	unique := func(name string) []decl.Field { return []decl.Field{field(t, name, "string", "db unique")} }
+	one, other := decl.Class{Name: "A_B", Fields: unique("C")}, decl.Class{Name: "A", Fields: unique("B_C")}
+	orders := map[string][]decl.Class{"together": {one, other}, "one first": {one}, "the other first": {other}}
+	for what, first := range orders {
 		t.Run(what, func(t *testing.T) {
 			d := s.openWith(t, first...)
 			if len(first) == 1 {
@@ -195,7 +200,7 @@ func (s *suite) joinedNames(t *testing.T) {
 
 func (s *suite) unmigrated(t *testing.T) {
 	d := s.openWith(t, avatar(t))
-	stranger := schemaOf(t, do.ClassDecl{Name: "Stranger", Fields: []do.FieldDecl{field(t, "A", "int8", "db")}})
+	stranger := schemaOf(t, decl.Class{Name: "Stranger", Fields: []decl.Field{field(t, "A", "int8", "db")}})
 	rs := d.do(
 		d.create(id(1), "Avatar"),
 		database.Op{Kind: database.OpCreate, ID: id(2), Class: stranger.Class("Stranger")},

@@ -10,6 +10,8 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/evolve"
 )
 
 // New returns the address of a new, empty database, which is removed when the test ends.
@@ -118,7 +120,7 @@ func (s *suite) openAt(t *testing.T, address string) *db {
 }
 
 // openWith opens a new database with a schema of the classes.
-func (s *suite) openWith(t *testing.T, classes ...do.ClassDecl) *db {
+func (s *suite) openWith(t *testing.T, classes ...decl.Class) *db {
 	t.Helper()
 	d := s.openEmpty(t)
 	d.apply(schemaOf(t, classes...))
@@ -212,25 +214,25 @@ func text(t *testing.T, typ *fields.Type, s string) []byte {
 func id(n uint64) do.ID { return do.NewID(1, 1_700_000_000_000, n) }
 
 // field declares a state field.
-func field(t *testing.T, name, typ, keywords string) do.FieldDecl {
+func field(t *testing.T, name, typ, keywords string) decl.Field {
 	t.Helper()
 	ty, err := fields.ParseType(typ)
 	require.NoError(t, err, typ)
 	k, err := fields.ParseKeyword(keywords)
 	require.NoError(t, err, keywords)
-	return do.FieldDecl{Name: name, Kind: do.FieldState, Keywords: k, Type: ty}
+	return decl.Field{Name: name, Kind: do.FieldState, Keywords: k, Type: ty}
 }
 
-func schemaOf(t *testing.T, classes ...do.ClassDecl) *do.Schema {
+func schemaOf(t *testing.T, classes ...decl.Class) *do.Schema {
 	t.Helper()
-	s, err := do.NewSchema(classes, nil)
+	s, err := evolve.NewSchema(classes, nil)
 	require.NoError(t, err)
 	return s
 }
 
 // avatar is the class of most tests.
-func avatar(t *testing.T) do.ClassDecl {
-	return do.ClassDecl{Name: "Avatar", Fields: []do.FieldDecl{
+func avatar(t *testing.T) decl.Class {
+	return decl.Class{Name: "Avatar", Fields: []decl.Field{
 		field(t, "Name", "string(max 24)", "required db unique"),
 		field(t, "HP", "int16(0..100)", "required db broadcast"),
 		field(t, "Gold", "int64", "db"),

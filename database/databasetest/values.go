@@ -10,8 +10,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/otpd/otpd/database"
-	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 )
 
 // typeValues has types with texts of values that must be read as they were written.
@@ -52,9 +52,9 @@ var typeValues = []struct {
 }
 
 // typedClass has a db field F0, F1, ... for each type.
-func typedClass(t *testing.T, keywords string, keep func(*fields.Type) bool, types ...string) do.ClassDecl {
+func typedClass(t *testing.T, keywords string, keep func(*fields.Type) bool, types ...string) decl.Class {
 	t.Helper()
-	c := do.ClassDecl{Name: "Typed"}
+	c := decl.Class{Name: "Typed"}
 	for i, typ := range types {
 		f := field(t, fmt.Sprintf("F%d", i), typ, "db")
 		if keep(f.Type) {
@@ -216,9 +216,9 @@ func (s *suite) findTypes(t *testing.T) {
 }
 
 func (s *suite) hostile(t *testing.T) {
-	d := s.openWith(t, do.ClassDecl{Name: "Select", Fields: []do.FieldDecl{
+	d := s.openWith(t, decl.Class{Name: "Select", Fields: []decl.Field{
 		field(t, "from_", "string", "db"), field(t, "Order", "string", "db index"), field(t, "Group", "string", "db unique"), field(t, "rowid", "int8", "db"),
-	}}, do.ClassDecl{Name: "User", Fields: []do.FieldDecl{field(t, "Table", "map string", "db")}})
+	}}, decl.Class{Name: "User", Fields: []decl.Field{field(t, "Table", "map string", "db")}})
 	for n, v := range []string{`'; DROP TABLE "Select"; --`, `"`, `\`, `%`, `?1 $1 :a @b`, "\x01\x7f", `{"a":1}`, strings.Repeat("x", 60000)} {
 		enc := fields.AppendString(nil, v)
 		m := fields.MapOf(

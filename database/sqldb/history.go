@@ -11,6 +11,8 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/internal/stored/migration"
 )
 
@@ -102,7 +104,7 @@ func (b *Backend) Superseded(ctx context.Context) (map[string]string, error) {
 		if err != nil {
 			return nil, fmt.Errorf("database: earlier schema %s: %w", fingerprint, err)
 		}
-		if fit, why := do.Compare(earlier, present); fit == do.Incompatible {
+		if fit, why := evolve.Compare(earlier, present); fit == evolve.Incompatible {
 			superseded[fingerprint] = why
 		}
 	}
@@ -262,7 +264,7 @@ func (b *Backend) checkRevived(ctx context.Context, tx transaction, record datab
 	}
 	var history []sqlRow
 	for _, class := range s.Classes() {
-		for i, f := range class.Own() {
+		for i, f := range evolve.Own(class) {
 			if was := declAt(before, class, i); f.Gone || was == nil || !was.Gone {
 				continue
 			}
@@ -290,15 +292,15 @@ func (b *Backend) history(ctx context.Context, tx transaction, clauses string, a
 }
 
 // declAt returns what the class of that name in s declares at an index, or nil.
-func declAt(s *do.Schema, class *do.Class, i int) *do.FieldDecl {
-	if c := s.Class(class.Name()); c != nil && i < len(c.Own()) {
-		return &c.Own()[i]
+func declAt(s *do.Schema, class *do.Class, i int) *decl.Field {
+	if c := s.Class(class.Name()); c != nil && i < len(evolve.Own(c)) {
+		return &evolve.Own(c)[i]
 	}
 	return nil
 }
 
 // lastDeclared returns the last field that a class has had at an index, or nil.
-func lastDeclared(history []sqlRow, class *do.Class, i int) *do.FieldDecl {
+func lastDeclared(history []sqlRow, class *do.Class, i int) *decl.Field {
 	for _, row := range history {
 		text, _ := row[0].(string)
 		if s, err := do.ParseSchema([]byte(text)); err == nil {

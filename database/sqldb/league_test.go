@@ -13,6 +13,8 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -54,9 +56,9 @@ func newLeague(t testing.TB, address string, size int, reversed bool) *league {
 		slices.Reverse(members)
 	}
 
-	own := declared(t, "Standing", members...).Class("Standing").Own()
-	own[slices.IndexFunc(own, func(f do.FieldDecl) bool { return f.Name == "Level" })].Indexes.ThenBy = []string{"XP"}
-	s, err := do.NewSchema([]do.ClassDecl{{Name: "Standing", Fields: own}}, nil)
+	own := evolve.Own(declared(t, "Standing", members...).Class("Standing"))
+	own[slices.IndexFunc(own, func(f decl.Field) bool { return f.Name == "Level" })].Indexes.ThenBy = []string{"XP"}
+	s, err := evolve.NewSchema([]decl.Class{{Name: "Standing", Fields: own}}, nil)
 	require.NoError(t, err)
 
 	b, err := Open(t.Context(), address)

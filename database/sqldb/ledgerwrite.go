@@ -12,6 +12,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/stored/ledger"
 	"github.com/otpd/otpd/wire"
 )
@@ -79,7 +80,7 @@ func (b *batch) openBook(ctx context.Context, tx transaction, runsApart bool) er
 // findBooked lists the writes of the batch that can have entries, in order.
 func (b *batch) findBooked() {
 	b.booked = nil
-	if b.schema != nil && !b.schema.HasLedger() {
+	if b.schema != nil && !persist.HasLedger(b.schema) {
 		return
 	}
 

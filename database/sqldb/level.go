@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -158,7 +159,7 @@ func (b *Backend) CheckLevelFor(ctx context.Context, s *do.Schema) error {
 }
 
 func checkKeywords(level wire.Level, s *do.Schema) error {
-	newer := level.Lacks(s.Guarded())
+	newer := level.Lacks(evolve.Guarded(s))
 	if newer == 0 {
 		return nil
 	}

@@ -73,7 +73,7 @@ func (b *Backend) Schema(ctx context.Context) (database.SchemaRecord, error) {
 	return read(ctx, b, "schema record", func(tx transaction) (database.SchemaRecord, error) { return b.readSchema(ctx, tx) })
 }
 
-// marksKept is the last line of the text in otpd_schema, if the record keeps do.FieldDecl.Tightened. In a stored
+// marksKept is the last line of the text in otpd_schema, if the record keeps decl.Field.Tightened. In a stored
 // record without this line, any limit may have been tightened.
 const marksKept = "// tightened limits are marked\n"
 

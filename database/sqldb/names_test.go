@@ -11,6 +11,8 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/evolve"
 )
 
 // Names of classes and fields are identifiers, else the schema refuses them, and may be words of SQL; values may be
@@ -34,8 +36,10 @@ func TestNamesAndValuesAreNeverSQL(t *testing.T) {
 		if strings.EqualFold(class, "Witness") {
 			return
 		}
-		witness := do.ClassDecl{Name: "Witness", Fields: []do.FieldDecl{{Name: "Word", Kind: do.FieldState, Keywords: fields.DB, Type: text}}}
-		s, err := do.NewSchema([]do.ClassDecl{witness, {Name: class, Fields: []do.FieldDecl{
+		witness := decl.Class{
+			Name: "Witness", Fields: []decl.Field{{Name: "Word", Kind: do.FieldState, Keywords: fields.DB, Type: text}},
+		}
+		s, err := evolve.NewSchema([]decl.Class{witness, {Name: class, Fields: []decl.Field{
 			{Name: field, Kind: do.FieldState, Keywords: fields.DB | fields.Index, Type: text},
 			{Name: field + "_raw", Kind: do.FieldState, Keywords: fields.DB, Type: data},
 		}}}, nil)

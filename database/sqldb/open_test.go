@@ -18,6 +18,8 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/internal/rig/testpg"
 )
 
@@ -60,16 +62,17 @@ func opened(t *testing.T, address string) *Backend {
 // declared is a schema of one class, with members such as "HP db,index int16(0..100)".
 func declared(t testing.TB, class string, members ...string) *do.Schema {
 	t.Helper()
-	decl := do.ClassDecl{Name: class}
+	d := decl.Class{Name: class}
 	for _, m := range members {
 		word := strings.SplitN(m, " ", 3)
 		keywords, err := fields.ParseKeyword(strings.ReplaceAll(word[1], ",", " "))
 		require.NoError(t, err, m)
 		typ, err := fields.ParseType(word[2])
 		require.NoError(t, err, m)
-		decl.Fields = append(decl.Fields, do.FieldDecl{Name: word[0], Kind: do.FieldState, Keywords: keywords, Type: typ})
+		d.Fields = append(d.Fields,
+			decl.Field{Name: word[0], Kind: do.FieldState, Keywords: keywords, Type: typ})
 	}
-	s, err := do.NewSchema([]do.ClassDecl{decl}, nil)
+	s, err := evolve.NewSchema([]decl.Class{d}, nil)
 	require.NoError(t, err)
 	return s
 }

@@ -6,8 +6,9 @@ import (
 	"strings"
 
 	"github.com/otpd/otpd/database"
-	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -22,7 +23,7 @@ func placeCondition(op *database.Op) (c database.Condition, ok bool) {
 	}
 
 	c = op.Where[0]
-	return c, c.Field == do.PlaceField && (c.Is == wire.Equal || c.Is == wire.Prefix)
+	return c, c.Field == decl.PlaceField && (c.Is == wire.Equal || c.Is == wire.Prefix)
 }
 
 // survey has the job of a select also find the classes that have no row in its place: see database.Op.Survey.
@@ -34,7 +35,7 @@ func (b *batch) survey(j *job) {
 
 	var all []*table
 	for _, class := range b.schema.Classes() {
-		if class.ComesWithZone() {
+		if persist.ComesWithZone(class) {
 			all = append(all, b.tables.of(class))
 		}
 	}
@@ -79,7 +80,7 @@ func (b *batch) survey(j *job) {
 func surveyStatement(d dialect, tables []*table, where database.Condition) statement {
 	text, _, _ := fields.ReadString(where.Value) // the select has checked it
 	first := string(text)
-	col := tables[0].byNum[do.PlaceField]
+	col := tables[0].byNum[decl.PlaceField]
 
 	b := builder{d: d}
 	within := col.key + " >= " + b.typed(col, first)
@@ -99,7 +100,7 @@ func surveyStatement(d dialect, tables []*table, where database.Condition) state
 // placePage compiles a page of the rows in one place, by id. It reads a range of the index (place, id). If it asked for
 // an equal place in the order of ids, PostgreSQL might walk the primary key through the rows of all other places.
 func (j *job) placePage(d dialect, t *table, where database.Condition) error {
-	col, err := t.indexed(do.PlaceField)
+	col, err := t.indexed(decl.PlaceField)
 	if err != nil {
 		return err
 	}

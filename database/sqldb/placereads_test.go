@@ -11,17 +11,19 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/wire"
 )
 
 // persistentKinds stores a schema with the persistent classes Kind0, Kind1 and so on.
 func persistentKinds(t *testing.T, b *Backend, n int) *do.Schema {
-	var classes []do.ClassDecl
+	var classes []decl.Class
 	for i := range n {
-		classes = append(classes, do.ClassDecl{Name: fmt.Sprint("Kind", i), Traits: do.Traits{Persistent: true}})
+		classes = append(classes, decl.Class{Name: fmt.Sprint("Kind", i), Traits: decl.Traits{Persistent: true}})
 	}
 
-	schema, err := do.NewSchema(classes, nil)
+	schema, err := evolve.NewSchema(classes, nil)
 	require.NoError(t, err)
 	_, err = b.SetSchema(t.Context(), 0, schema)
 	require.NoError(t, err)
@@ -30,9 +32,9 @@ func persistentKinds(t *testing.T, b *Backend, n int) *do.Schema {
 
 func selectPlace(class *do.Class, is wire.Comparison, place string) database.Op {
 	op := database.Op{Kind: database.OpSelect, Class: class, Limit: 500, All: true}
-	op.Where = []database.Condition{{Field: do.PlaceField, Is: is, Value: fields.AppendString(nil, place)}}
+	op.Where = []database.Condition{{Field: decl.PlaceField, Is: is, Value: fields.AppendString(nil, place)}}
 	if is == wire.Prefix {
-		op.Order = &database.Order{Field: do.PlaceField}
+		op.Order = &database.Order{Field: decl.PlaceField}
 	}
 	return op
 }
@@ -54,7 +56,7 @@ func TestSurveyNamesExactlyTheVacantClasses(t *testing.T) {
 			occupied[parent+"/"] = append(occupied[parent+"/"], class)
 			creates = append(creates, database.Op{
 				Kind: database.OpCreate, ID: do.NewID(1, 1, uint64(i)), Class: class,
-				Fields: fields.MapOf(fields.Pair{Number: do.PlaceField, Value: fields.AppendString(nil, place)}),
+				Fields: fields.MapOf(fields.Pair{Number: decl.PlaceField, Value: fields.AppendString(nil, place)}),
 			})
 		}
 		done(t, b, schema, creates...)

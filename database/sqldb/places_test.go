@@ -11,6 +11,8 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/internal/rig/tier"
 	"github.com/otpd/otpd/internal/stored/migration"
 	"github.com/otpd/otpd/wire"
@@ -39,11 +41,11 @@ func placeWalls(t *testing.T, address string, n int) {
 		return do.Location{Parent: land, Zone: do.Zone(i % 200)}
 	}
 	old := declared(t, "Wall", "Chunk db,index int32")
-	next, err := do.NewSchema([]do.ClassDecl{
-		{Name: "Wall", Traits: do.Traits{Persistent: true}}, {Name: "Land", Traits: do.Traits{Paged: time.Minute}},
+	next, err := evolve.NewSchema([]decl.Class{
+		{Name: "Wall", Traits: decl.Traits{Persistent: true}}, {Name: "Land", Traits: decl.Traits{Paged: time.Minute}},
 	}, nil)
 	require.NoError(t, err)
-	next = next.WithStep(1)
+	next = evolve.WithStep(next, 1)
 	steps := migration.Steps{{Number: 1, Class: "Wall", Run: func(row *migration.StepRow) error {
 		var i int
 		return errors.Join(row.Get("Chunk", &i), row.SetLocation(at(i)), row.MarkGenerated(at(i-i%2)))
@@ -81,13 +83,14 @@ func placeWalls(t *testing.T, address string, n int) {
 				rows := done(t, b, next, list)[0].Rows
 				require.NotEmpty(t, rows)
 				for _, row := range rows {
-					place, _ := row.Fields.Get(do.PlaceField)
-					_, parent := row.Fields.Get(do.ParentField)
+					place, _ := row.Fields.Get(decl.PlaceField)
+					_, parent := row.Fields.Get(decl.ParentField)
 					require.Equal(t, []any{fields.AppendString(nil, at(seen).String()), seen%2 == 0, uint64(1)}, []any{place, parent, row.Version})
 					seen++
 				}
 			}
-			require.Len(t, done(t, b, next, database.Op{Kind: database.OpList, Class: next.Class(do.PlaceMark)})[0].Rows, 100)
+			require.Len(t,
+				done(t, b, next, database.Op{Kind: database.OpList, Class: next.Class(decl.PlaceMark)})[0].Rows, 100)
 			done(t, b, next, database.Op{Kind: database.OpGet, ID: wire.MarkID(land, at(2).String())})
 		})
 	}

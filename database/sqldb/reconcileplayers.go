@@ -11,6 +11,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/internal/stored/accountrow"
 )
 
@@ -51,7 +52,7 @@ func (r *reconciler) addAccountClasses(ctx context.Context) error {
 	if r.action != restoreAction || (!isNew(accountClass) && !isNew(loginClass)) {
 		return nil
 	}
-	if fit, _ := do.Compare(r.schema, r.later); fit == do.Incompatible || r.schema.Step() != r.later.Step() {
+	if fit, _ := evolve.Compare(r.schema, r.later); fit == evolve.Incompatible || r.schema.Step() != r.later.Step() {
 		return nil
 	}
 

@@ -10,15 +10,17 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/internal/stored/migration"
 	"github.com/otpd/otpd/wire"
 )
 
-// Replace makes the tables fit a schema that may contradict the old one (do.Replace), and stores it as the schema record. Values are
-// carried over by name, or by was=. One that does not fit its field completely is set aside, for otpd migrate restore. aside has a
-// line for each field with such values, and for columns and tables that belong to no field or class any more. Nothing is deleted.
-// Duplicates in a field that becomes nocase make it fail, and so does the rename of a class to a table with rows. No daemon may use
-// the database meanwhile.
+// Replace makes the tables fit a schema that may contradict the old one (evolve.Replace), and stores it as the schema
+// record. Values are carried over by name, or by was=. One that does not fit its field completely is set aside, for
+// otpd migrate restore. aside has a line for each field with such values, and for columns and tables that belong to no
+// field or class any more. Nothing is deleted. Duplicates in a field that becomes nocase make it fail, and so does the
+// rename of a class to a table with rows. No daemon may use the database meanwhile.
 func (b *Backend) Replace(ctx context.Context, s *do.Schema) (aside []string, err error) {
 	result, err := b.Migrate(ctx, &migration.Job{Schema: s})
 	if err != nil {
@@ -192,7 +194,7 @@ func (r *replacement) replace(ctx context.Context, world *migration.World) (*do.
 	}
 	s := change.To
 	if err == nil && r.job.Unbind {
-		s, err = do.Unbind(s, offered)
+		s, err = evolve.Unbind(s, offered)
 	}
 	if err != nil {
 		return nil, nil, err
@@ -247,9 +249,9 @@ func (r *replacement) writeMarks(ctx context.Context, s *do.Schema, marks []migr
 	for page := range slices.Chunk(marks, maxPage) {
 		var statements []statement
 		for _, mark := range page {
-			place := fields.MapOf(fields.Pair{Number: do.PlaceField, Value: fields.AppendString(nil, mark.Place)})
+			place := fields.MapOf(fields.Pair{Number: decl.PlaceField, Value: fields.AppendString(nil, mark.Place)})
 			op := &database.Op{Kind: database.OpCreate, ID: mark.ID, Fields: place, Repeatable: true}
-			j, err := newJob(r.d, r.tables.of(s.Class(do.PlaceMark)), op, nil)
+			j, err := newJob(r.d, r.tables.of(s.Class(decl.PlaceMark)), op, nil)
 			if err != nil {
 				return err
 			}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/decl"
 	"github.com/otpd/otpd/internal/stored/migration"
 )
 
@@ -100,7 +101,7 @@ type tableChange struct {
 	inPlace []bool            // by target: its column is that of its source
 	keyed   []bool            // by target: the index of its nocase keys stays
 	spent   []string          // columns to drop at the end, quoted
-	place   *column           // of do.PlaceField; nil unless the class is persistent
+	place   *column           // of decl.PlaceField; nil unless the class is persistent
 }
 
 // convertTable changes a table so that migrate only has to add to it.
@@ -187,7 +188,7 @@ func (t *tableChange) alterColumns(ctx context.Context) error {
 	}
 	if next := t.tables.of(t.k.To); next != nil {
 		var plan database.Plan
-		if t.place = next.byNum[do.PlaceField]; t.place != nil && t.columns[t.place.field.Name] == "" {
+		if t.place = next.byNum[decl.PlaceField]; t.place != nil && t.columns[t.place.field.Name] == "" {
 			plan.Additive = []string{fmt.Sprintf("ALTER TABLE %s ADD COLUMN %s", t.name, declare(t.place))}
 		}
 		next.planUnique(t.have, &plan)

@@ -10,6 +10,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/persist"
 )
 
 // table is the table of a class. It is immutable.
@@ -47,7 +48,7 @@ func (ix index) columns() (names []string) {
 // newTable returns the table of c, nil if it has no db field (rule 140).
 func newTable(d dialect, c *do.Class) *table {
 	t := &table{class: c, name: quote(c.Name()), byNum: map[fields.Number]*column{}}
-	for _, f := range c.RowFields() {
+	for _, f := range persist.RowFields(c) {
 		if f.Kind == do.FieldState && f.Keywords.Has(fields.DB) {
 			t.columns = append(t.columns, newColumn(d, f))
 		}
@@ -90,7 +91,7 @@ func (t *table) addIndexes(col *column) {
 		t.indexes = append(t.indexes, index{name: indexName(class, f.Name, false), column: col})
 	}
 	for i := range t.columns {
-		if second := &t.columns[i]; slices.Contains(f.Indexes.ThenBy, second.field.Name) {
+		if second := &t.columns[i]; slices.Contains(persist.Indexes(f).ThenBy, second.field.Name) {
 			both := f.Name + "_" + second.field.Name
 			name := shortName(pairIndex+class+"_"+both, class+"."+f.Name+"."+second.field.Name, strings.Contains(class+f.Name, "_"))
 			t.indexes = append(t.indexes, index{name: name, column: col, second: second})

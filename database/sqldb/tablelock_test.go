@@ -11,6 +11,8 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/internal/rig/tier"
 	"github.com/otpd/otpd/wire"
 )
@@ -69,11 +71,13 @@ func TestLockHoldsUpOnlyWhatNeedsIt(t *testing.T) {
 	t.Parallel()
 	address := newPostgres(t)
 	b := opened(t, address)
-	decl := func(name string) do.ClassDecl {
+	classNamed := func(name string) decl.Class {
 		a := declared(t, name, "A db int32").Class(name).FieldByName("A")
-		return do.ClassDecl{Name: name, Fields: []do.FieldDecl{{Name: "A", Kind: do.FieldState, Keywords: a.Keywords, Type: a.Type}}}
+		return decl.Class{
+			Name: name, Fields: []decl.Field{{Name: "A", Kind: do.FieldState, Keywords: a.Keywords, Type: a.Type}},
+		}
 	}
-	schema, err := do.NewSchema([]do.ClassDecl{decl("Thing"), decl("Other")}, nil)
+	schema, err := evolve.NewSchema([]decl.Class{classNamed("Thing"), classNamed("Other")}, nil)
 	require.NoError(t, err)
 	_, err = b.SetSchema(t.Context(), 0, schema)
 	require.NoError(t, err)

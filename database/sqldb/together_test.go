@@ -19,6 +19,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/evolve"
 )
 
 // daemons is how many begin at once.
@@ -52,7 +53,7 @@ func offer(ctx context.Context, b database.Backend, s *do.Schema) (done int, err
 			if err != nil {
 				return done, err
 			}
-			if s, err = do.Merge(have, s); err != nil {
+			if s, err = evolve.Merge(have, s); err != nil {
 				return done, err
 			}
 			if s.Fingerprint() == have.Fingerprint() {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/internal/stored/migration"
 )
 
@@ -155,7 +156,7 @@ func TestChangeOfTheSchemaConvertsTheFormatUnlessItIsRefused(t *testing.T) {
 
 		_, err = b.SetSchema(t.Context(), 1, other)
 		require.ErrorIs(t, err, database.ErrDestructive)
-		_, err = b.Migrate(t.Context(), &migration.Job{Schema: other.WithStep(1)})
+		_, err = b.Migrate(t.Context(), &migration.Job{Schema: evolve.WithStep(other, 1)})
 		require.ErrorIs(t, err, migration.ErrSteps)
 		require.Equal(t, 5, formatOf(t, address))
 

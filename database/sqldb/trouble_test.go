@@ -20,6 +20,8 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/internal/rig/linktest"
 	"github.com/otpd/otpd/internal/rig/testpg"
 	"github.com/otpd/otpd/internal/rig/tier"
@@ -197,9 +199,11 @@ func TestRevokedPrivilegeOfOneTable(t *testing.T) {
 	as := guarded(t, address, "")
 	raw(t, address, "GRANT ALL ON SCHEMA public TO "+testpg.Guarded)
 	s := newStored(t, as("right"), "int32")
-	number := do.FieldDecl{Name: "A", Kind: do.FieldState, Keywords: fields.DB, Type: s.schema.Class("Thing").FieldByName("A").Type}
-	both, err := do.NewSchema([]do.ClassDecl{
-		{Name: "Thing", Fields: []do.FieldDecl{number}}, {Name: "Other", Fields: []do.FieldDecl{number}},
+	number := decl.Field{
+		Name: "A", Kind: do.FieldState, Keywords: fields.DB, Type: s.schema.Class("Thing").FieldByName("A").Type,
+	}
+	both, err := evolve.NewSchema([]decl.Class{
+		{Name: "Thing", Fields: []decl.Field{number}}, {Name: "Other", Fields: []decl.Field{number}},
 	}, nil)
 	require.NoError(t, err)
 	_, err = s.b.SetSchema(t.Context(), 1, both)

@@ -8,7 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/database"
-	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/internal/rig/tier"
 	"github.com/otpd/otpd/wire"
 )
@@ -26,9 +27,10 @@ func TestPageByTwoFieldsReadsFewRowsOfMany(t *testing.T) {
 }
 
 func pagesByTwoFields(t *testing.T, address string, rows int) {
-	decl := do.ClassDecl{Name: "Hero", Fields: declared(t, "Hero", "Level required,db,index int32", "XP required,db,index int32").Class("Hero").Own()}
-	decl.Fields[0].Indexes.ThenBy = []string{"XP"}
-	s, err := do.NewSchema([]do.ClassDecl{decl}, nil)
+	plain := declared(t, "Hero", "Level required,db,index int32", "XP required,db,index int32")
+	indexed := evolve.Declaration(plain.Class("Hero"))
+	indexed.Fields[0].Indexes.ThenBy = []string{"XP"}
+	s, err := evolve.NewSchema([]decl.Class{indexed}, nil)
 	require.NoError(t, err)
 	b := opened(t, address)
 	_, err = b.SetSchema(t.Context(), 0, s)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/do/internal/lex"
+	"github.com/otpd/otpd/internal/class/decl"
 )
 
 // Source is the text of a file, with its name for messages.
@@ -39,12 +40,12 @@ func (f *File) Imports() []Import { return f.imports }
 
 // class is a dclass, a struct, or the struct for a switch.
 type class struct {
-	at          do.Position
+	at          decl.Position
 	name        string // empty for a struct within a parameter
 	isStruct    bool
 	choice      *switchDecl // of a switch
 	parents     []*class
-	traits      do.Traits
+	traits      decl.Traits
 	was         string
 	constructor *field
 	fields      []*field
@@ -83,7 +84,7 @@ const (
 
 // field is a field of a dclass, or a member of a struct.
 type field struct {
-	at       do.Position
+	at       decl.Position
 	name     string // may be empty in a struct
 	class    *class // the class that declares it
 	form     form
@@ -93,18 +94,18 @@ type field struct {
 	timeout  time.Duration
 	save     time.Duration
 	secret   bool
-	indexes  do.Indexes
+	indexes  decl.Indexes
 	retired  bool
 	was      map[string]string
-	def      *value                  // of an atomic field as a whole, which Astron allows
-	note     *lex.Token[do.Position] // the structured comment
-	number   int                     // over all files (rule 152)
+	def      *value                    // of an atomic field as a whole, which Astron allows
+	note     *lex.Token[decl.Position] // the structured comment
+	number   int                       // over all files (rule 152)
 }
 
 // keyword is a word after a field.
 type keyword struct {
 	name string
-	at   do.Position
+	at   decl.Position
 	flag uint32 // the historical bit, or 0 for a keyword that is hashed by name
 
 	// declared says that the file declares the keyword. It stays the file's own when otpd gets one of that name.
@@ -113,7 +114,7 @@ type keyword struct {
 
 // param is an argument of an atomic field, or the value of a parameter field.
 type param struct {
-	at   do.Position
+	at   decl.Position
 	name string // may be empty
 	typ  *typ
 	def  *value
@@ -121,7 +122,7 @@ type param struct {
 
 // typedef names a type, and may give it a default.
 type typedef struct {
-	at   do.Position
+	at   decl.Position
 	name string
 	typ  *typ
 	def  *value
@@ -174,7 +175,7 @@ var elems = map[base]base{
 
 // typ is a type in a file. It is shared and not changed after it was read.
 type typ struct {
-	at      do.Position
+	at      decl.Position
 	base    base
 	class   *class // of baseClass
 	elem    *typ   // of baseArray
@@ -190,7 +191,7 @@ type span struct{ lo, hi number }
 
 // value is a default.
 type value struct {
-	at     do.Position
+	at     decl.Position
 	kind   lex.Kind // lex.Number, lex.String, lex.Hex; lex.Punct for a list
 	num    number
 	text   string

@@ -6,6 +6,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/evolve"
 )
 
 // typeTexts are types of every kind, in every form that a schema's text has for one.
@@ -20,16 +22,19 @@ var typeTexts = []string{
 
 // randomSchema is a schema that Go can declare, made of choices: pick(n) is one of 0 to n-1.
 func randomSchema(classes int, pick func(n int) int) (*do.Schema, error) {
-	var decls []do.ClassDecl
+	var decls []decl.Class
 	var bindings []do.Binding
 	total := 0
 	for i := range classes {
-		d := do.ClassDecl{Name: fmt.Sprintf("Class%d", i)}
+		d := decl.Class{Name: fmt.Sprintf("Class%d", i)}
 		if i > 0 && pick(3) == 0 {
 			d.Parents = []string{fmt.Sprintf("Class%d", pick(i))}
 		}
 		if pick(3) == 0 {
-			d.Traits = do.Traits{AIMove: pick(2) == 0, Private: pick(2) == 0, AutoDelete: time.Duration(pick(3)) * 45 * time.Second, Subclasses: pick(3) == 0}
+			d.Traits = decl.Traits{
+				AIMove: pick(2) == 0, Private: pick(2) == 0, AutoDelete: time.Duration(pick(3)) * 45 * time.Second,
+				Subclasses: pick(3) == 0,
+			}
 		}
 		for range pick(8) {
 			total++
@@ -40,19 +45,26 @@ func randomSchema(classes int, pick func(n int) int) (*do.Schema, error) {
 			d.Fields = append(d.Fields, f)
 		}
 		if n := len(d.Fields); n > 0 && d.Fields[n-1].Kind == do.FieldState && !d.Fields[n-1].Gone {
-			d.Fields = append(d.Fields, do.FieldDecl{Name: fmt.Sprintf("Molecular%d", i), Kind: do.FieldMolecular, Parts: []string{d.Fields[n-1].Name}})
+			d.Fields = append(
+				d.Fields,
+				decl.Field{
+					Name:  fmt.Sprintf("Molecular%d", i),
+					Kind:  do.FieldMolecular,
+					Parts: []string{d.Fields[n-1].Name},
+				},
+			)
 		}
 		if len(d.Fields) == 0 && d.Parents == nil {
 			bindings = append(bindings, do.Binding{ID: do.WellKnown(uint64(4000 + i)), Class: d.Name, Anonymous: pick(2) == 0})
 		}
 		decls = append(decls, d)
 	}
-	return do.NewSchema(decls, bindings)
+	return evolve.NewSchema(decls, bindings)
 }
 
 // randomField is a field that contradicts itself in nothing.
-func randomField(name string, pick func(n int) int) (f do.FieldDecl, err error) {
-	f = do.FieldDecl{Name: name, Kind: do.FieldKind(pick(3))}
+func randomField(name string, pick func(n int) int) (f decl.Field, err error) {
+	f = decl.Field{Name: name, Kind: do.FieldKind(pick(3))}
 	for {
 		if f.Type, err = fields.ParseType(typeTexts[pick(len(typeTexts))]); err != nil {
 			return f, err

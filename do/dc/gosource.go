@@ -12,6 +12,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/evolve"
 )
 
 // GoSource returns a Go file that declares the classes of s in a package, with a function Register that registers them and their
@@ -83,7 +85,7 @@ func (g *generator) problem(format string, args ...any) string {
 func (g *generator) class(c *do.Class) {
 	var body strings.Builder
 	body.WriteString(g.embedded(c))
-	for _, f := range c.Own() {
+	for _, f := range evolve.Own(c) {
 		if f.Gone || f.Retired {
 			body.WriteString("_ do.Gone\n")
 			continue
@@ -103,7 +105,7 @@ func (g *generator) embedded(c *do.Class) string {
 	}
 	if traits != "" {
 		b.WriteString("do.Object " + goTag([]string{traits}) + "\n")
-	} else if len(parents) != 1 || len(c.Own()) == 0 {
+	} else if len(parents) != 1 || len(evolve.Own(c)) == 0 {
 		b.WriteString("do.Object\n")
 	}
 	for i, p := range parents {
@@ -132,7 +134,7 @@ func sharing(parents []*do.Class, i int) bool {
 }
 
 // member writes one field.
-func (g *generator) member(c *do.Class, f *do.FieldDecl) string {
+func (g *generator) member(c *do.Class, f *decl.Field) string {
 	why := ""
 	switch {
 	case !gotoken.IsExported(f.Name):
@@ -155,7 +157,7 @@ func (g *generator) member(c *do.Class, f *do.FieldDecl) string {
 }
 
 // goField returns the Go type of a field and the words of its tag. bad says why there is none.
-func (g *generator) goField(c *do.Class, f *do.FieldDecl) (typ string, words []string, bad string) {
+func (g *generator) goField(c *do.Class, f *decl.Field) (typ string, words []string, bad string) {
 	words = strings.Fields(f.Keywords.String())
 	name := c.Name() + f.Name
 	if f.Keywords.Has(fields.Input) {

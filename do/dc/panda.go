@@ -9,6 +9,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/evolve"
 )
 
 const (
@@ -40,7 +42,8 @@ func PandaText(s *do.Schema) ([]byte, error) {
 				return nil, fmt.Errorf("dc: %s.%s: Panda3D takes a field with the name of its class for a constructor: rename it", c.name, f.name)
 			}
 			if len(f.params) > 0 {
-				lines[f.at.Line-1] = pandaLine(lines[f.at.Line-1], f, &s.Classes()[i].Own()[j], slices.Contains(parts, f))
+				lines[f.at.Line-1] = pandaLine(lines[f.at.Line-1], f, &evolve.Own(s.Classes()[i])[j],
+					slices.Contains(parts, f))
 			}
 		}
 	}
@@ -48,7 +51,7 @@ func PandaText(s *do.Schema) ([]byte, error) {
 }
 
 // pandaLine rewrites the canonical line of a field with a value or an argument.
-func pandaLine(line string, f *field, d *do.FieldDecl, isPart bool) string {
+func pandaLine(line string, f *field, d *decl.Field, isPart bool) string {
 	var dcType, value, rest string
 	if line = strings.TrimSpace(line); f.form == parameter {
 		dcType, rest, _ = strings.Cut(line, " "+f.name)
@@ -161,7 +164,7 @@ func (h *hasher) string(s string) {
 	}
 }
 
-func (h *hasher) refuse(at do.Position, format string, args ...any) {
+func (h *hasher) refuse(at decl.Position, format string, args ...any) {
 	if h.err == nil {
 		h.err = fmt.Errorf("dc: %s"+format, append([]any{at}, args...)...)
 	}

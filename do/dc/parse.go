@@ -10,6 +10,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/do/internal/lex"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 )
 
 // Limits of the memory and time that a file can use.
@@ -27,7 +28,8 @@ func Read(sources ...Source) (*File, error) {
 	size := 0
 	for _, s := range sources {
 		if size += len(s.Text); size > maxText {
-			return nil, failAt(do.Position{File: s.Name, Line: 1, Col: 1}, "with this file there are %d bytes to read, %d are allowed", size, maxText)
+			return nil, failAt(decl.Position{File: s.Name, Line: 1, Col: 1},
+				"with this file there are %d bytes to read, %d are allowed", size, maxText)
 		}
 		p := &parser{file: f, Parser: lex.New(s.Name, string(s.Text), failAt)}
 		for p.Tok.Kind != lex.End {
@@ -41,13 +43,13 @@ func Read(sources ...Source) (*File, error) {
 }
 
 // failAt returns an error at a position.
-func failAt(at do.Position, format string, args ...any) error {
+func failAt(at decl.Position, format string, args ...any) error {
 	return fmt.Errorf("dc: %s%w: "+format, append([]any{at, do.ErrSchema}, args...)...)
 }
 
 // parser parses one file.
 type parser struct {
-	lex.Parser[do.Position]
+	lex.Parser[decl.Position]
 	file  *File
 	depth int
 }
@@ -159,7 +161,7 @@ func (p *parser) typedef() {
 }
 
 // declare adds the name of a class or typedef.
-func (p *parser) declare(at do.Position, name string, thing any) {
+func (p *parser) declare(at decl.Position, name string, thing any) {
 	if p.file.byName[name] != nil {
 		p.FailAt(at, "%s is declared twice", name)
 	}
@@ -167,7 +169,7 @@ func (p *parser) declare(at do.Position, name string, thing any) {
 }
 
 // weigh counts a type for the limit maxWeight.
-func (p *parser) weigh(at do.Position, n int) {
+func (p *parser) weigh(at decl.Position, n int) {
 	if p.file.weight += n; p.file.weight > maxWeight {
 		p.FailAt(at, "with this there are more than %d types, those of a struct counted wherever it is named", maxWeight)
 	}
@@ -225,7 +227,7 @@ func (p *parser) class(listed bool) *class {
 		p.parents(c)
 	}
 	if !c.isStruct {
-		c.traits = do.Traits(p.Traits())
+		c.traits = p.Traits()
 		c.was = p.ClassWas()
 	}
 	p.enter()
@@ -455,7 +457,7 @@ func (p *parser) typeName() *typ {
 }
 
 // named returns the type that a typedef, struct or dclass declares.
-func (p *parser) named(at do.Position, name string) *typ {
+func (p *parser) named(at decl.Position, name string) *typ {
 	switch d := p.file.byName[name].(type) {
 	case *typedef:
 		p.weigh(at, d.typ.weight)
@@ -469,7 +471,7 @@ func (p *parser) named(at do.Position, name string) *typ {
 	return &typ{at: at, divisor: 1}
 }
 
-func (p *parser) classType(at do.Position, c *class) *typ {
+func (p *parser) classType(at decl.Position, c *class) *typ {
 	p.weigh(at, 1+c.weight)
 	return &typ{at: at, base: baseClass, class: c, divisor: 1, weight: 1 + c.weight}
 }

@@ -12,11 +12,13 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/do/internal/lex"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/evolve"
 )
 
 // Notice is something in a file that our schema does not have, or expresses differently.
 type Notice struct {
-	At   do.Position
+	At   decl.Position
 	Text string
 }
 
@@ -27,7 +29,7 @@ func (n Notice) String() string { return n.At.String() + n.Text }
 // start with the position.
 func (f *File) Schema() (*do.Schema, []Notice, error) {
 	m := newMapper()
-	var decls []do.ClassDecl
+	var decls []decl.Class
 	for _, c := range f.classes {
 		if c.isStruct {
 			continue
@@ -38,11 +40,11 @@ func (f *File) Schema() (*do.Schema, []Notice, error) {
 		}
 		decls = append(decls, d)
 	}
-	s, err := do.NewSchema(decls, f.bindings)
+	s, err := evolve.NewSchema(decls, f.bindings)
 	if err != nil {
 		return nil, m.notices, err
 	}
-	return s.WithStep(f.step), m.notices, nil
+	return evolve.WithStep(s, f.step), m.notices, nil
 }
 
 // TypeNames returns the names that the files give to structs, by the canonical text of the type: see GoSource.
@@ -68,7 +70,7 @@ type mapper struct {
 func newMapper() *mapper { return &mapper{told: make(map[Notice]bool)} }
 
 // notice adds a notice once, because a struct is converted each time it is named.
-func (m *mapper) notice(at do.Position, format string, args ...any) {
+func (m *mapper) notice(at decl.Position, format string, args ...any) {
 	n := Notice{at, fmt.Sprintf(format, args...)}
 	if !m.told[n] {
 		m.told[n] = true
@@ -106,8 +108,8 @@ func memberName(f *field) string {
 	return name
 }
 
-func (m *mapper) class(c *class) (do.ClassDecl, error) {
-	d := do.ClassDecl{Name: exported(c.name), Traits: c.traits, Was: c.was, At: c.at}
+func (m *mapper) class(c *class) (decl.Class, error) {
+	d := decl.Class{Name: exported(c.name), Traits: c.traits, Was: c.was, At: c.at}
 	for _, p := range c.parents {
 		d.Parents = append(d.Parents, exported(p.name))
 	}
@@ -125,11 +127,11 @@ func (m *mapper) class(c *class) (do.ClassDecl, error) {
 }
 
 // field converts one field. A stored value (required, ram, db) becomes a state field, any other an event.
-func (m *mapper) field(f *field) (do.FieldDecl, error) {
-	d := do.FieldDecl{Name: memberName(f), At: f.at}
+func (m *mapper) field(f *field) (decl.Field, error) {
+	d := decl.Field{Name: memberName(f), At: f.at}
 	switch f.form {
 	case gone:
-		return do.FieldDecl{Gone: true, At: f.at}, nil
+		return decl.Field{Gone: true, At: f.at}, nil
 	case molecular:
 		d.Kind = do.FieldMolecular
 		for _, p := range f.parts {
@@ -156,7 +158,7 @@ func (m *mapper) field(f *field) (do.FieldDecl, error) {
 }
 
 // keywords sets the keywords and the kind that they imply.
-func (m *mapper) keywords(f *field, d *do.FieldDecl) {
+func (m *mapper) keywords(f *field, d *decl.Field) {
 	for _, k := range f.keywords {
 		one := fields.WordOf(k.name)
 		notOfField := fields.OnMap.In(one) || k.name == lex.SaveWithoutLatest
@@ -182,7 +184,7 @@ func (m *mapper) keywords(f *field, d *do.FieldDecl) {
 }
 
 // noted converts a field whose structured comment has its type, because .dc has only a similar one.
-func (m *mapper) noted(f *field, d *do.FieldDecl) (bool, error) {
+func (m *mapper) noted(f *field, d *decl.Field) (bool, error) {
 	if f.note == nil || !strings.Contains(f.note.Text, "type=") {
 		return false, nil
 	}
@@ -196,7 +198,7 @@ func (m *mapper) noted(f *field, d *do.FieldDecl) (bool, error) {
 }
 
 // annotate applies the type and the structured comment to d.
-func (m *mapper) annotate(f *field, d *do.FieldDecl, t *fields.Type) error {
+func (m *mapper) annotate(f *field, d *decl.Field, t *fields.Type) error {
 	d.Type = t
 	if f.note == nil {
 		return nil
@@ -208,7 +210,7 @@ func (m *mapper) annotate(f *field, d *do.FieldDecl, t *fields.Type) error {
 }
 
 // setDefault sets the default in the files: that of the field, or one composed of those of its parts.
-func (m *mapper) setDefault(f *field, d *do.FieldDecl) error {
+func (m *mapper) setDefault(f *field, d *decl.Field) error {
 	v, explicit := fieldDefault(f)
 	switch {
 	case !explicit:
@@ -223,7 +225,7 @@ func (m *mapper) setDefault(f *field, d *do.FieldDecl) error {
 }
 
 // encode sets the default of d to v. For in see appendValue.
-func (m *mapper) encode(v *value, d *do.FieldDecl, in *typ) (err error) {
+func (m *mapper) encode(v *value, d *decl.Field, in *typ) (err error) {
 	var text strings.Builder
 	if err := appendValue(&text, v, d.Type, in); err != nil {
 		return err
@@ -518,7 +520,7 @@ func valueType(f *field) *typ {
 }
 
 // composed returns a list of those named parts that have a default.
-func composed(at do.Position, names []string, part func(i int) (value, bool)) (value, bool) {
+func composed(at decl.Position, names []string, part func(i int) (value, bool)) (value, bool) {
 	v := value{at: at, kind: lex.Punct, repeat: 1}
 	for i, name := range names {
 		if d, ok := part(i); ok {

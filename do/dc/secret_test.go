@@ -8,6 +8,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/do/dc"
+	"github.com/otpd/otpd/internal/class/evolve"
 )
 
 func safeSchemas(t *testing.T) (marked, plain *do.Schema) {
@@ -49,7 +50,7 @@ func TestSecretChangesNothingForClients(t *testing.T) {
 	marked, plain := safeSchemas(t)
 	require.Equal(t, plain.Fingerprint(), marked.Fingerprint())
 	require.Equal(t, plain.Class("Safe").Fingerprint(), marked.Class("Safe").Fingerprint())
-	require.Empty(t, do.Differences(plain, marked))
+	require.Empty(t, evolve.Differences(plain, marked))
 	want, err := dc.BrowserSchema(plain)
 	require.NoError(t, err)
 	got, err := dc.BrowserSchema(marked)
@@ -78,8 +79,8 @@ func TestSecretSurvivesTextsAndMerges(t *testing.T) {
 		"a .dc file":             must(read(marked.Text(), nil)),
 		"for Panda3D":            must(read(dc.PandaText(marked))),
 		"written by hand":        must(read([]byte(strings.ReplaceAll(string(marked.Text()), "db /* secret */", "/*secret*/ db")), nil)),
-		"a new version marks it": must(do.Merge(plain, marked)),
-		"an old version joins":   must(do.Merge(marked, plain)),
+		"a new version marks it": must(evolve.Merge(plain, marked)),
+		"an old version joins":   must(evolve.Merge(marked, plain)),
 	} {
 		require.Equal(t, []string{"Pin", "Both", "Open"}, secrets(s), name)
 	}

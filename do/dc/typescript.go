@@ -15,6 +15,8 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/do/internal/lex"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/evolve"
+	"github.com/otpd/otpd/internal/class/persist"
 )
 
 // What the client for browsers reads of a schema, as clients/typescript/src/schema.ts declares it.
@@ -137,7 +139,7 @@ func describe(s *do.Schema) tsSchema {
 			}
 			class.Fields = append(class.Fields, field)
 		}
-		lines = lines[len(c.Own())+2:]
+		lines = lines[len(evolve.Own(c))+2:]
 		out.Classes = append(out.Classes, class)
 	}
 	return out
@@ -165,7 +167,7 @@ func tsFieldOf(f *do.Field) tsField {
 	if f.Kind != do.FieldMolecular {
 		out.Keywords = words.String()
 	}
-	if f.Indexes.Added { // released clients would take it for an incompatible change
+	if persist.Indexes(f).Added { // a client would take it for an incompatible change
 		out.Keywords = (words &^ fields.Index).String()
 	}
 	switch {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/operator/belongings"
 	"github.com/otpd/otpd/internal/rules/secret"
@@ -338,14 +339,14 @@ func (r *Request) World() (*belongings.World, error) {
 // HasLedger reports whether the last schema that this daemon has seen marks a field.
 func (s *Server) HasLedger() bool {
 	for _, a := range s.Agents {
-		if a.Schema().HasLedger() {
+		if persist.HasLedger(a.Schema()) {
 			return true
 		}
 	}
 
 	s.schema.mu.Lock()
 	defer s.schema.mu.Unlock()
-	return s.schema.schema.HasLedger()
+	return persist.HasLedger(s.schema.schema)
 }
 
 // OperatorMark stands for the name of an operator, at the end of the id of their channel. The channel is all that a

@@ -12,6 +12,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/rules/secret"
 )
@@ -199,7 +200,7 @@ func (r *Request) CharacterOf(class *do.Class, id do.ID, values fields.Map) Char
 
 // accountAmong returns the value of the field Account, or zero.
 func accountAmong(class *do.Class, values fields.Map) do.ID {
-	value, _ := values.Get(class.AccountField().Number)
+	value, _ := values.Get(persist.AccountField(class).Number)
 	if account, _, err := fields.ReadBin(value); err == nil && len(account) == len(do.ID{}) {
 		return do.ID(account)
 	}
@@ -209,7 +210,7 @@ func accountAmong(class *do.Class, values fields.Map) do.ID {
 // follows reports whether the operator may learn the accounts of a class's objects. Moderators may although the field
 // is private, as they may list the objects of an account.
 func (r *Request) follows(c *do.Class) bool {
-	f := c.AccountField()
+	f := persist.AccountField(c)
 	if f == nil || secret.Is(f) {
 		return false
 	}
@@ -218,7 +219,7 @@ func (r *Request) follows(c *do.Class) bool {
 
 // isCharacter reports whether the rows of a class name players. The name of a building on the map does not.
 func isCharacter(c *do.Class) bool {
-	return c.AccountField() != nil && !c.Traits().OnMap && inRow(NameField(api.RoleDeveloper, c))
+	return persist.AccountField(c) != nil && !c.Traits().OnMap && inRow(NameField(api.RoleDeveloper, c))
 }
 
 // CharacterClasses returns the classes of stored characters that lead the operator to their players, and the others.

@@ -9,6 +9,8 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/wire"
 )
@@ -96,8 +98,8 @@ func deletionOf(context uint32, schema *do.Schema, o *Snapshot) *wire.Bundle {
 		b.Rows = []wire.DBWrite{
 			{Kind: wire.DBWriteErase, DO: o.DO, Class: o.Class.Number()},
 			{
-				Kind: wire.DBWritePut, DO: wire.MarkID(o.DO, place), Class: schema.Class(do.PlaceMark).Number(),
-				Fields: fields.MapOf(fields.Pair{Number: do.PlaceField, Value: fields.AppendString(nil, place)}),
+				Kind: wire.DBWritePut, DO: wire.MarkID(o.DO, place), Class: schema.Class(decl.PlaceMark).Number(),
+				Fields: fields.MapOf(fields.Pair{Number: decl.PlaceField, Value: fields.AppendString(nil, place)}),
 			},
 		}
 	}
@@ -149,7 +151,7 @@ func (r *Request) listBelow(o *Snapshot) (below []api.Below, more bool, err erro
 			seen[child.ID] = true
 
 			child.Parent = parent.ID
-			child.Kept = child.hasRow && (!parent.takesRowsAlong() || !child.class.ComesWithZone())
+			child.Kept = child.hasRow && (!parent.takesRowsAlong() || !persist.ComesWithZone(child.class))
 			parents = append(parents, child)
 			below = append(below, child.Below)
 			if len(below) == maxBelow {
@@ -208,12 +210,12 @@ func (r *Request) storedChildren(schema *do.Schema, parent *descendant) ([]desce
 		}
 
 		op := database.Op{
-			Kind: database.OpSelect, Class: class, Limit: maxBelow, Want: []fields.Number{do.ParentField},
-			Where: []database.Condition{{Field: do.PlaceField, Is: wire.Prefix, Value: prefix}},
-			Order: &database.Order{Field: do.PlaceField},
+			Kind: database.OpSelect, Class: class, Limit: maxBelow, Want: []fields.Number{decl.ParentField},
+			Where: []database.Condition{{Field: decl.PlaceField, Is: wire.Prefix, Value: prefix}},
+			Order: &database.Order{Field: decl.PlaceField},
 		}
 		if name := NameField(role, class); name != nil {
-			op.Want = []fields.Number{name.Number, do.ParentField}
+			op.Want = []fields.Number{name.Number, decl.ParentField}
 		}
 		page, err := r.Server.ReadRows(r.Context(), op)
 		if err != nil {
@@ -221,7 +223,7 @@ func (r *Request) storedChildren(schema *do.Schema, parent *descendant) ([]desce
 		}
 
 		for _, row := range page.Rows {
-			_, isParent := row.Fields.Get(do.ParentField)
+			_, isParent := row.Fields.Get(decl.ParentField)
 			children = append(children, descendant{
 				Below: api.Below{ObjectRef: Ref(role, row.ID, class, row.Fields)}, class: class, hasRow: true,
 				rowChildren: isParent || row.ID.IsWellKnown() || class.Traits().Paged != 0,

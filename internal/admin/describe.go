@@ -15,6 +15,8 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/rules/secret"
 	"github.com/otpd/otpd/wire"
@@ -54,7 +56,7 @@ func (s *Server) describeSchema(r *Request) (any, error) {
 // describeField includes the defaults of hidden fields: they are a part of the schema, which every client gets.
 func describeField(role api.Role, f *do.Field) api.ClassField {
 	out := api.ClassField{
-		Name: f.Name, Kind: f.Kind.String(), Keywords: strings.Fields((fields.Words(f.Keywords) | f.Words).String()),
+		Name: f.Name, Kind: f.Kind.String(), Keywords: strings.Fields(fieldset.Words(f).String()),
 		Hidden: Hides(role, f), Type: describeType(f.Type), Reply: describeType(f.Reply),
 		Settable: f.Kind == do.FieldState && maySet(role, f),
 	}
@@ -222,7 +224,7 @@ func ShowResult(role api.Role, f *do.Field, result []byte) api.Value {
 func ShowAll(role api.Role, c *do.Class, values fields.Map) map[string]api.Value {
 	all := map[string]api.Value{}
 	for it := values.Iter(); it.Next(); {
-		if f := c.Field(it.Number()); f != nil && f.Number < do.PlaceField {
+		if f := c.Field(it.Number()); f != nil && f.Number < decl.PlaceField {
 			all[f.Name] = Show(role, f, it.Value())
 		}
 	}
@@ -231,7 +233,7 @@ func ShowAll(role api.Role, c *do.Class, values fields.Map) map[string]api.Value
 
 // IsMark reports whether the rows of a class are otpd's own notes about zones, and no objects. A game without places
 // may use that name.
-func IsMark(c *do.Class) bool { return c.Name() == do.PlaceMark && c.Traits().Persistent }
+func IsMark(c *do.Class) bool { return c.Name() == decl.PlaceMark && c.Traits().Persistent }
 
 // NameField returns the field that names the objects of a class for a role, or nil.
 func NameField(role api.Role, c *do.Class) *do.Field {

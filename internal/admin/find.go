@@ -14,6 +14,8 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/admin/watch"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
@@ -27,7 +29,7 @@ const (
 )
 
 // search is one request for a page of objects. It goes through memory, and then through the table of each class, each by id.
-// A search by location follows the index of do.PlaceField instead.
+// A search by location follows the index of decl.PlaceField instead.
 type search struct {
 	r *Request
 	ObjectFilter
@@ -213,7 +215,7 @@ func (q *search) inDatabase(schema *do.Schema) error {
 			}
 			if op.After = q.After; q.Parent != nil { // the locations below one parent follow each other in the index, from zone 0
 				from := cmp.Or(q.reached, do.Location{Parent: *q.Parent, Zone: *cmp.Or(q.Zone, new(do.Zone))})
-				op.Order = &database.Order{Field: do.PlaceField, Value: fields.AppendString(nil, from.String())}
+				op.Order = &database.Order{Field: decl.PlaceField, Value: fields.AppendString(nil, from.String())}
 			}
 			page, err := q.r.Server.ReadRows(q.r.Context(), op)
 			if err != nil {
@@ -235,8 +237,8 @@ func (q *search) inDatabase(schema *do.Schema) error {
 
 // operation returns what reads the candidates in the table of a class. ok is false if it has none.
 func (q *search) operation(c *do.Class, k classFilter) (op database.Op, ok bool) {
-	place := c.Field(do.PlaceField)
-	if !k.wanted || IsMark(c) || !slices.ContainsFunc(c.RowFields(), inRow) ||
+	place := c.Field(decl.PlaceField)
+	if !k.wanted || IsMark(c) || !slices.ContainsFunc(persist.RowFields(c), inRow) ||
 		q.Parent != nil && place == nil || q.Field != "" && !inRow(k.field) || q.Name != "" && !inRow(k.name) {
 		return op, false
 	}

@@ -13,6 +13,8 @@ import (
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/stored/ledger"
 )
@@ -140,7 +142,7 @@ func (s *Server) ScanNames(
 
 // namingFields returns the stored fields with the name, the account and the location of an object.
 func namingFields(c *do.Class) (numbers []fields.Number) {
-	for _, f := range []*do.Field{c.FieldByName("Name"), c.AccountField(), c.Field(do.PlaceField)} {
+	for _, f := range []*do.Field{c.FieldByName("Name"), persist.AccountField(c), c.Field(decl.PlaceField)} {
 		if inRow(f) {
 			numbers = append(numbers, f.Number)
 		}

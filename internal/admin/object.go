@@ -11,6 +11,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
@@ -159,13 +160,13 @@ func (s *Server) AddRow(ctx context.Context, o *Snapshot) error {
 		}
 	}
 	if !o.Live && o.Class.Traits().Persistent {
-		op.Want = append(op.Want, do.PlaceField)
+		op.Want = append(op.Want, decl.PlaceField)
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.Patience)
 	defer cancel()
 	row, err := s.ReadRows(ctx, op)
 	if err == nil {
-		o.Row, o.Fields = row.Version, fields.Merge(o.Fields, row.Fields.Without(do.PlaceField))
+		o.Row, o.Fields = row.Version, fields.Merge(o.Fields, row.Fields.Without(decl.PlaceField))
 		o.Location = cmp.Or(o.Location, wire.StoredAt(row.Fields))
 	}
 	return err

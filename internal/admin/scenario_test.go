@@ -19,6 +19,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/test/scenario"
 	"github.com/otpd/otpd/wire"
@@ -257,7 +258,8 @@ func (w *world) store(c *scenario.Command) error {
 	if text, ok := c.Get("at"); ok {
 		at, err := w.names.Location(text)
 		require.NoError(w.t, err)
-		op.Fields = fields.Merge(op.Fields, fields.MapOf(fields.Pair{Number: do.PlaceField, Value: fields.AppendString(nil, at.String())}))
+		op.Fields = fields.Merge(op.Fields,
+			fields.MapOf(fields.Pair{Number: decl.PlaceField, Value: fields.AppendString(nil, at.String())}))
 	}
 	w.names.Is(op.ID, class)
 	results, err := w.rows.Do(w.t.Context(), w.names.Schema, []database.Op{op})

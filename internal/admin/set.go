@@ -11,6 +11,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/rules/secret"
 	"github.com/otpd/otpd/internal/stored/accountrow"
@@ -244,7 +245,7 @@ func (w *write) message(context uint32, o *Snapshot, compare bool) wire.Body {
 		if !compare {
 			return 0
 		}
-		return o.Class.Had(set, func(slot int) []byte { return o.Value(o.Class.Stored()[slot]) })
+		return fieldset.Had(o.Class, set, func(slot int) []byte { return o.Value(o.Class.Stored()[slot]) })
 	}
 	durable := o.Live && slices.ContainsFunc(w.fields, OnlyInRow) // else the next read might not see it
 	switch {

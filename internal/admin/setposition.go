@@ -8,6 +8,9 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/fieldset"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/rules/offgrid"
 	"github.com/otpd/otpd/wire"
 )
@@ -23,7 +26,7 @@ func (r *Request) sendWrite(w *write, o *Snapshot, compare bool) error {
 	}
 
 	moves := to != o.Location
-	if moves && !o.Live && o.Class.ComesWithZone() { // a zone that is awake would not learn of the row
+	if moves && !o.Live && persist.ComesWithZone(o.Class) { // a zone that is awake would not learn of the row
 		return Errorf(http.StatusUnprocessableEntity,
 			"%s cannot go to another cell while its zone %s sleeps: set it while a player is near", o.DO, o.Location)
 	}
@@ -43,7 +46,7 @@ func (r *Request) sendWrite(w *write, o *Snapshot, compare bool) error {
 // locationAfter returns where an object belongs after a write. Outside of the grid, that is the nearest cell.
 func (r *Request) locationAfter(w *write, o *Snapshot) (do.Location, error) {
 	at := o.Location
-	x, y, sets := o.Class.PositionIn(w.set)
+	x, y, sets := fieldset.PositionIn(o.Class, w.set)
 	if !sets || at.IsZero() {
 		return at, nil
 	}
@@ -75,7 +78,7 @@ func (r *Request) gridOf(id do.ID) (do.Grid, error) {
 			return do.Grid{}, nil
 		}
 		if live := parent.Version.Inc != 0; (live || inRow(f)) && parent.Value(f) != nil {
-			return do.ParseGrid(parent.Value(f))
+			return fieldset.ParseGrid(parent.Value(f))
 		}
 	}
 
@@ -84,7 +87,7 @@ func (r *Request) gridOf(id do.ID) (do.Grid, error) {
 	case err != nil:
 		return do.Grid{}, err
 	case geometry != "":
-		return do.Grid{}.WithGeometry(geometry)
+		return persist.WithGeometry(do.Grid{}, geometry)
 	case parent != nil:
 		return do.Grid{}, Errorf(http.StatusUnprocessableEntity,
 			"the cell of that position is not known while the parent %s is not in memory", id)
@@ -96,7 +99,7 @@ func (r *Request) gridOf(id do.ID) (do.Grid, error) {
 // left memory since it was read.
 func (w *write) move(context uint32, o *Snapshot, to do.Location, compare bool) *wire.Bundle {
 	if !o.Live {
-		place := fields.MapOf(fields.Pair{Number: do.PlaceField, Value: fields.AppendString(nil, to.String())})
+		place := fields.MapOf(fields.Pair{Number: decl.PlaceField, Value: fields.AppendString(nil, to.String())})
 		return &wire.Bundle{Context: context, DO: o.DO, Rows: []wire.DBWrite{{
 			Kind: wire.DBWriteSet, DO: o.DO, Class: o.Class.Number(), Row: uint64(o.Version.N),
 			Fields: fields.Merge(w.set, place),

@@ -33,7 +33,7 @@ func holdsGoods(f *do.Field) bool {
 	if !f.Keywords.Has(fields.DB) || secret.Is(f) || f.Name == "Account" {
 		return false
 	}
-	return f.Keywords.Any(toClients) || f.Words.Has(fields.Ledger)
+	return f.Keywords.Any(toClients) || f.Has(fields.Ledger)
 }
 
 func maySet(role api.Role, f *do.Field) bool {

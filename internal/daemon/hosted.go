@@ -15,6 +15,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/internal/daemon/placement"
 	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/messagedirector"
@@ -118,7 +119,7 @@ func (d *Daemon) gameFits(ctx context.Context) error {
 	}
 	schema := d.game.Schema
 	if have, err := do.ParseSchema(record.Text); err == nil {
-		schema = do.Grow(schema, have)
+		schema = evolve.Grow(schema, have)
 	}
 	if err := d.checkSchema(ctx, schema); err != nil {
 		return fmt.Errorf("game: %w", asRefusal(err))

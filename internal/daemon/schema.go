@@ -13,6 +13,8 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/do/dc"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/internal/stored/migration"
 	"github.com/otpd/otpd/internal/sys/sleep"
 	"github.com/otpd/otpd/internal/sys/textfile"
@@ -43,7 +45,8 @@ func ReadSchema(paths string) (s *do.Schema, files *dc.File, notices []dc.Notice
 		err = fmt.Errorf("%w; %s", err, textfile.SaveAsUTF8)
 	}
 	if err == nil && len(s.Classes()) == 0 {
-		notices = append(notices, dc.Notice{At: do.Position{File: paths, Line: 1, Col: 1}, Text: "it defines no classes"})
+		notices = append(notices,
+			dc.Notice{At: decl.Position{File: paths, Line: 1, Col: 1}, Text: "it defines no classes"})
 	}
 	return s, files, notices, err
 }
@@ -237,7 +240,7 @@ func (d *Daemon) replaceSchema(ctx context.Context, schema *do.Schema) error {
 		return fmt.Errorf("schema record %d: %w", record.Version, err)
 	}
 	if migration.Pending(before, schema) == "" {
-		if fit, _ := do.Compare(before, schema); fit != do.Incompatible {
+		if fit, _ := evolve.Compare(before, schema); fit != evolve.Incompatible {
 			return nil
 		}
 		schema = cmp.Or(database.Grown(before, schema), schema)

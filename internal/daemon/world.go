@@ -17,6 +17,7 @@ import (
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/internal/daemon/worldfile"
 	"github.com/otpd/otpd/internal/stored/migration"
 	"github.com/otpd/otpd/internal/sys/disk"
@@ -214,7 +215,7 @@ func changedClass(c *worldfile.Content, schema *do.Schema) string {
 	if err != nil {
 		return "its classes are from another release"
 	}
-	if fit, difference := do.Compare(do.Grow(before, schema), schema); fit == do.Incompatible {
+	if fit, difference := evolve.Compare(evolve.Grow(before, schema), schema); fit == evolve.Incompatible {
 		return "a class has changed: " + difference
 	}
 	if rename := migration.PendingValues(before, schema); rename != "" {
@@ -337,7 +338,7 @@ func asleep(remains *stateserver.Remains, c *worldfile.Content, schema *do.Schem
 			return nil, err
 		}
 	}
-	if do.Grow(before, schema) != before {
+	if evolve.Grow(before, schema) != before {
 		if !c.Ended { // the file of a killed daemon need not name all classes and fields that it has values of
 			return nil, errors.New("types have grown, and the last daemon did not shut down cleanly")
 		}

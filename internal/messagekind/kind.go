@@ -66,9 +66,6 @@ type Set struct {
 	Gone    []Method // its methods for a target that is gone
 }
 
-// Of returns the messages of a do.Behaviour. The caller must not change them.
-func Of(behaviour interface{ Messages() any }) *Set { return behaviour.Messages().(*Set) }
-
 // AlarmChange is a method of do.Alarm.
 type AlarmChange uint8
 
@@ -79,7 +76,8 @@ const (
 	ClearAlarm
 )
 
-// Sender is a do.Link that adds messages to the running handler. Its ids are those of package do. A zero time is now.
+// Sender is a binding.Link that adds messages to the running handler. Its ids are those of package do. A zero time is
+// now.
 type Sender interface {
 	// SendMessage sends a value of kind.Arg that is within its limits.
 	SendMessage(to [16]byte, kind *Kind, arg any, at time.Time) (id [16]byte, err error)

@@ -10,6 +10,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
+	"github.com/otpd/otpd/internal/class/fieldset"
 )
 
 func SortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
@@ -237,7 +239,7 @@ func (o *Object) createTargetAs(side do.Side) {
 	if o.s.Config.Registry == nil {
 		return
 	}
-	b := o.s.Config.Registry.Behaviour(o.Class.Name(), side)
+	b := binding.BehaviourFor(o.s.Config.Registry, o.Class.Name(), side)
 	if b == nil {
 		return
 	}
@@ -250,7 +252,7 @@ func (o *Object) createTargetAs(side do.Side) {
 }
 
 // newInstance makes a Go object by the game's function.
-func (s *State) newInstance(b *do.Behaviour) (in *do.Instance, err error) {
+func (s *State) newInstance(b *binding.Behaviour) (in *binding.Instance, err error) {
 	err = s.guarded(func() error {
 		in, err = b.New()
 		return err
@@ -259,7 +261,7 @@ func (s *State) newInstance(b *do.Behaviour) (in *do.Instance, err error) {
 }
 
 // Attach gives the record its Go object.
-func (o *Object) Attach(in *do.Instance, b *do.Behaviour) {
+func (o *Object) Attach(in *binding.Instance, b *binding.Behaviour) {
 	o.s.attached++
 	o.Instance, o.Behaviour, o.attached = in, b, o.s.attached
 	in.Attach(o.ID, o.Class, o.s)
@@ -328,12 +330,12 @@ func (o *Object) runLifeHandler(l Life) (runs bool) {
 	if o.Behaviour == nil {
 		return false
 	}
-	run, ok := (*do.Behaviour).Delete, o.Behaviour.Deletes()
+	run, ok := (*binding.Behaviour).Delete, o.Behaviour.Deletes()
 	switch l {
 	case Generate:
-		run, ok = (*do.Behaviour).Generate, o.Behaviour.Generates()
+		run, ok = (*binding.Behaviour).Generate, o.Behaviour.Generates()
 	case Disable:
-		run, ok = (*do.Behaviour).Disable, o.Behaviour.Disables()
+		run, ok = (*binding.Behaviour).Disable, o.Behaviour.Disables()
 	}
 	if !ok {
 		return false
@@ -407,7 +409,7 @@ func (o *Object) remove() {
 // ApplySets applies what others set. An AI is told of all stored fields, so that it has the present values. Handlers run
 // only for fields whose keywords say so.
 func (o *Object) ApplySets(m fields.Map, from Caller) {
-	if f, inputs := o.Class.Lone(m); f != nil && f.Keywords.Has(fields.Input) {
+	if f, inputs := fieldset.Lone(o.Class, m); f != nil && f.Keywords.Has(fields.Input) {
 		o.receiveStoredInput(f, inputs, from)
 		return
 	}
@@ -435,13 +437,15 @@ func (o *Object) ApplyOwn(m fields.Map) {
 }
 
 // CompleteTarget runs the function that the game registered to complete new objects.
-func (s *State) CompleteTarget(b *do.Behaviour, in *do.Instance) error {
+func (s *State) CompleteTarget(b *binding.Behaviour, in *binding.Instance) error {
 	return s.guarded(func() error { return b.Complete(in) })
 }
 
 // entriesHandler returns the run of a method like OnItemsEntry for a change of a field from old to now, either of which is nil if the
 // field is unset. It keeps both values, since the field may change again before the handler runs.
-func (o *Object) entriesHandler(b *do.Behaviour, in *do.Instance, f *do.Field, old, now []byte, n news) *Handler {
+func (o *Object) entriesHandler(
+	b *binding.Behaviour, in *binding.Instance, f *do.Field, old, now []byte, n news,
+) *Handler {
 	own := func(value []byte) []byte {
 		if value == nil {
 			return f.Initial()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/sys/throttle"
 	"github.com/otpd/otpd/wire"
 )
@@ -73,14 +74,14 @@ func (s *State) Use(inner Middleware) {
 }
 
 // Around returns m as it runs around the method of one field of o.
-func (m Middleware) Around(o *Object, f *do.Field) do.Around {
+func (m Middleware) Around(o *Object, f *do.Field) binding.Around {
 	return func(ctx context.Context, arg any, method Next) (any, error) {
 		return m(ctx, Invocation{Class: o.Class.Name(), Field: f.Name, Object: o.ID, Arg: arg}, method)
 	}
 }
 
 // around returns what runs around the handler's On method, or nil.
-func (a *Handler) around() do.Around {
+func (a *Handler) around() binding.Around {
 	if a.s.middleware == nil || a.Field.Kind != do.FieldCall && a.Field.Kind != do.FieldEvent {
 		return nil
 	}

@@ -7,7 +7,9 @@ import (
 )
 
 // library matches the functions between the game's code and the repository.
-var library = regexp.MustCompile(`^github\.com/otpd/otpd/(ai|do|internal/repository(/\w+core|/courier)?)\.`)
+var library = regexp.MustCompile(
+	`^github\.com/otpd/otpd/(ai|do|internal/class/\w+|internal/repository(/\w+core|/courier)?)\.`,
+)
 
 // gameLine returns FILE:LINE of the game's innermost call on a stack, or "" if there is none. Unlike a program counter,
 // that is the same wherever the compiler has inlined the call.

@@ -217,7 +217,7 @@ const maxFrames = 32
 
 // dispatcher matches the functions between the start of a goroutine and the game's code.
 var dispatcher = regexp.MustCompile(
-	`^(runtime|reflect|iter|github\.com/otpd/otpd/(do|internal/repository(/\w+core|/courier)?))\.`,
+	`^(runtime|reflect|iter|github\.com/otpd/otpd/(do|internal/class/\w+|internal/repository(/\w+core|/courier)?))\.`,
 )
 
 // panicked makes an error of a recovered panic, with the stack from the panic down to the handler. It is one line, because logs escape

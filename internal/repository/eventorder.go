@@ -171,7 +171,7 @@ func (s *State) adviseOfLostEvents(ops []Op) {
 	listedAt := map[do.ID]int{}
 	for i := range ops {
 		for _, x := range ops[i].Old {
-			if x.Field.Words.Any(fields.SeeHidden | fields.SeeWatched) {
+			if x.Field.Has(fields.SeeHidden) || x.Field.Has(fields.SeeWatched) {
 				for id := range namedOnlyBy(ops[i].newValue(x.Field), x.Value) {
 					listedAt[id] = i
 				}

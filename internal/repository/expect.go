@@ -5,6 +5,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -168,7 +170,7 @@ func (o *Object) erasedWith() (children []*Object) {
 	for _, byZone := range o.s.places[o.ID] {
 		for _, set := range byZone {
 			for c := range set {
-				if c.Class.ComesWithZone() && !c.deleting {
+				if persist.ComesWithZone(c.Class) && !c.deleting {
 					children = append(children, c)
 				}
 			}
@@ -194,7 +196,7 @@ func (x *expectations) add(o *Object, kind wire.ExpectKind, named bool) {
 			e.Parent = before.parent
 		}
 		e.Fields = o.expectedFields(named)
-		e.Had = o.Class.Had(e.Fields, func(slot int) []byte { return before.value(o, slot) })
+		e.Had = fieldset.Had(o.Class, e.Fields, func(slot int) []byte { return before.value(o, slot) })
 	}
 	x.list = append(x.list, e)
 }
@@ -278,7 +280,7 @@ func (s *State) deleteUsed(parent do.ID, inZone func(do.Zone) bool) {
 func (o *Object) erasedAncestorBelow(parent do.ID) *Object {
 	objects := o.s.Objects
 	for range len(objects) { // own moves may have made a cycle, which the State will refuse
-		if o == nil || o.Gone || !o.Class.ComesWithZone() {
+		if o == nil || o.Gone || !persist.ComesWithZone(o.Class) {
 			break
 		}
 		if o.At.Parent == parent {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/binding"
 )
 
 // Cacheable is what a behaviour implements whose Go objects are kept for a while when they leave the view. When the object comes
@@ -23,8 +24,8 @@ type cachedTarget struct {
 	id        do.ID
 	inc       do.Incarnation
 	class     *do.Class
-	inst      *do.Instance
-	behaviour *do.Behaviour
+	inst      *binding.Instance
+	behaviour *binding.Behaviour
 }
 
 // targetCache has the Go objects of objects that left the view, oldest first.

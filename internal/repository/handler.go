@@ -11,6 +11,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -751,7 +752,7 @@ func (s *State) Record(x *do.Object, verb string) (*Object, error) {
 		return nil, fmt.Errorf("repository: %s %s: %w", verb, x.ID(), err)
 	}
 	o := s.recordOf(x)
-	if o == nil || o.Instance == nil || o.isDeleting() || o.Instance.Object() != do.InstanceOf(x).Object() {
+	if o == nil || o.Instance == nil || o.isDeleting() || o.Instance.Object() != binding.InstanceOf(x).Object() {
 		return nil, fmt.Errorf("repository: %s %s: %w", verb, x.ID(), ErrNoObject)
 	}
 	o.checkNamed(false)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -131,7 +132,7 @@ func (o *Object) isHolder() bool {
 		return true
 	}
 	return o.Class.Marks().Has(fields.Awake) && slices.ContainsFunc(o.Class.Stored(), func(f *do.Field) bool {
-		if !f.Keywords.Has(fields.Awake) || f.Retired() {
+		if !f.Keywords.Has(fields.Awake) || evolve.Retired(f) {
 			return false
 		}
 		on, _, _ := fields.ReadBool(o.Values[f.Slot]) // an unset field is false

@@ -11,6 +11,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/stored/messagerow"
 )
 
@@ -109,7 +110,7 @@ func (s *State) AdviseOfJob(changes []FieldChange, ops []Op) {
 }
 
 // AdviseOfJobsStore is AdviseOfJob for a row that is about to be stored.
-func (s *State) AdviseOfJobsStore(in *do.Instance) {
+func (s *State) AdviseOfJobsStore(in *binding.Instance) {
 	if !s.WatchesJob() || in.Object().ID().IsZero() { // the values of a row that was not read build on nothing
 		return
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -167,7 +168,7 @@ func (a *Handler) onlySteps(p *Op) bool {
 		return false
 	}
 
-	f, _ := o.Class.Lone(p.Fields)
+	f, _ := fieldset.Lone(o.Class, p.Fields)
 	return f != nil && f.Keywords.Has(fields.Predicted)
 }
 

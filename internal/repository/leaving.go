@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -36,7 +37,7 @@ type leaveHooks struct {
 // hasLeaveHook reports whether one of the behaviours of a side has OnBeforeLeave. r may be nil.
 func hasLeaveHook(r *do.Registry, side do.Side) bool {
 	return r != nil && slices.ContainsFunc(r.Schema().Classes(), func(c *do.Class) bool {
-		b := r.Behaviour(c.Name(), side)
+		b := binding.BehaviourFor(r, c.Name(), side)
 		return b != nil && b.HearsLeave()
 	})
 }

@@ -6,13 +6,14 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/stored/ledger"
 	"github.com/otpd/otpd/wire"
 )
 
 // Credit names the handler as the cause of a request, if the cluster has a ledger. The handler may be nil.
 func (a *Handler) Credit(request wire.Body) {
-	if a == nil || !a.s.ClusterSchema.HasLedger() {
+	if a == nil || !persist.HasLedger(a.s.ClusterSchema) {
 		return
 	}
 	ledger.Credit(request, a.AsCause())
@@ -62,7 +63,7 @@ func (a *Handler) AsCause() wire.Cause {
 
 // CreditWrite names the cause in the message of a write, if the ledger may need it.
 func (s *State) CreditWrite(w *Write, message wire.Body) {
-	if !s.ClusterSchema.HasLedger() || !slices.ContainsFunc(w.Ops, s.mayHaveEntries) {
+	if !persist.HasLedger(s.ClusterSchema) || !slices.ContainsFunc(w.Ops, s.mayHaveEntries) {
 		return
 	}
 
@@ -76,7 +77,7 @@ func (s *State) CreditWrite(w *Write, message wire.Body) {
 
 // CreatesEntries reports whether an op creates a row that is in the ledger. Only a bundle can name the cause of that.
 func (s *State) CreatesEntries(p *Op) bool {
-	return p.Kind == OpCreate && s.ClusterSchema.HasLedger() && p.CreatesOrErases() && s.mayHaveEntries(*p)
+	return p.Kind == OpCreate && persist.HasLedger(s.ClusterSchema) && p.CreatesOrErases() && s.mayHaveEntries(*p)
 }
 
 // mayHaveEntries reports whether an op may change what is in the ledger. A deletion takes other objects along.
@@ -86,7 +87,7 @@ func (s *State) mayHaveEntries(p Op) bool {
 		return true
 	case OpSet, OpEvent, OpUnset, OpCreate: // a molecular field is sent like an event
 		class := s.ClusterSchema.ByNumber(p.Object.Class.Number()) // it may be newer than the object
-		return class != nil && len(class.Ledger()) > 0
+		return class != nil && len(persist.Ledger(class)) > 0
 	}
 	return false
 }

@@ -7,10 +7,11 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
 )
 
-// A State is the do.Link of its objects.
-var _ do.Link = (*State)(nil)
+// A State is the binding.Link of its objects.
+var _ binding.Link = (*State)(nil)
 
 // Save sends what changed on an object. Within a handler that waits until the handler returns nil.
 func (s *State) Save(x *do.Object) error {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/internal/rules/offgrid"
 	"github.com/otpd/otpd/wire"
 )
@@ -130,7 +131,7 @@ func (h *hearing) concealedBy(x *Object, f *do.Field, old, now []byte) bool {
 	switch {
 	case f.Keywords.Has(fields.Hidden):
 		return isTrue(now) && slices.Contains(h.lineage, x)
-	case f.Words.Any(fields.SeeHidden | fields.SeeWatched):
+	case f.Has(fields.SeeHidden) || f.Has(fields.SeeWatched):
 		return slices.ContainsFunc(h.lineage, func(o *Object) bool { return namesID(old, o.ID) && !namesID(now, o.ID) })
 	default:
 		return false
@@ -229,13 +230,13 @@ func (o *Object) partyNow() uint64 { return partyIn(o.valueNow(o.Class.Marked(fi
 // watchesNow reports whether a watch field with some words names another object. o may be nil.
 func (o *Object) watchesNow(other *Object, words fields.Words) bool {
 	return o != nil && slices.ContainsFunc(o.Class.Stored(), func(f *do.Field) bool {
-		return f.Keywords.Has(fields.Watch) && f.Words&words == words && namesID(o.valueNow(f), other.ID)
+		return f.Keywords.Has(fields.Watch) && f.Has(words) && namesID(o.valueNow(f), other.ID)
 	})
 }
 
 // carries reports whether a child is in one of the object's auto zones.
 func (o *Object) carries(child *Object) bool {
-	zones, err := do.ParseZones(o.valueNow(o.Class.Marked(fields.Auto)))
+	zones, err := fieldset.ParseZones(o.valueNow(o.Class.Marked(fields.Auto)))
 	return err == nil && slices.Contains(zones, child.At.Zone)
 }
 
@@ -246,7 +247,7 @@ func (o *Object) locationNow() do.Location {
 		return at
 	}
 
-	x, y, ok := f.Position(o.valueNow(f))
+	x, y, ok := fieldset.Position(f, o.valueNow(f))
 	if g, _ := o.s.gridAround(o); ok && finite(x, y) && g.Contains(at.Zone) && !g.Fits(at.Zone, x, y) {
 		at.Zone = offgrid.Nearest(g, at.Zone, x, y)
 	}

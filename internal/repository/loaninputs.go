@@ -5,6 +5,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/internal/rules/bypass"
 	"github.com/otpd/otpd/wire"
 )
@@ -19,7 +20,7 @@ type directInputs struct {
 // agent sends them to the State when it hears of that.
 func (o *Object) ReceiveInput(in *wire.Input) {
 	l := o.loan
-	f, value := o.Class.Lone(in.Fields)
+	f, value := fieldset.Lone(o.Class, in.Fields)
 	if l == nil || l.stage == loanNone || l.number != in.Loan || f == nil || !f.Keywords.Has(fields.Input) {
 		return
 	}

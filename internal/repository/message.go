@@ -8,6 +8,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/messagekind"
 )
 
@@ -18,7 +20,7 @@ import (
 // MessageRun is one call of the On method of a message.
 type MessageRun struct {
 	// Row is the Go object of a target that is not in memory, or nil.
-	Row *do.Instance
+	Row *binding.Instance
 	// Gone says that the target does not exist, so Row has only its id.
 	Gone bool
 	// MayRead says that the method may query the database, as long as it has changed nothing.
@@ -100,7 +102,7 @@ func (s *State) BeginReading() (end func()) {
 }
 
 // firstChanged returns a field of a Go object that has an unsaved change, or nil.
-func firstChanged(in *do.Instance) (changed *do.Field) {
+func firstChanged(in *binding.Instance) (changed *do.Field) {
 	in.EachChanged(func(f *do.Field, _ []byte, _ error) { changed = f })
 	return changed
 }
@@ -127,16 +129,17 @@ func (a *Handler) Sender() do.ID {
 
 // FollowsWaking reports whether the handler is one that runs whenever a message wakes the zone of an object.
 func (a *Handler) FollowsWaking(id do.ID) bool {
-	return (a.isOnGenerate() || a.isOnRunHere()) && a.Object.ID == id && a.Object.Class.ComesWithZone()
+	return (a.isOnGenerate() || a.isOnRunHere()) && a.Object.ID == id && persist.ComesWithZone(a.Object.Class)
 }
 
 // ErasedChildren returns the children that this side runs, and whose rows go if the object's does.
 func (o *Object) ErasedChildren() []*Object {
-	return slices.DeleteFunc(o.childrenRunHere(), func(child *Object) bool { return !child.Class.ComesWithZone() })
+	return slices.DeleteFunc(o.childrenRunHere(),
+		func(child *Object) bool { return !persist.ComesWithZone(child.Class) })
 }
 
 // NewInstance makes a Go object that is in no repository, by the game's function.
-func (s *State) NewInstance(b *do.Behaviour) (*do.Instance, error) { return s.newInstance(b) }
+func (s *State) NewInstance(b *binding.Behaviour) (*binding.Instance, error) { return s.newInstance(b) }
 
 // Removes reports whether the handler has removed a row since its last wait.
 func (a *Handler) Removes(id do.ID) bool {

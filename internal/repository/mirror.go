@@ -5,6 +5,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -33,7 +34,7 @@ func (o *Object) SendEncoded(set fields.Map, to do.Location) error {
 	}
 
 	kind := OpSet
-	for f, value := range o.Class.Entries(set) {
+	for f, value := range fieldset.Entries(o.Class, set) {
 		if !o.s.port.MaySet(o, f) {
 			return fmt.Errorf("%s of %s: %w", f, o.ID, ErrDenied)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/rules/serials"
 	"github.com/otpd/otpd/wire"
 )
@@ -29,9 +30,9 @@ var lifeNames = [...]string{Generate: "OnGenerate", Disable: "OnDisable", Delete
 type Object struct {
 	// A tick reads these and the profile of each object, so they lie together.
 	s        *State
-	Instance *do.Instance // the Go object; nil: the game has no type for the class
-	Gone     bool         // not in the table any more
-	Deferred bool         // its OnGenerate waits for its turn
+	Instance *binding.Instance // the Go object; nil: the game has no type for the class
+	Gone     bool              // not in the table any more
+	Deferred bool              // its OnGenerate waits for its turn
 
 	ungenerated bool // its OnGenerate or OnRunHere was parked, and has not ended
 	departing   bool // a handler lets it leave memory: see leaving.go
@@ -42,9 +43,9 @@ type Object struct {
 	stray strayEntry
 	profile
 
-	Behaviour *do.Behaviour // handlers of inst
-	OwnerView *ownerView    // nil: the game has no type for owners, or does not own it
-	Filled    do.Version    // of the last entry with all values that this side may see
+	Behaviour *binding.Behaviour // handlers of inst
+	OwnerView *ownerView         // nil: the game has no type for owners, or does not own it
+	Filled    do.Version         // of the last entry with all values that this side may see
 
 	Values       [][]byte      // values by slot of the class, as this side has saved them; nil: unset
 	Pending      pendingFields // fields with open writes

@@ -8,6 +8,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -226,7 +227,7 @@ func (o *Object) checkedChanges() (m fields.Map, removed []fields.Number, bad *d
 func (o *Object) splitOrdinary(m fields.Map) bool {
 	s := o.s
 	tick := s.running().inTick()
-	for f, value := range o.Class.Entries(m) {
+	for f, value := range fieldset.Entries(o.Class, m) {
 		if f == nil || f.Kind != do.FieldState || !f.Stored() || !s.port.MaySet(o, f) || tick && needsAtomic(f) {
 			s.ordinary = s.ordinary[:0]
 			return false

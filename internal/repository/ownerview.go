@@ -8,17 +8,19 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
 )
 
 // ErrOwnerView is wrapped by errors about what an owner view cannot do: fields are set on the object itself.
 var ErrOwnerView = errors.New("an owner view is read-only")
 
 // ownerView is a second Go object of an owned object, for a type that the game registered for do.SideOwner. It has what the owner
-// is told (rule 158). It is the do.Link of that Go object: what the game sends or calls through it leaves as the object's.
+// is told (rule 158). It is the binding.Link of that Go object: what the game sends or calls through it leaves as the
+// object's.
 type ownerView struct {
 	o         *Object
-	inst      *do.Instance
-	behaviour *do.Behaviour
+	inst      *binding.Instance
+	behaviour *binding.Behaviour
 	generated bool
 }
 
@@ -52,7 +54,7 @@ func newOwnerView(o *Object) *ownerView {
 	if o.s.Config.Registry == nil {
 		return nil
 	}
-	b := o.s.Config.Registry.Behaviour(o.Class.Name(), do.SideOwner)
+	b := binding.BehaviourFor(o.s.Config.Registry, o.Class.Name(), do.SideOwner)
 	if b == nil || b.Side() != do.SideOwner {
 		return nil
 	}
@@ -113,7 +115,7 @@ func (v *ownerView) End(l Life) {
 }
 
 func (v *ownerView) runLifeHandler(l Life) {
-	run := [...]func(context.Context, *do.Instance) error{
+	run := [...]func(context.Context, *binding.Instance) error{
 		Generate: v.behaviour.Generate, Disable: v.behaviour.Disable, Delete: v.behaviour.Delete,
 	}[l]
 	v.o.s.Spawn(&Handler{

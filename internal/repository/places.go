@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/binding"
 )
 
 // places has an AI's objects by where the game sees them, which includes its own moves without an answer: by parent, then by the type of
@@ -246,18 +247,18 @@ func listed[T any](s *State, set objectSet) bool {
 
 // baseOf returns the class that target's type declares, if o is of a subclass of it. It returns nil for a behaviour.
 func (s *State) baseOf(target any, o *Object) *do.Class {
-	b, err := s.Config.Registry.BehaviourOf(target)
+	b, err := binding.BehaviourOf(s.Config.Registry, target)
 	if err != nil || b.Class().Name() == o.Class.Name() || !IsA(o.Class, b.Class().Name()) ||
-		s.Config.Registry.Behaviour(b.Class().Name(), do.SideAny).GoType() != b.GoType() {
+		binding.BehaviourFor(s.Config.Registry, b.Class().Name(), do.SideAny).GoType() != b.GoType() {
 		return nil
 	}
 	return b.Class()
 }
 
 // Declared returns the class that a Go object's type declares. Only the registry can tell a subclass without fields from a behaviour.
-func (s *State) Declared(in *do.Instance) *do.Class {
+func (s *State) Declared(in *binding.Instance) *do.Class {
 	if s.Config.Registry != nil {
-		if b, err := s.Config.Registry.BehaviourOf(in.Target()); err == nil {
+		if b, err := binding.BehaviourOf(s.Config.Registry, in.Target()); err == nil {
 			return b.Class()
 		}
 	}
@@ -271,7 +272,7 @@ func IsA(c *do.Class, name string) bool {
 
 // OfSubclass reports whether target is an object of a subclass of T.
 func OfSubclass[T any](s *State, target any) bool {
-	in, err := do.Bind(target)
+	in, err := binding.Bind(target)
 	if err != nil {
 		return false
 	}

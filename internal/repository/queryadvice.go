@@ -7,6 +7,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -122,7 +123,7 @@ func hasFewEquals(f *do.Field) bool {
 func missingPair(firsts, seconds []*do.Field) (first, second *do.Field) {
 	for _, a := range firsts {
 		for _, b := range seconds {
-			if slices.Contains(a.Indexes.ThenBy, b.Name) {
+			if slices.Contains(persist.Indexes(a).ThenBy, b.Name) {
 				return nil, nil
 			}
 			if first == nil && a.Class.FieldByName(b.Name) != nil { // a tag cannot name a field of a subclass

@@ -3,6 +3,7 @@ package repository
 import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/internal/rules/bypass"
 )
 
@@ -33,7 +34,7 @@ func (l *loan) putOff(p *Op, now int64) int64 {
 		return 0
 	}
 
-	_, value := p.Object.Class.Lone(p.Fields)
+	_, value := fieldset.Lone(p.Object.Class, p.Fields)
 	if standsStill(l.field, p.Old[0].Value, value) && !standsStill(l.field, l.replaced, value) {
 		return 0 // it has stopped, although its inputs or ticks go on
 	}

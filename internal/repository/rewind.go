@@ -8,6 +8,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 )
 
 // crossings lists objects with timed positions under the locations that they have left. An entry stays for at least
@@ -137,7 +138,7 @@ func (o *Object) positionAt(then int64) (p sample, ok bool) {
 
 	if f := o.Class.Marked(fields.Position); f != nil {
 		p.in = o.At
-		p.x, p.y, ok = f.Position(o.Values[f.Slot])
+		p.x, p.y, ok = fieldset.Position(f, o.Values[f.Slot])
 	}
 	return p, ok
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
 )
 
 // A row has the values that its Go object had at Insert, and games rely on that when they use the object again. But a
@@ -32,7 +33,7 @@ func (a *Handler) keepMessageIDsOf(x *do.Object) error {
 	}
 
 	p := &a.ops[i]
-	for _, now := range valuesOf(do.InstanceOf(x)) {
+	for _, now := range valuesOf(binding.InstanceOf(x)) {
 		f := x.Class().Field(now.Number)
 		if !f.Keywords.Has(fields.DB) || !a.namesMessageAbout(now.Value, i) {
 			continue

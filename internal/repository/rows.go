@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/stored/messagerow"
 	"github.com/otpd/otpd/wire"
 )
@@ -264,13 +265,13 @@ func (s *State) LearnShard(b *wire.Shard) {
 
 // handlerCopy is a copy that a handler holds, with the values that it had.
 type handlerCopy struct {
-	in     *do.Instance
+	in     *binding.Instance
 	advice string
 	values []fields.Pair // only in dev mode, until the handler writes the copy
 }
 
 // valuesOf returns the values of all state fields, with nil for those that are unset.
-func valuesOf(in *do.Instance) (values []fields.Pair) {
+func valuesOf(in *binding.Instance) (values []fields.Pair) {
 	for _, f := range in.Object().Class().Fields() {
 		if f.Kind == do.FieldState {
 			value, _ := in.Value(f.Number)
@@ -305,7 +306,7 @@ const maxCopies = 128
 
 // NoteCopy has a copy compared around the functions of the running handler's transactions, and in dev mode when the handler ends.
 // advice says what it is, and what to do instead.
-func (s *State) NoteCopy(in *do.Instance, advice string) {
+func (s *State) NoteCopy(in *binding.Instance, advice string) {
 	a := s.running()
 	if a == nil {
 		return
@@ -319,7 +320,7 @@ func (s *State) NoteCopy(in *do.Instance, advice string) {
 }
 
 // ForgetCopy is for a copy whose values the handler writes. It is not compared when the handler ends.
-func (s *State) ForgetCopy(in *do.Instance) {
+func (s *State) ForgetCopy(in *binding.Instance) {
 	if a := s.running(); a != nil {
 		for i := range a.copies {
 			if c := &a.copies[i]; c.in.Object() == in.Object() {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -49,7 +50,7 @@ func (l *laterReveals) add(p *Op) {
 	case OpMove:
 		l.changed[o] = l.changed[o] || p.Reparents()
 	case OpCreate:
-		for f, value := range o.Class.Entries(p.Fields) {
+		for f, value := range fieldset.Entries(o.Class, p.Fields) {
 			l.addValue(o, f, nil, value)
 		}
 	case OpSet, OpUnset:
@@ -71,7 +72,7 @@ func (l *laterReveals) addValue(o *Object, f *do.Field, old, now []byte) {
 		}
 	}
 	switch {
-	case f.Words.Any(fields.SeeHidden | fields.SeeWatched):
+	case f.Has(fields.SeeHidden) || f.Has(fields.SeeWatched):
 		for id := range namedOnlyBy(now, old) {
 			grant(revealed{listed: id}, wire.Right{Owns: o.ID, Field: f.Number, Listed: id})
 		}

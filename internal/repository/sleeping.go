@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/decl"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -72,7 +73,7 @@ func (s *State) ExpectZones(id do.ID, class *do.Class, created bool) {
 		s.hasPaged.Store(true)
 		return
 	}
-	if !id.IsWellKnown() || s.ClusterSchema.Class(do.PlaceMark) == nil {
+	if !id.IsWellKnown() || s.ClusterSchema.Class(decl.PlaceMark) == nil {
 		return
 	}
 	s.beginLoading(s.zonesOf(id))
@@ -163,7 +164,7 @@ func (s *State) zoneHook(parent *Object, z *parentZones, b wire.ZoneState, refus
 	answer := Op{Kind: OpZone, Object: &Object{s: s, profile: profile{ID: b.DO, Class: parent.Class}}, Row: uint64(b.Turn), To: b.At, Class: wire.AnyClass}
 	switch b.Phase {
 	case wire.ZoneGenerating:
-		a.What, answer.Class = "OnZoneGenerate", s.ClusterSchema.Class(do.PlaceMark).Number()
+		a.What, answer.Class = "OnZoneGenerate", s.ClusterSchema.Class(decl.PlaceMark).Number()
 	case wire.ZoneClosing:
 		a.What = "OnZoneSleep"
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/internal/rules/interval"
 	"github.com/otpd/otpd/wire"
 )
@@ -63,7 +64,7 @@ func (o *Object) movesBy(changes fields.Map) bool {
 		return false
 	}
 
-	x, y, _ := f.Position(value)
-	oldX, oldY, _ := f.Position(o.Values[f.Slot])
+	x, y, _ := fieldset.Position(f, value)
+	oldX, oldY, _ := fieldset.Position(f, o.Values[f.Slot])
 	return !same(x, oldX) || !same(y, oldY)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository/motion"
 	"github.com/otpd/otpd/internal/rules/interval"
 )
@@ -168,14 +169,14 @@ func (o *Object) betweenSteps() bool {
 }
 
 // StampNew stamps an object that is about to be created.
-func (s *State) StampNew(in *do.Instance) {
+func (s *State) StampNew(in *binding.Instance) {
 	if at, _ := in.Stamp(); at != nil {
 		*at = time.Unix(0, s.dueTime(nil)).UTC()
 	}
 }
 
 // StampPart stamps an object of this process whose position a transaction changes.
-func (s *State) StampPart(in *do.Instance) {
+func (s *State) StampPart(in *binding.Instance) {
 	o := s.Objects[in.Object().ID()]
 	if o == nil || o.Instance != in || o.trail == nil {
 		return

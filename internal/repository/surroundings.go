@@ -8,6 +8,9 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
+	"github.com/otpd/otpd/internal/class/fieldset"
+	"github.com/otpd/otpd/internal/class/persist"
 )
 
 // What a look needs to be complete, and what becomes of a tick whose look was not.
@@ -43,9 +46,10 @@ func comesWithZones[T any](s *State) bool {
 
 	comes, known := zc.byType[t]
 	if !known {
-		b, err := s.Config.Registry.BehaviourOf(new(T)) // a type that is not registered may be a part of any class
+		// A type that is not registered may be a part of any class.
+		b, err := binding.BehaviourOf(s.Config.Registry, new(T))
 		comes = err != nil || slices.ContainsFunc(zc.schema.Classes(), func(c *do.Class) bool {
-			return IsA(c, b.Class().Name()) && (c.ComesWithZone() || zc.spawned[c.Name()])
+			return IsA(c, b.Class().Name()) && (persist.ComesWithZone(c) || zc.spawned[c.Name()])
 		})
 		zc.byType[t] = comes
 	}
@@ -138,7 +142,7 @@ func (s *State) AwakeAround(x *do.Object, radius float64) bool {
 	c := circle{at: o.At, radius: min(radius, maxRadius)}
 	if f := o.Class.Marked(fields.Position); f != nil {
 		value, _ := o.Instance.Value(f.Number)
-		if px, py, ok := f.Position(value); ok {
+		if px, py, ok := fieldset.Position(f, value); ok {
 			c.x, c.y = px, py
 			c.grid, _ = s.GridBelow(o.At.Parent)
 		}

@@ -6,6 +6,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/stored/tending"
 	"github.com/otpd/otpd/wire"
 )
@@ -105,9 +107,9 @@ func (o *Object) firstRow() (fields.Map, error) {
 	values := o.s.Builder.Map()
 
 	var pairs []fields.Pair
-	for _, f := range o.Class.RowFields() {
+	for _, f := range persist.RowFields(o.Class) {
 		value, given := values.Get(f.Number)
-		if f.Number == do.PlaceField {
+		if f.Number == decl.PlaceField {
 			value = fields.AppendString(nil, o.At.String())
 		} else if !given {
 			value = f.Default
@@ -172,11 +174,11 @@ func (t *terrain) storeSleeping() error {
 func (t *terrain) insertions(wanted map[do.ID]bool) (ops []Op, err error) {
 	parents := make(map[do.ID]bool)
 	for _, o := range t.objects {
-		if o.Class.ComesWithZone() {
+		if persist.ComesWithZone(o.Class) {
 			parents[o.At.Parent] = true
 		}
 	}
-	isParent := fields.MapOf(fields.Pair{Number: do.ParentField, Value: fields.AppendBool(nil, true)})
+	isParent := fields.MapOf(fields.Pair{Number: decl.ParentField, Value: fields.AppendBool(nil, true)})
 
 	for _, o := range t.objects {
 		hasRow := o.Class.Traits().Persistent || t.a.HasRow(o.ID)

@@ -7,19 +7,23 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/sys/agenda"
 )
 
+// agendaEntry is embedded under a name that games cannot see, since they get Timers.
+type agendaEntry = agenda.Entry
+
 // Timer is something that happens later on the loop.
 type Timer struct {
-	agenda.Entry // its time is unix nanoseconds of the repository's clock
-	every        int64
-	keepsPhase   bool // after a delay it fires at its former times again
-	fire         func()
-	yields       func() bool  // while this is true it is put off
-	patience     int64        // by so many nanoseconds at most
-	due          int64        // its time before it was put off; 0: it was not
-	game         *timerOfGame // nil: it is the repository's own
+	agendaEntry // its time is unix nanoseconds of the repository's clock
+	every       int64
+	keepsPhase  bool // after a delay it fires at its former times again
+	fire        func()
+	yields      func() bool  // while this is true it is put off
+	patience    int64        // by so many nanoseconds at most
+	due         int64        // its time before it was put off; 0: it was not
+	game        *timerOfGame // nil: it is the repository's own
 }
 
 const (
@@ -176,7 +180,7 @@ func (t *Timer) For(obj *do.Object) *Timer {
 		delete(g.object.timers, t)
 	}
 	o := g.s.Objects[obj.ID()]
-	if o == nil || o.Instance == nil || o.Instance.Object() != do.InstanceOf(obj).Object() {
+	if o == nil || o.Instance == nil || o.Instance.Object() != binding.InstanceOf(obj).Object() {
 		g.s.StopTimer(t)
 		return t
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/internal/rules/offgrid"
 )
 
@@ -46,7 +47,8 @@ func (s *State) WalkOn(x *do.Object, gridOf func(parent do.ID) (do.Grid, bool)) 
 		}
 		before := o.valueBefore(f)
 		value, _ := o.Instance.Value(f.Number)
-		if bx, by, had := f.Position(before); !had || bytes.Equal(before, value) || !offgrid.Returns(g, o.At.Zone, bx, by, px, py) {
+		bx, by, had := fieldset.Position(f, before)
+		if !had || bytes.Equal(before, value) || !offgrid.Returns(g, o.At.Zone, bx, by, px, py) {
 			return fmt.Errorf("repository: walk %s: %w: %g, %g", o.ID, ErrOffGrid, px, py)
 		}
 		if zone = o.At.Zone; s.port.Bundles() { // agents let a client move only to the cell that has its position
@@ -156,8 +158,8 @@ func (a *Handler) followPositions() error {
 			continue
 		}
 		old, sets := p.replaces(f)
-		x, y, has := f.Position(o.Values[f.Slot])
-		oldX, oldY, had := f.Position(old)
+		x, y, has := fieldset.Position(f, o.Values[f.Slot])
+		oldX, oldY, had := fieldset.Position(f, old)
 		if !sets || !has || had && same(x, oldX) && same(y, oldY) {
 			continue
 		}
@@ -204,7 +206,7 @@ func (a *Handler) cellFor(o *Object, x, y float64) (do.Location, error) {
 // checkFirstPosition checks the position among the values with which an object is created. It stays in the location that the game has named.
 func (o *Object) checkFirstPosition(f *do.Field, values fields.Map) error {
 	first, _ := values.Get(f.Number)
-	x, y, has := f.Position(first)
+	x, y, has := fieldset.Position(f, first)
 	if g, _ := o.s.GridBelow(o.At.Parent); !has || !g.Contains(o.At.Zone) || g.Fits(o.At.Zone, x, y) || !bytes.Equal(first, o.Values[f.Slot]) {
 		return nil
 	}
@@ -246,7 +248,7 @@ func (o *Object) FollowPosition() {
 			return nil
 		}
 		f := o.Class.Marked(fields.Position)
-		x, y, ok := f.Position(o.Values[f.Slot])
+		x, y, ok := fieldset.Position(f, o.Values[f.Slot])
 		if g, _ := o.s.gridAround(o); ok && finite(x, y) && g.Contains(at.Zone) {
 			if zone := offgrid.Nearest(g, at.Zone, x, y); zone != at.Zone {
 				o.s.AddOps(o, o.walkTo(do.Location{Parent: at.Parent, Zone: zone}))
@@ -294,7 +296,7 @@ func (s *State) GridBelow(parent do.ID) (g do.Grid, ok bool) {
 	}
 	if last := &s.lastGrid; !bytes.Equal(last.value, o.Values[f.Slot]) { // each step of each walker asks
 		last.value = bytes.Clone(o.Values[f.Slot])
-		last.grid, last.err = do.ParseGrid(last.value)
+		last.grid, last.err = fieldset.ParseGrid(last.value)
 	}
 	return s.lastGrid.grid, s.lastGrid.err == nil // a grid may have no size
 }
@@ -309,7 +311,7 @@ func (o *Object) recoverPosition() {
 	if x, y, ok := o.Instance.Position(f); ok && finite(x, y) {
 		return
 	}
-	x, y, ok := f.Position(o.Values[f.Slot])
+	x, y, ok := fieldset.Position(f, o.Values[f.Slot])
 	if !ok || finite(x, y) {
 		return
 	}

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/messagekind"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/server"
 )
 
@@ -137,8 +137,8 @@ func (c *config) addRole(role server.Game) error {
 	for _, class := range c.schema.Classes() {
 		c.linger = min(max(c.linger, class.Traits().Paged, class.Traits().AutoDelete), maxLinger)
 
-		if behaviour := registry.Behaviour(class.Name(), do.SideAI); behaviour != nil {
-			for _, kind := range messagekind.Of(behaviour).Kinds {
+		if behaviour := binding.BehaviourFor(registry, class.Name(), do.SideAI); behaviour != nil {
+			for _, kind := range behaviour.Messages().Kinds {
 				c.arguments[kind.String()] = kind.Arg
 			}
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/uberdog/auth"
 )
 
@@ -49,7 +50,7 @@ func Guest[T any](ctx context.Context, p *Player) (*T, error) {
 		return nil, err
 	}
 
-	in, err := do.Bind(me)
+	in, err := binding.Bind(me)
 	if err == nil && !in.Object().Location().IsZero() {
 		_, err = p.Client.Follow(in.Object(), 0)
 	}

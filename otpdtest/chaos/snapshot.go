@@ -12,6 +12,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/storedargs"
 	"github.com/otpd/otpd/internal/stored/messagerow"
@@ -49,7 +50,7 @@ func (s *Snapshot) Now() time.Time { return s.now }
 // All returns a copy of each object of T's class and its subclasses, in the order of their ids. An object that is in
 // memory has its present values, and any other has those of its row.
 func All[T any](s *Snapshot) []*T {
-	in, err := do.Bind(new(T))
+	in, err := binding.Bind(new(T))
 	if err != nil || s.cfg.schema.Class(in.Object().Class().Name()) == nil {
 		s.t.fail("usage", fmt.Sprintf("%s is not a class of the game", reflect.TypeFor[T]()))
 		return nil
@@ -72,7 +73,7 @@ func All[T any](s *Snapshot) []*T {
 }
 
 func (o object) copyTo(target any, id do.ID) error {
-	in, err := do.Bind(target)
+	in, err := binding.Bind(target)
 	if err != nil {
 		return err
 	}

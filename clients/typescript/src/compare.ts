@@ -1,4 +1,4 @@
-// Whether the game's schema fits the server's. These are the rules of do.Compare.
+// Whether the game's schema fits the server's. These are the rules of evolve.Compare.
 
 import { Writer, type Type } from './codec.js'
 import type { Field, Schema } from './schema.js'

@@ -8,7 +8,7 @@ import { choices, limits, same } from './values.js'
 
 const members = (t: Type) => Object.entries(t.of as Record<string, Type>)
 
-/** Returns a schema with the longer types of the server's, as do.Grow does. */
+/** Returns a schema with the longer types of the server's, as evolve.Grow does. */
 export function grow(own: Schema<unknown>, server: Schema<unknown>): Schema<unknown> {
   const classes = own.classes.map(c => {
     const served = server.classes.find(x => x.name === c.name)

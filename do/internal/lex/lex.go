@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/otpd/otpd/internal/class/decl"
 )
 
 // Kind is what a token is.
@@ -148,19 +150,8 @@ func (p *Parser[P]) Save(d *time.Duration) bool {
 // SaveWithoutLatest is that guarded name. Package fields lists it among the keywords, but no field has it as one.
 const SaveWithoutLatest = "save_without_latest"
 
-// Traits has the members of do.Traits.
-type Traits struct {
-	AIMove     bool
-	Private    bool
-	AutoDelete time.Duration
-	Subclasses bool
-	Persistent bool
-	Paged      time.Duration
-	OnMap      bool
-}
-
 // Traits parses the words between the head of a class and its fields.
-func (p *Parser[P]) Traits() (t Traits) {
+func (p *Parser[P]) Traits() (t decl.Traits) {
 	for p.Err == nil {
 		switch {
 		case p.Accept("aimove"):
@@ -233,7 +224,7 @@ func (p *Parser[P]) space() error {
 		case strings.HasPrefix(p.rest, "/*!"), strings.HasPrefix(p.rest, "/*2 "), strings.HasPrefix(p.rest, "/*3 "): // keywords that other readers skip
 			p.skip(3)
 		case opensKnownKeyword(p.rest):
-			p.skip(len(GuardedOpen))
+			p.skip(len(decl.GuardedOpen))
 		case strings.HasPrefix(p.rest, "*/"):
 			p.skip(2)
 		case strings.HasPrefix(p.rest, "/*"):

@@ -10,6 +10,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/admin"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/operator/belongings"
 	"github.com/otpd/otpd/internal/stored/ledger"
@@ -129,7 +130,7 @@ func (s *Service) stillToDelete(r *admin.Request, w *belongings.World, id do.ID)
 // eraseLeftovers erases the ledger's entries that the game has missed. Some are written after its last erasure. Others
 // are about rows that a call deleted before it ran out of time, and that the repeated call no longer knew.
 func (s *Service) eraseLeftovers(r *admin.Request, w *belongings.World, account do.ID, rows []*belongings.Row) error {
-	if !w.Schema.HasLedger() {
+	if !persist.HasLedger(w.Schema) {
 		return nil
 	}
 	if err := s.flushRows(w); err != nil {

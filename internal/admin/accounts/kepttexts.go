@@ -26,7 +26,7 @@ const (
 func findKeptTexts(r *admin.Request, schema *do.Schema, account do.ID, rows []*belongings.Row) (kept []api.KeptText) {
 	for _, class := range schema.Classes() {
 		for _, f := range belongings.StoredFields(class) {
-			if f.Words.Has(fields.Ledger) && !secret.Is(f) && holdsText(f.Type) {
+			if f.Has(fields.Ledger) && !secret.Is(f) && holdsText(f.Type) {
 				kept = append(kept, api.KeptText{Class: class.Name(), Field: f.Name})
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/admin"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/operator/belongings"
 	"github.com/otpd/otpd/internal/rules/secret"
@@ -95,7 +96,7 @@ func (s *referenceSearch) lookFor(id do.ID, name string) {
 // searchIndexes finds the references of a class that have an index, and returns what is left to read. The last id is
 // that of the account.
 func (s *referenceSearch) searchIndexes(w *belongings.World, class *do.Class, ids []do.ID) (*tableScan, error) {
-	if class.Traits().Persistent && !class.ComesWithZone() {
+	if class.Traits().Persistent && !persist.ComesWithZone(class) {
 		visitors, err := w.Below(class, ids)
 		if err != nil {
 			return nil, err
@@ -106,7 +107,7 @@ func (s *referenceSearch) searchIndexes(w *belongings.World, class *do.Class, id
 	scan := &tableScan{class: class}
 	for _, f := range belongings.StoredFields(class) {
 		sought := ids
-		if f == class.AccountField() {
+		if f == persist.AccountField(class) {
 			sought = ids[len(ids)-1:]
 		}
 

@@ -12,6 +12,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/admin"
+	"github.com/otpd/otpd/internal/class/decl"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/wire"
 )
@@ -85,7 +86,7 @@ func (s *selection) conditions(class *do.Class) (where []database.Condition) {
 	if position := class.Marked(fields.Position); position == nil || position.Save == 0 {
 		at := do.Location{Parent: *s.place.Parent, Zone: *s.place.Zone}
 		place := fields.AppendString(nil, at.String())
-		where = append(where, database.Condition{Field: do.PlaceField, Is: wire.Equal, Value: place})
+		where = append(where, database.Condition{Field: decl.PlaceField, Is: wire.Equal, Value: place})
 	}
 	return where
 }

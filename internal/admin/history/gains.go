@@ -13,6 +13,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/admin"
 	"github.com/otpd/otpd/internal/admin/watch"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/stored/ledger"
 )
@@ -46,7 +47,7 @@ func sourcesOf(r *admin.Request, sum *watch.Sum) (src sources, err error) {
 }
 
 func lacksLedger(a sqldb.Addend) bool {
-	return len(a.Class.Ledger()) == 0 || (a.Field != nil && !slices.Contains(a.Class.Ledger(), a.Field))
+	return len(persist.Ledger(a.Class)) == 0 || (a.Field != nil && !slices.Contains(persist.Ledger(a.Class), a.Field))
 }
 
 // needsHistory reports whether the history could explain a term that the ledger does not.

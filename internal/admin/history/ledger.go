@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/admin"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/operator/when"
 	"github.com/otpd/otpd/internal/stored/ledger"
@@ -67,7 +68,7 @@ func (s *Service) searchLedger(r *admin.Request) (any, error) {
 func markedFields(schema *do.Schema) []string {
 	names := []string{}
 	for _, c := range schema.Classes() {
-		for _, f := range c.Ledger() {
+		for _, f := range persist.Ledger(c) {
 			if f.Class == c {
 				names = append(names, c.Name()+"."+f.Name)
 			}

@@ -9,6 +9,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/admin"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/rules/secret"
 	"github.com/otpd/otpd/internal/stored/ledger"
 )
@@ -39,7 +40,7 @@ func splitLedgerField(text string) (field string, key *string, _ error) {
 func classesWithKeys(schema *do.Schema, f *ledger.Filter) (names []string, _ error) {
 	for _, c := range schema.Classes() {
 		field := c.FieldByName(f.Field)
-		if !slices.Contains(c.Ledger(), field) || field.Type.Kind() != fields.KindMap {
+		if !slices.Contains(persist.Ledger(c), field) || field.Type.Kind() != fields.KindMap {
 			continue
 		}
 

@@ -15,6 +15,7 @@ import (
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/admin"
 	"github.com/otpd/otpd/internal/admin/watch"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
@@ -135,10 +136,12 @@ func (l *lens) container(c *container) api.Container {
 		Zone:  uint32(c.Location.Zone),
 		Doors: []api.MapDoor{}, Paged: c.Class.Traits().Paged != 0,
 	}
-	if g, _ := do.ParseGrid(c.grid); g.Cols > 0 && l.hides(c.Class, c.Class.Marked(fields.Grid)) == "" { // zero if there is none
+	g, _ := fieldset.ParseGrid(c.grid) // zero if there is none
+	if g.Cols > 0 && l.hides(c.Class, c.Class.Marked(fields.Grid)) == "" {
 		shown.Grid = &api.MapGrid{Start: uint32(g.Start), Cols: g.Cols, Rows: g.Rows, Cell: g.Cell, Radius: g.Radius}
 	}
-	if edges, _ := do.ParseEdges(c.edges); len(edges) > 0 && l.hides(c.Class, c.Class.Marked(fields.Edges)) == "" {
+	edges, _ := fieldset.ParseEdges(c.edges)
+	if len(edges) > 0 && l.hides(c.Class, c.Class.Marked(fields.Edges)) == "" {
 		for _, e := range edges {
 			shown.Doors = append(shown.Doors, api.MapDoor{Name: e.Name, From: uint32(e.From), Parent: e.To.Parent.String(), Zone: uint32(e.To.Zone), See: e.See})
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/otpd/otpd/clientagent"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/admin"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/wire"
 )
@@ -182,7 +183,7 @@ func (s *Service) whyNoObject(r *admin.Request, why *api.Why, object do.ID) {
 	ctx, cancel := context.WithTimeout(r.Context(), s.Patience)
 	defer cancel()
 	switch row, class, err := s.LoadRow(ctx, object); {
-	case err == nil && class.ComesWithZone() && !admin.IsMark(class) && !wire.StoredAt(row.Fields).IsZero():
+	case err == nil && persist.ComesWithZone(class) && !admin.IsMark(class) && !wire.StoredAt(row.Fields).IsZero():
 		why.Cause, why.Object.Class = causeNotLoaded, class.Name()
 		s.whyNotLoaded(r, why, wire.StoredAt(row.Fields))
 	case err == nil:
@@ -216,7 +217,7 @@ func (s *Service) whyNotLoaded(r *admin.Request, why *api.Why, at do.Location) {
 			why.Because[0], why.Fix[0] = notLoadedIn(r, at, parent.Class, label)
 			return
 		}
-		if at = parent.Location; at.IsZero() || !parent.Class.ComesWithZone() {
+		if at = parent.Location; at.IsZero() || !persist.ComesWithZone(parent.Class) {
 			return
 		}
 	}

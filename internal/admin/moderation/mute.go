@@ -10,6 +10,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/admin"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/stored/sanctions"
 )
@@ -32,7 +33,7 @@ func (s *Service) MuteOf(player do.ID) *api.Mute {
 }
 
 func hasChat(c *do.Class) bool {
-	return slices.ContainsFunc(c.Fields(), func(f *do.Field) bool { return f.Words.Has(fields.Chat) && !f.Retired() })
+	return slices.ContainsFunc(c.Fields(), func(f *do.Field) bool { return f.Has(fields.Chat) && !evolve.Retired(f) })
 }
 
 // restricted returns whom a restriction of a player is about: the account, even if the game does not have it from Auth,

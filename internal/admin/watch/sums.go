@@ -16,6 +16,7 @@ import (
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/rules/secret"
 	"github.com/otpd/otpd/internal/sys/sleep"
@@ -118,7 +119,7 @@ func (s *Sum) addends(schema *do.Schema) (all []sqldb.Addend, err error) {
 			}
 			a := sqldb.Addend{Class: c, Field: c.FieldByName(t.Field), Key: t.Key}
 			switch {
-			case t.Field == "" && !slices.ContainsFunc(c.RowFields(), func(f *do.Field) bool { return f.Keywords.Has(fields.DB) }):
+			case t.Field == "" && !slices.ContainsFunc(persist.RowFields(c), isStored):
 				continue
 			case t.Field == "":
 			case a.Field == nil:
@@ -291,3 +292,5 @@ func (s *Sums) failed(i int, err error) {
 		s.cfg.Log.Warn("a sum cannot be counted", "sum", s.cfg.Sums[i].Name, "err", err)
 	}
 }
+
+func isStored(f *do.Field) bool { return f.Keywords.Has(fields.DB) }

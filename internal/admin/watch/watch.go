@@ -14,6 +14,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/internal/rules/secret"
 	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
@@ -263,7 +264,7 @@ func dotOf(o stateserver.Object, may func(*do.Field) bool) Dot {
 		d.Name = string(name[:min(len(name), maxName)])
 	}
 	if f := PositionField(class); f != nil && may(f) && o.Value(f) != nil {
-		d.X, d.Y, d.Placed = f.Position(o.Value(f))
+		d.X, d.Y, d.Placed = fieldset.Position(f, o.Value(f))
 		d.Placed = d.Placed && !math.IsNaN(d.X+d.Y) && !math.IsInf(d.X+d.Y, 0) // JSON has no such numbers
 	}
 	return d

@@ -12,6 +12,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/daemon/printable"
 	"github.com/otpd/otpd/internal/stored/migration"
@@ -96,7 +97,7 @@ func (s *session) doneMeanwhile(ctx context.Context) *session {
 	if now.read(ctx) != nil || now.state.NewVersion || len(now.state.Additive)+len(now.state.Destructive) > 0 {
 		return nil
 	}
-	if len(now.state.Tighter) > 0 && (s.Tighten || do.MarkTightened(now.schema, s.Schema) != now.schema) {
+	if len(now.state.Tighter) > 0 && (s.Tighten || evolve.MarkTightened(now.schema, s.Schema) != now.schema) {
 		return nil // without Tighten, the marked limits would stay in this conversion, too
 	}
 	return now

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/evolve"
 )
 
 // The release that runs may still use the field, and the next one may never get its role.
@@ -27,6 +28,6 @@ func TestUpRetiresNoField(t *testing.T) {
 	}
 	up("dclass Hero { int8 Gold db; string Motto db ownsend; };")
 	hero := up("dclass Hero { int8 Gold db; //! gone;\n int8 Level db; };")
-	require.False(t, hero.FieldByName("Motto").Retired())
+	require.False(t, evolve.Retired(hero.FieldByName("Motto")))
 	require.NotNil(t, hero.FieldByName("Level"))
 }

@@ -19,6 +19,8 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/stored/migration"
 	"github.com/otpd/otpd/internal/sys/disk"
@@ -194,7 +196,7 @@ func (s *session) readLevel(ctx context.Context) error {
 		return err
 	}
 
-	if newer := max(level, wire.OldestLevel).Lacks(s.schema.Guarded()); newer != 0 {
+	if newer := max(level, wire.OldestLevel).Lacks(evolve.Guarded(s.schema)); newer != 0 {
 		s.state.RaisesLevel = wire.NewestLevel
 		s.log().Warn("this migration finishes the upgrade of otpd: the last release cannot run the world afterwards",
 			"keywords", newer.String(), "level", wire.NewestLevel)
@@ -216,23 +218,23 @@ func (c *Command) future(have *do.Schema) (s *do.Schema, convert bool, err error
 	if rename := migration.Pending(have, c.Schema); rename != "" {
 		return nil, false, fmt.Errorf("%s: %w", rename, ErrRename)
 	}
-	offered := do.Grow(c.Schema, have)
-	fit, why := do.Compare(have, offered)
+	offered := evolve.Grow(c.Schema, have)
+	fit, why := evolve.Compare(have, offered)
 	switch grown := database.Grown(have, offered); {
 	case grown != nil && c.Grow:
 		return grown, true, nil
 	case grown != nil:
 		return nil, false, fmt.Errorf("the database has shorter types: %s: %w", why, ErrGrow)
-	case fit == do.Incompatible:
+	case fit == evolve.Incompatible:
 		return nil, false, fmt.Errorf("the database has an incompatible schema: %s: %w%s", why, ErrReplace, migration.Hint(have, offered))
 	}
-	s, err = do.Extend(have, offered) // only a release that runs retires a field, or puts it back in use
+	s, err = evolve.Extend(have, offered) // only a release that runs retires a field, or puts it back in use
 	return s, false, err
 }
 
 // tighterLimits describes the limits that a compatible schema tightens. They need no statement, so a plan would be silent about them.
 func tighterLimits(have, offered *do.Schema) (texts []string) {
-	for _, d := range do.Differences(have, do.Grow(offered, have)) {
+	for _, d := range evolve.Differences(have, evolve.Grow(offered, have)) {
 		if d.Tighter() {
 			texts = append(texts, d.Text)
 		}
@@ -362,7 +364,7 @@ func (s *session) up(ctx context.Context) error {
 
 	next := s.schema
 	if s.Schema != nil {
-		next = do.MarkTightened(next, s.Schema)
+		next = evolve.MarkTightened(next, s.Schema)
 	}
 	if len(s.state.Additive) == 0 && !s.state.NewVersion && next == s.schema {
 		if err := s.backend.Convert(ctx); err != nil {
@@ -382,21 +384,21 @@ func (s *session) up(ctx context.Context) error {
 // checkDaemons refuses a schema with keywords that a running daemon does not know. That daemon could neither read the
 // stored schema nor start again.
 func (s *session) checkDaemons(ctx context.Context) error {
-	if s.schema == nil || s.schema.Guarded() == 0 {
+	if s.schema == nil || evolve.Guarded(s.schema) == 0 {
 		return nil
 	}
 
-	unknown, err := s.backend.UnknownKeywords(ctx, s.schema.Guarded())
+	unknown, err := s.backend.UnknownKeywords(ctx, evolve.Guarded(s.schema))
 	if err != nil {
 		return fmt.Errorf("migrate: %w", err)
 	}
 	if s.dataInUse() {
-		unknown |= daemon.UnknownKeywords(s.dataDir(), s.schema.Guarded())
+		unknown |= daemon.UnknownKeywords(s.dataDir(), evolve.Guarded(s.schema))
 	}
 
 	if unknown != 0 {
 		return fmt.Errorf("migrate: nothing was changed: a daemon of an older release is running, "+
-			"and the schema %s %s. Update otpd first, or stop the daemon", do.GuardNotice, unknown)
+			"and the schema %s %s. Update otpd first, or stop the daemon", decl.GuardNotice, unknown)
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/persist"
 )
 
 // warnOfOwnerless tells of the classes that have rows, and are about to get a field Account. It stays zero in these
@@ -12,10 +13,10 @@ import (
 func (s *session) warnOfOwnerless(ctx context.Context, have *do.Schema) {
 	for _, class := range have.Classes() {
 		next := s.schema.Class(class.Name())
-		if class.AccountField() != nil || next == nil || next.AccountField() == nil {
+		if persist.AccountField(class) != nil || next == nil || persist.AccountField(next) == nil {
 			continue
 		}
-		if class.FieldByName(next.AccountField().Was[""]) != nil {
+		if class.FieldByName(persist.AccountField(next).Was[""]) != nil {
 			continue
 		}
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/rules/secret"
 	"github.com/otpd/otpd/internal/stored/messagerow"
@@ -34,7 +35,7 @@ func (w *World) Collect(account do.ID, with []string) (*Set, error) {
 
 	var listed []*Row
 	for _, class := range w.Schema.Classes() {
-		if f := class.AccountField(); f != nil {
+		if f := persist.AccountField(class); f != nil {
 			rows, err := w.PointingTo(class, f, account)
 			if err != nil {
 				return nil, fmt.Errorf("read %s: %w", class, err)
@@ -106,7 +107,7 @@ func (w *World) Omitted(account do.ID, set *Set) (omitted []api.OmittedRows, err
 		}
 
 		for _, f := range StoredFields(class) {
-			if !isLink(f) || !IsIndexed(f) || f == class.AccountField() || secret.Is(f) || messagerow.Is(class) {
+			if !isLink(f) || !IsIndexed(f) || f == persist.AccountField(class) || secret.Is(f) || messagerow.Is(class) {
 				continue
 			}
 

@@ -7,6 +7,9 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/fieldset"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -93,7 +96,8 @@ func (w *World) Commit(changes []Change) error {
 	for _, c := range changes {
 		addChange(&b, c)
 	}
-	if len(b.Ops) > 0 && b.Ops[0].Kind == wire.OpReset && w.Schema.HasLedger() { // or the ledger would call it a reset
+	// Otherwise the ledger would call the change a reset.
+	if len(b.Ops) > 0 && b.Ops[0].Kind == wire.OpReset && persist.HasLedger(w.Schema) {
 		b.By = []wire.Cause{{Handler: "zone restore"}}
 	}
 	if err := w.holdParents(&b, changes); err != nil {
@@ -168,7 +172,7 @@ func valuesOf(c Change) (set, unset fields.Map) {
 
 // had sums up the values that a set replaces, so that the State can compare them.
 func (r *Row) had(set fields.Map) uint32 {
-	return r.Class.Had(set, func(slot int) []byte { return r.Value(r.Class.Stored()[slot]) })
+	return fieldset.Had(r.Class, set, func(slot int) []byte { return r.Value(r.Class.Stored()[slot]) })
 }
 
 // stepsOf returns the steps that change an object in memory.
@@ -189,7 +193,7 @@ func stepsOf(c Change) (ops []wire.Op) {
 // holdParents adds the objects to a bundle into which it puts others. So none of them is deleted meanwhile, and their
 // rows say that they have children. Otherwise these would never be loaded.
 func (w *World) holdParents(b *wire.Bundle, changes []Change) error {
-	isParent := fields.MapOf(fields.Pair{Number: do.ParentField, Value: fields.AppendBool(nil, true)})
+	isParent := fields.MapOf(fields.Pair{Number: decl.ParentField, Value: fields.AppendBool(nil, true)})
 	written := make(map[do.ID]int, len(b.Rows))
 	for i, write := range b.Rows {
 		written[write.DO] = i
@@ -198,7 +202,7 @@ func (w *World) holdParents(b *wire.Bundle, changes []Change) error {
 	held := map[do.ID]bool{{}: true}
 	for _, c := range changes {
 		id := c.Row().Location().Parent
-		if !c.moves() || !c.New.Class.ComesWithZone() || id.IsWellKnown() || held[id] {
+		if !c.moves() || !persist.ComesWithZone(c.New.Class) || id.IsWellKnown() || held[id] {
 			continue
 		}
 		held[id] = true

@@ -6,6 +6,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -84,12 +85,12 @@ func (w *World) DeleteUnsold(row *Row) error {
 
 // sendDeletion sends a bundle whose first expectation is that the object to delete is unchanged.
 func (w *World) sendDeletion(row *Row, b *wire.Bundle) error {
-	if f := row.Class.AccountField(); f != nil && f.Stored() && b.Expect[0].Kind != wire.ExpectSame {
+	if f := persist.AccountField(row.Class); f != nil && f.Stored() && b.Expect[0].Kind != wire.ExpectSame {
 		return changingHands(row) // it has left memory, and could come back with another account
 	}
 
 	// A game that takes the object for inactive sells it by writing its row.
-	if !row.Class.ComesWithZone() {
+	if !persist.ComesWithZone(row.Class) {
 		fresh, err := w.Unsold(row)
 		if fresh == nil {
 			return cmp.Or(err, changingHands(row))
@@ -102,7 +103,7 @@ func (w *World) sendDeletion(row *Row, b *wire.Bundle) error {
 // unchanged returns the expectation that an object keeps the account in its row, and gets no children.
 func (w *World) unchanged(r *Row) (wire.Expected, error) {
 	e := wire.Expected{Kind: wire.ExpectAny, DO: r.ID, Fields: fields.EmptyMap(), Children: true, AllZones: true}
-	account := r.Class.AccountField()
+	account := persist.AccountField(r.Class)
 	if account == nil || !account.Stored() {
 		return e, nil
 	}
@@ -126,7 +127,7 @@ func (w *World) unchanged(r *Row) (wire.Expected, error) {
 func (s *Set) GoneWith(deleted map[do.ID]bool) (rows []*Row) {
 	gone := map[do.ID]bool{}
 	for _, row := range parentsFirst(s.Rows, func(r *Row) (id, parent do.ID) { return r.ID, r.Location().Parent }) {
-		if deleted[row.ID] || (row.Class.ComesWithZone() && gone[row.Location().Parent]) {
+		if deleted[row.ID] || (persist.ComesWithZone(row.Class) && gone[row.Location().Parent]) {
 			gone[row.ID] = true
 			rows = append(rows, row)
 		}

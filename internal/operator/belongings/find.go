@@ -8,6 +8,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/stored/tending"
 	"github.com/otpd/otpd/wire"
 )
@@ -169,7 +170,7 @@ func (w *World) Complete(listed []*Row) (*Set, error) {
 // children returns the rows that are loaded and deleted with some objects, one level deep.
 func (w *World) children(parents []do.ID) (all []*Row, err error) {
 	for _, class := range w.Schema.Classes() {
-		if !class.ComesWithZone() {
+		if !persist.ComesWithZone(class) {
 			continue
 		}
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/sys/sleep"
 	"github.com/otpd/otpd/wire"
 )
@@ -14,7 +15,7 @@ import (
 func (w *World) Naming(account do.ID) (map[do.ID]*Row, error) {
 	var all []*Row
 	for _, class := range w.ownedClasses() {
-		rows, err := w.PointingTo(class, class.AccountField(), account)
+		rows, err := w.PointingTo(class, persist.AccountField(class), account)
 		if err != nil {
 			return nil, err
 		}
@@ -27,7 +28,7 @@ func (w *World) Naming(account do.ID) (map[do.ID]*Row, error) {
 func (w *World) CountNaming(account do.ID) (n int, err error) {
 	value := fields.AppendBin(nil, account[:])
 	for _, class := range w.ownedClasses() {
-		where := []wire.DBCondition{{Field: class.AccountField().Number, Is: wire.Equal, Value: value}}
+		where := []wire.DBCondition{{Field: persist.AccountField(class).Number, Is: wire.Equal, Value: value}}
 		counted, err := ask[*wire.DBCounted](w, do.Control(do.RoleDatabase), func(context uint32) wire.Body {
 			return &wire.DBSelect{Context: context, Class: class.Number(), Where: where, Count: true}
 		})
@@ -41,7 +42,7 @@ func (w *World) CountNaming(account do.ID) (n int, err error) {
 
 func (w *World) ownedClasses() (classes []*do.Class) {
 	for _, class := range w.Schema.Classes() {
-		if f := class.AccountField(); f != nil && IsIndexed(f) {
+		if f := persist.AccountField(class); f != nil && IsIndexed(f) {
 			classes = append(classes, class)
 		}
 	}
@@ -89,7 +90,7 @@ func (w *World) AwaitGone(ctx context.Context, rows []*Row) (list []*Row, err er
 	gone := map[do.ID]bool{}
 	for _, old := range parentsFirst(rows, func(r *Row) (id, parent do.ID) { return r.ID, r.Location().Parent }) {
 		row, err := w.Get(old.ID)
-		for row != nil && row.Class.ComesWithZone() && gone[row.Location().Parent] {
+		for row != nil && persist.ComesWithZone(row.Class) && gone[row.Location().Parent] {
 			if !sleep.For(ctx, pause) {
 				return nil, ctx.Err()
 			}

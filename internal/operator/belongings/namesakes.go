@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/rules/secret"
 )
 
@@ -62,7 +63,7 @@ func (w *World) charactersNamed(name string, besides do.ID) (found []*Row, err e
 	}
 
 	for _, class := range w.Schema.Classes() {
-		f := class.AccountField()
+		f := persist.AccountField(class)
 		if f == nil || secret.Is(f) || class.Traits().OnMap || class.FieldByName("Name") == nil {
 			continue
 		}

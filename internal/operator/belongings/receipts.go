@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/rules/secret"
 )
@@ -25,7 +26,7 @@ func (w *World) ReceiptsOf(account do.ID, set *Set) (receipts []api.ExportedObje
 
 	buyers := []do.ID{account}
 	for _, row := range set.Rows {
-		if !row.Class.ComesWithZone() { // the things on a map are many, and buy nothing
+		if !persist.ComesWithZone(row.Class) { // the things on a map are many, and buy nothing
 			buyers = append(buyers, row.ID)
 		}
 	}

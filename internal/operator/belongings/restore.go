@@ -8,6 +8,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/rules/secret"
 	"github.com/otpd/otpd/internal/stored/messagerow"
@@ -202,7 +204,7 @@ func (p *planner) planSaved(s *Saved) (err error) {
 
 // leavesContainer reports whether an object was the player's only by being inside of one that does not come back.
 func (p *planner) leavesContainer(s *Saved) bool {
-	if s.at == nil || !s.Class.ComesWithZone() || !idOf(s.Values[s.Class.AccountField()]).IsZero() {
+	if s.at == nil || !persist.ComesWithZone(s.Class) || !idOf(s.Values[persist.AccountField(s.Class)]).IsZero() {
 		return false
 	}
 	container := p.items[s.at.Parent]
@@ -291,7 +293,7 @@ func (p *planner) noteGaps(it *Item) {
 func (p *planner) planPlace(it *Item) (err error) {
 	s := it.saved
 	usable := s.at != nil
-	if usable && s.Class.ComesWithZone() { // a login finds another place for the others
+	if usable && persist.ComesWithZone(s.Class) { // a login finds another place for the others
 		usable, err = p.takes(s.at.Parent, s.ID)
 		if err != nil {
 			return err
@@ -303,7 +305,7 @@ func (p *planner) planPlace(it *Item) (err error) {
 		it.New = it.New.at(*s.at)
 	case it.Old == nil:
 		it.New = it.New.at(do.Location{})
-		if s.Class.ComesWithZone() {
+		if persist.ComesWithZone(s.Class) {
 			it.Why = "its place is gone, so it has no location until the game activates it"
 		}
 	default:
@@ -362,7 +364,7 @@ func (p *planner) planNewer() (err error) {
 		}
 	}
 	for _, it := range p.Items {
-		if it.New != nil && it.New.Class.ComesWithZone() {
+		if it.New != nil && persist.ComesWithZone(it.New.Class) {
 			occupied[it.New.Location().Parent] = true
 		}
 	}
@@ -405,7 +407,7 @@ func (p *planner) mayLack(row *Row) bool {
 	if slices.Contains(p.source.partial, row.Class) || messagerow.Is(row.Class) {
 		return true
 	}
-	return !p.source.typed && row.Class.ComesWithZone() && row.Account().IsZero()
+	return !p.source.typed && persist.ComesWithZone(row.Class) && row.Account().IsZero()
 }
 
 // checkUnique looks for the unique values of an object that others have taken since.
@@ -463,7 +465,7 @@ func (p *planner) planMarks() error {
 		}
 	}
 
-	class := p.Schema.Class(do.PlaceMark)
+	class := p.Schema.Class(decl.PlaceMark)
 	for _, it := range p.Items {
 		if it.saved == nil || it.Old == it.New || len(it.saved.generated) == 0 {
 			continue

@@ -8,6 +8,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/wire"
 )
@@ -221,7 +222,7 @@ func spotOf(row *Row) string {
 // restoreMark keeps a pruned zone from being generated on top of what comes back. The mark keeps its id, so a zone that
 // had not changed can be pruned again.
 func (p *thingPlanner) restoreMark(at do.Location) error {
-	class := p.Schema.Class(do.PlaceMark)
+	class := p.Schema.Class(decl.PlaceMark)
 	mark := (&Row{ID: p.source.zones[at], Class: class}).at(at)
 
 	live, err := p.isLive(at.Parent)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 	"github.com/otpd/otpd/internal/rules/secret"
 	"github.com/otpd/otpd/internal/stored/storedvalue"
 	"github.com/otpd/otpd/wire"
@@ -19,7 +20,7 @@ type Row struct {
 	ID      do.ID
 	Class   *do.Class
 	Version uint64
-	Fields  fields.Map // with secrets, and with do.PlaceField
+	Fields  fields.Map // with secrets, and with decl.PlaceField
 
 	live   bool   // set by World.refresh
 	ticket uint32 // of a mark to create: the ticket of its zone, which must not have woken since
@@ -70,7 +71,7 @@ func (r *Row) With(n fields.Number, value []byte) *Row {
 
 // at returns a copy of the row of a persistent object at another location.
 func (r *Row) at(to do.Location) *Row {
-	return r.With(do.PlaceField, fields.AppendString(nil, to.String()))
+	return r.With(decl.PlaceField, fields.AppendString(nil, to.String()))
 }
 
 // inPlaceOf returns a copy of the row at the location of another. It also has that one's position, if it can.
@@ -86,7 +87,7 @@ func (r *Row) inPlaceOf(other *Row) *Row {
 
 // mayHaveChildren reports whether there may be rows below the object.
 func (r *Row) mayHaveChildren() bool {
-	_, hadChildren := r.Fields.Get(do.ParentField)
+	_, hadChildren := r.Fields.Get(decl.ParentField)
 	traits := r.Class.Traits()
 	return traits.Persistent && (hadChildren || r.ID.IsWellKnown() || traits.Paged != 0)
 }
@@ -124,7 +125,7 @@ func StoredFields(c *do.Class) []*do.Field {
 // IsIndexed reports whether the database finds rows by a field.
 func IsIndexed(f *do.Field) bool { return f.Keywords.Any(fields.Index | fields.Unique) }
 
-func isMark(c *do.Class) bool { return c.Name() == do.PlaceMark && c.Traits().Persistent }
+func isMark(c *do.Class) bool { return c.Name() == decl.PlaceMark && c.Traits().Persistent }
 
 // Differing returns the fields in which two versions of a row differ.
 func Differing(old, next *Row) []*do.Field {

@@ -9,6 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
@@ -90,7 +92,7 @@ func planOf(w *World, text []byte) (*Plan, error) {
 func TestValuesAndMarksSurviveAnExport(t *testing.T) {
 	w := emptyWorld(t)
 	row := oddRow(t, w, 1, do.WellKnown(1))
-	mark := (&Row{Class: w.Schema.Class(do.PlaceMark)}).at(do.Location{Parent: row.ID, Zone: 8})
+	mark := (&Row{Class: w.Schema.Class(decl.PlaceMark)}).at(do.Location{Parent: row.ID, Zone: 8})
 
 	plan, err := planOf(w, exportOf(t, w, &Set{Rows: []*Row{row}, Marks: []*Row{mark}}))
 	require.NoError(t, err)
@@ -104,7 +106,7 @@ func TestValuesAndMarksSurviveAnExport(t *testing.T) {
 func TestASourceFromBeforeAStepIsALoss(t *testing.T) {
 	w := emptyWorld(t)
 	text := exportOf(t, w, new(Set))
-	w.Schema = w.Schema.WithStep(2)
+	w.Schema = evolve.WithStep(w.Schema, 2)
 
 	plan, err := planOf(w, text)
 	require.NoError(t, err)

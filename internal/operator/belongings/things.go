@@ -7,6 +7,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/wire"
 )
@@ -29,7 +31,7 @@ func (z zoneRows) markText() string {
 
 func (w *World) readZone(at do.Location) (zone zoneRows, err error) {
 	for _, class := range w.Schema.Classes() {
-		if !class.ComesWithZone() {
+		if !persist.ComesWithZone(class) {
 			continue
 		}
 
@@ -48,7 +50,7 @@ func (w *World) readZone(at do.Location) (zone zoneRows, err error) {
 
 // rowsAt follows the index of places from a location to the first row that is elsewhere.
 func (w *World) rowsAt(class *do.Class, at do.Location) (rows []*Row, err error) {
-	order := []wire.DBOrder{{Field: do.PlaceField, Value: fields.AppendString(nil, at.String())}}
+	order := []wire.DBOrder{{Field: decl.PlaceField, Value: fields.AppendString(nil, at.String())}}
 	for after := (do.ID{}); ; {
 		found, err := ask[*wire.DBFound](w, do.Control(do.RoleDatabase), func(context uint32) wire.Body {
 			return &wire.DBSelect{Context: context, Class: class.Number(), After: after, Limit: pageRows, Order: order}
@@ -115,7 +117,7 @@ func (w *World) SaveThings(ids []do.ID) (api.SavedThings, error) {
 			return saved, err
 		case row == nil:
 			return saved, fmt.Errorf("it has no object %s", id)
-		case !row.Class.ComesWithZone() || isMark(row.Class):
+		case !persist.ComesWithZone(row.Class) || isMark(row.Class):
 			return saved, notAThing(row.Class, id)
 		}
 		things = append(things, row)
@@ -178,7 +180,7 @@ func ReadThings(schema *do.Schema, saved *api.SavedThings) (*Source, error) {
 	}
 
 	for _, o := range s.Objects {
-		if !o.Class.ComesWithZone() || o.at == nil {
+		if !persist.ComesWithZone(o.Class) || o.at == nil {
 			return nil, notAThing(o.Class, o.ID)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/internal/stored/migration"
 )
 
@@ -62,11 +63,11 @@ func Advise(deployed, next *do.Schema) (Advice, error) {
 
 // need looks at the classes alone.
 func need(deployed, next *do.Schema) (Advice, error) {
-	next = do.Grow(next, deployed)
+	next = evolve.Grow(next, deployed)
 	if grown := database.Grown(deployed, next); grown != nil {
 		return Advice{Need: Stop, Flag: " --grow", Schema: grown}, nil
 	}
-	merged, err := do.Merge(deployed, next)
+	merged, err := evolve.Merge(deployed, next)
 	if err != nil {
 		return Advice{Need: Clients, Flag: " --replace"}, nil
 	}
@@ -87,7 +88,7 @@ func need(deployed, next *do.Schema) (Advice, error) {
 
 // tightened warns of stored fields with a tighter limit. Once it is deployed, no comparison of schemas shows it any more.
 func tightened(deployed, next *do.Schema) (notes []string) {
-	change, err := migration.New(deployed, next.WithStep(0), migration.Options{})
+	change, err := migration.New(deployed, evolve.WithStep(next, 0), migration.Options{})
 	if err != nil {
 		return []string{err.Error()}
 	}
@@ -105,7 +106,7 @@ func tightened(deployed, next *do.Schema) (notes []string) {
 
 // atRisk names the fields whose values a migration sets aside, or may.
 func atRisk(deployed, next *do.Schema) (notes []string) {
-	change, err := migration.New(deployed, next.WithStep(0), migration.Options{})
+	change, err := migration.New(deployed, evolve.WithStep(next, 0), migration.Options{})
 	if err != nil {
 		return []string{err.Error()}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/courier"
 	"github.com/otpd/otpd/internal/repository/scorekeeper"
@@ -106,7 +107,10 @@ func NewAI(cfg repository.Config, ac AIConfig) *AI {
 	a.courier = courier.New(&a.State, courierHost{a}, courier.Config{Guest: ac.Guest, PreferRows: ac.PreferRows})
 	a.MessageSender = a.courier
 	a.scores = scorekeeper.New(&a.State, courierHost{a})
-	a.mistakes = mistakes{a: a, warned: make(map[*do.Behaviour]bool), placed: make(map[*do.Class]bool), parents: make(map[do.ID]int64)}
+	a.mistakes = mistakes{
+		a: a, warned: make(map[*binding.Behaviour]bool), placed: make(map[*do.Class]bool),
+		parents: make(map[do.ID]int64),
+	}
 	a.takeovers, a.farGrids.byParent = takeovers{a: a, byRoot: make(map[do.ID]*takeover)}, make(map[do.ID]*farGrid)
 	a.view = zoneView{
 		a: a, watched: make(map[do.Location]*watched), watchedBelow: make(map[do.ID]int),

@@ -7,6 +7,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -79,7 +80,7 @@ func (a *AI) gridToShare(ctx context.Context, parent do.ID) (do.Grid, error) {
 	}
 
 	value, _ := all.Entry.Fields.Get(class.Marked(fields.Grid).Number)
-	return do.ParseGrid(value)
+	return fieldset.ParseGrid(value)
 }
 
 // cellsOf returns the cells of a part of a grid, and those on both sides of its border with the rest. Watching the

@@ -10,6 +10,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/wire"
 )
@@ -94,7 +96,7 @@ func (cs *creations) sent(w *repository.Write) {
 }
 
 // creatable checks that an object can be created for target.
-func (cs *creations) creatable(target any) (*do.Instance, *do.Behaviour, *do.Class, error) {
+func (cs *creations) creatable(target any) (*binding.Instance, *binding.Behaviour, *do.Class, error) {
 	if err := cs.a.OnlyFields(); err != nil {
 		return nil, nil, nil, err
 	}
@@ -102,7 +104,7 @@ func (cs *creations) creatable(target any) (*do.Instance, *do.Behaviour, *do.Cla
 }
 
 // bindNew returns the instance, behaviour and class of a Go object that is in no repository.
-func (cs *creations) bindNew(target any) (*do.Instance, *do.Behaviour, *do.Class, error) {
+func (cs *creations) bindNew(target any) (*binding.Instance, *binding.Behaviour, *do.Class, error) {
 	a := cs.a
 	if !a.ready {
 		return nil, nil, nil, repository.ErrSchema
@@ -110,11 +112,11 @@ func (cs *creations) bindNew(target any) (*do.Instance, *do.Behaviour, *do.Class
 	if a.failure != nil {
 		return nil, nil, nil, a.failure
 	}
-	b, err := a.Config.Registry.BehaviourOf(target)
+	b, err := binding.BehaviourOf(a.Config.Registry, target)
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	in, err := do.Bind(target)
+	in, err := binding.Bind(target)
 	if err != nil {
 		return nil, nil, nil, err
 	}
@@ -136,11 +138,11 @@ func (cs *creations) newRecord(id do.ID, class *do.Class, p Place, m fields.Map)
 	if o.AI = p.AI; o.AI.IsZero() && !p.NoAI {
 		o.AI = a.channel
 	}
-	if o.Owner = p.Owner; o.Owner.IsZero() && !p.NoAI && !class.ComesWithZone() {
+	if o.Owner = p.Owner; o.Owner.IsZero() && !p.NoAI && !persist.ComesWithZone(class) {
 		o.Owner = a.channel
 	}
 	o.Runs, o.Owned = o.AI == a.channel, o.Owner == a.channel
-	o.OwnAI = o.Runs && !class.ComesWithZone()
+	o.OwnAI = o.Runs && !persist.ComesWithZone(class)
 	if o.StartInputs(); o.Runs {
 		a.ExpectZones(id, class, true)
 	}
@@ -235,7 +237,7 @@ func (cs *creations) CreateWait(ctx context.Context, target any, p Place) error 
 	if err := cs.Create(target, p); err != nil {
 		return err
 	}
-	in, err := do.Bind(target)
+	in, err := binding.Bind(target)
 	if err != nil {
 		return err
 	}
@@ -268,7 +270,7 @@ func (cs *creations) Insert(target any) (do.ID, error) { return cs.InsertAs(targ
 
 // InsertAs is Insert with a choice of the id. If that is zero, the row gets a new one.
 func (cs *creations) InsertAs(target any, id do.ID) (do.ID, error) {
-	in, err := do.Bind(target)
+	in, err := binding.Bind(target)
 	if err == nil && cs.a.Objects[in.Object().ID()] != nil && cs.a.Does(repository.OpCreate, in.Object().ID()) { // the State takes the values from the creation
 		o := cs.a.Objects[in.Object().ID()]
 		if !id.IsZero() && id != o.ID {

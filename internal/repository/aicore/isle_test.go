@@ -15,6 +15,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
@@ -244,7 +245,7 @@ func (x *isleTest) crab(name string, at do.Location) *CrabAI {
 
 // entryLike returns the entry of a new object of this AI, with the class and the values of a Go object.
 func (x *isleTest) entryLike(name string, model any, at do.Location) wire.Entry {
-	in, err := do.Bind(model)
+	in, err := binding.Bind(model)
 	require.NoError(x.t, err)
 	var values fields.MapBuilder
 	require.NoError(x.t, in.Entry(&values))

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
@@ -44,8 +45,8 @@ func threeSteps(t *testing.T) (x *aiTest, cart *CartAI, steps []wire.Set, round 
 func TestEachStepInTheLaneExpectsTheResultOfTheLast(t *testing.T) {
 	x, cart, steps, _ := threeSteps(t)
 	for i, step := range steps[1:] {
-		_, before := cart.Class().Lone(steps[i].Fields)
-		require.Equal(t, cart.Class().Had(step.Fields, func(int) []byte { return before }), step.Had)
+		_, before := fieldset.Lone(cart.Class(), steps[i].Fields)
+		require.Equal(t, fieldset.Had(cart.Class(), step.Fields, func(int) []byte { return before }), step.Had)
 		require.Equal(t, steps[i].Context, step.After)
 	}
 

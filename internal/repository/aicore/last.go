@@ -11,6 +11,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/sys/backoff"
 	"github.com/otpd/otpd/wire"
@@ -110,7 +111,7 @@ func (x *lastWrites) Collect(o *repository.Object) {
 	}
 }
 
-// lastLink is the do.Link of an object that is gone, until its last handler has ended.
+// lastLink is the binding.Link of an object that is gone, until its last handler has ended.
 type lastLink struct {
 	x *lastWrites
 	o *repository.Object
@@ -246,7 +247,7 @@ func (x *lastWrites) write(o *repository.Object, set fields.Map, removed []field
 
 // credited names the cause of a write for the ledger. It may have the changes of several handlers.
 func (x *lastWrites) credited(write wire.Body) wire.Body {
-	if x.a.Schema().HasLedger() {
+	if persist.HasLedger(x.a.Schema()) {
 		wire.SetCause(write, wire.Cause{Handler: "last save"})
 	}
 	return write

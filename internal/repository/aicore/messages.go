@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/messagekind"
 	"github.com/otpd/otpd/internal/repository/courier"
 	"github.com/otpd/otpd/wire"
@@ -24,7 +25,7 @@ func (a *AI) HasMessage(ctx context.Context, id do.ID) (bool, error) { return a.
 func (a *AI) MessageCounts() *courier.Counts { return &a.courier.Counts }
 
 // AttachCopy gives an id to a Go object that stays outside of the repository. Only messages can be sent through it.
-func (a *AI) AttachCopy(in *do.Instance, id do.ID, class *do.Class) {
+func (a *AI) AttachCopy(in *binding.Instance, id do.ID, class *do.Class) {
 	in.Attach(id, class, remote{a})
 	in.Detach()
 }
@@ -44,7 +45,7 @@ type courierHost struct{ *AI }
 
 func (h courierHost) Partitions() uint16                 { return h.partitions }
 func (h courierHost) SendNow(to do.Channel, b wire.Body) { h.send(to, b) }
-func (h courierHost) CopyLink() do.Link                  { return remote{h.AI} }
+func (h courierHost) CopyLink() binding.Link             { return remote{h.AI} }
 
 func (h courierHost) NewestSchema() *do.Schema { return cmp.Or(h.schemas.newest, h.ClusterSchema) }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/wire"
 )
@@ -18,17 +19,17 @@ import (
 // In dev mode these are errors. Otherwise each is reported once.
 type mistakes struct {
 	a       *AI
-	warned  map[*do.Behaviour]bool // reported
-	parents map[do.ID]int64        // known to exist, until when
-	placed  map[*do.Class]bool     // the parent of one object of the class was checked
+	warned  map[*binding.Behaviour]bool // reported
+	parents map[do.ID]int64             // known to exist, until when
+	placed  map[*do.Class]bool          // the parent of one object of the class was checked
 }
 
 // refuseOverlooked refuses, in dev mode, a behaviour with handlers that nothing would call.
-func (m *mistakes) refuseOverlooked(b *do.Behaviour, side do.Side) error {
+func (m *mistakes) refuseOverlooked(b *binding.Behaviour, side do.Side) error {
 	if !m.a.Config.Dev {
 		return nil // reportOverlooked does it once
 	}
-	return m.a.Config.Registry.Overlooked(b, side)
+	return binding.Overlooked(m.a.Config.Registry, b, side)
 }
 
 // reportOverlooked reports such a behaviour when this process runs its first object.
@@ -42,13 +43,13 @@ func (m *mistakes) reportOverlooked(o *repository.Object) {
 	if o.UberDOG {
 		side = do.SideUberDOG
 	}
-	if err := m.a.Config.Registry.Overlooked(o.Behaviour, side); err != nil {
+	if err := binding.Overlooked(m.a.Config.Registry, o.Behaviour, side); err != nil {
 		m.a.Report(fmt.Errorf("repository: run %s: %w", o, err))
 	}
 }
 
 // checkDefaults advises, in dev mode, against a struct literal that leaves a field with a default at zero. Of a row only db fields count.
-func (m *mistakes) checkDefaults(in *do.Instance, row bool) {
+func (m *mistakes) checkDefaults(in *binding.Instance, row bool) {
 	if !m.a.Config.Dev {
 		return
 	}
@@ -61,7 +62,7 @@ func (m *mistakes) checkDefaults(in *do.Instance, row bool) {
 }
 
 // checkSubclass advises, in dev mode, about a WallAI that embeds a Wall without fields which nobody has registered as a class.
-func (m *mistakes) checkSubclass(b *do.Behaviour) {
+func (m *mistakes) checkSubclass(b *binding.Behaviour) {
 	name, _ := strings.CutSuffix(b.GoType().Name(), "AI")
 	if f, ok := b.GoType().FieldByName(name); ok && f.Anonymous && name != b.Class().Name() && f.Type.Kind() == reflect.Struct &&
 		f.Type.NumField() == 1 && f.Type.Field(0).Name == b.Class().Name() {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/wire"
 )
@@ -70,7 +71,8 @@ func (cs *creations) createRow(id do.ID, class *do.Class, p Place) error {
 	if err := a.NotInTick("create persistent objects"); err != nil {
 		return err
 	}
-	if parent := a.Objects[p.At.Parent]; class.ComesWithZone() && parent != nil && !parent.ID.IsWellKnown() && !parent.Class.Traits().Persistent {
+	if parent := a.Objects[p.At.Parent]; persist.ComesWithZone(class) && parent != nil &&
+		!parent.ID.IsWellKnown() && !parent.Class.Traits().Persistent {
 		return fmt.Errorf("%w: a persistent %s needs a parent that is persistent or well-known, and that is a %s", repository.ErrDenied, class, parent.Class)
 	}
 	unique := slices.ContainsFunc(class.Fields(), func(f *do.Field) bool { return f.Keywords.Has(fields.Unique) })
@@ -97,7 +99,8 @@ func (a *AI) wakePlaceOf(ctx context.Context, id do.ID) (do.Location, error) {
 		if e.Version.Inc != 0 && len(chain) > 0 {
 			break
 		}
-		if e.Version.Inc != 0 || e.Location.IsZero() || class == nil || len(chain) > 0 && !class.ComesWithZone() || len(chain) == deepest {
+		if e.Version.Inc != 0 || e.Location.IsZero() || class == nil ||
+			(len(chain) > 0 && !persist.ComesWithZone(class)) || len(chain) == deepest {
 			return do.Location{}, nil
 		}
 		chain, id = append(chain, e.Location), e.Location.Parent

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -49,7 +50,7 @@ func (a *AI) visitors() (classes []uint32) {
 
 // checkInstance gives advice if an object will not stay in the pool that it is created for.
 func (a *AI) checkInstance(p Place, class *do.Class) {
-	if _, picked := a.substitutes[p.AI]; picked && class.ComesWithZone() && !p.At.IsZero() {
+	if _, picked := a.substitutes[p.AI]; picked && persist.ComesWithZone(class) && !p.At.IsZero() {
 		a.Advise(fmt.Sprintf("a persistent %s with a parent is loaded with that parent, and run by its "+
 			"game: leave At empty in the Place from PlaceIn, so that it stays in the pool", class.Name()))
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
@@ -190,7 +191,7 @@ func (r *playRun) objectStep(verb string, a *PawnAI, field string, args []string
 		_, err := r.a.Insert(a)
 		return err
 	case "remote": // its copy is called copy
-		in, err := do.Bind(r.newPawn("copy"))
+		in, err := binding.Bind(r.newPawn("copy"))
 		require.NoError(r.t, err)
 		return r.a.Remote(r.ctx, a.ID(), in)
 	case "say":

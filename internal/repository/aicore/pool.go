@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/rules/knowledge"
 	"github.com/otpd/otpd/wire"
@@ -96,7 +97,8 @@ func (p *pool) classes() *wire.PoolClasses {
 	known := knowledge.Of(registry.Schema())
 	for _, c := range p.a.ClusterSchema.Classes() {
 		b.Sizes = append(b.Sizes, known[c.Name()])
-		if behaviour := registry.Behaviour(c.Name(), do.SideAI); behaviour != nil && behaviour.HearsRunHere() {
+		behaviour := binding.BehaviourFor(registry, c.Name(), do.SideAI)
+		if behaviour != nil && behaviour.HearsRunHere() {
 			b.Hooked = append(b.Hooked, c.Number())
 		}
 	}

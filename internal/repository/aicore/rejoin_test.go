@@ -11,6 +11,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
 )
@@ -284,17 +286,23 @@ func TestRejoinAsksForTheSchemaFirst(t *testing.T) {
 func TestRejoinEndsIfTypesHaveGrown(t *testing.T) {
 	x := newAITest(t)
 	own := x.a.ClusterSchema
-	decls := slices.Clone(own.Class("Avatar").Own())
-	i := slices.IndexFunc(decls, func(f do.FieldDecl) bool { return f.Type != nil && f.Type.Kind() == fields.KindStruct })
+	decls := slices.Clone(evolve.Own(own.Class("Avatar")))
+	i := slices.IndexFunc(decls, func(f decl.Field) bool { return f.Type != nil && f.Type.Kind() == fields.KindStruct })
 	var err error
 	decls[i].Type, err = fields.ParseType(strings.TrimSuffix(decls[i].Type.String(), "}") + ", More bool}")
 	require.NoError(t, err)
-	longer, err := do.NewSchema([]do.ClassDecl{{Name: "Avatar", Fields: decls}}, nil)
+	longer, err := evolve.NewSchema([]decl.Class{{Name: "Avatar", Fields: decls}}, nil)
 	require.NoError(t, err)
 
 	x.a.Away(x.now)
 	x.a.Rejoin(x.now)
-	x.step(&wire.SchemaRecord{Context: body[*wire.SchemaGet](x, x.sent()).Context, Version: 5, Text: do.Grow(own, longer).Text()})
+	x.step(
+		&wire.SchemaRecord{
+			Context: body[*wire.SchemaGet](x, x.sent()).Context,
+			Version: 5,
+			Text:    evolve.Grow(own, longer).Text(),
+		},
+	)
 	require.ErrorIs(t, x.a.Err(), wire.CodeSchema)
 	require.ErrorContains(t, x.a.Err(), "More")
 }

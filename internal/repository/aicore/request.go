@@ -9,6 +9,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/wire"
 )
@@ -167,7 +169,7 @@ func (a *AI) Activate(ctx context.Context, id do.ID, p Place, override fields.Ma
 	if err != nil {
 		return nil, err
 	}
-	if o := a.Objects[id]; o != nil && o.Runs && ai == a.channel && !o.Class.ComesWithZone() {
+	if o := a.Objects[id]; o != nil && o.Runs && ai == a.channel && !persist.ComesWithZone(o.Class) {
 		o.KeepsAI()
 	}
 	if ai != a.channel && owner != a.channel {
@@ -196,11 +198,12 @@ func (a *AI) Arrived(ctx context.Context, id do.ID) (any, error) {
 	return nil, fmt.Errorf("repository: await %s: %w", id, repository.ErrNoObject)
 }
 
-// remote is the do.Link of a copy of an object. It sends events and calls to the object's State, and changes nothing.
+// remote is the binding.Link of a copy of an object. It sends events and calls to the object's State, and changes
+// nothing.
 type remote struct{ a *AI }
 
 // Remote fills in with the present values of an object of the world, and lets events and calls be sent through it.
-func (a *AI) Remote(ctx context.Context, id do.ID, in *do.Instance) error {
+func (a *AI) Remote(ctx context.Context, id do.ID, in *binding.Instance) error {
 	what := "remote " + id.String()
 	absent := fmt.Errorf("repository: %s: %w", what, &wire.Error{Code: wire.CodeNoObject})
 	if id.IsZero() {

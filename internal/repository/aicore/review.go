@@ -7,6 +7,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/wire"
 )
@@ -155,12 +156,13 @@ func (a *AI) setBack(o *repository.Object, refused fields.Map) {
 			pairs = append(pairs, fields.Pair{Number: f.Number, Value: before})
 			return
 		}
-		had := o.Class.Had(fields.MapOf(fields.Pair{Number: f.Number, Value: value}), func(int) []byte { return value })
+		reviewed := fields.MapOf(fields.Pair{Number: f.Number, Value: value})
+		had := fieldset.Had(o.Class, reviewed, func(int) []byte { return value })
 		a.send(o.Channel(), &wire.DeleteFields{Context: a.Requests.Add(&setBack{o: o}), DO: o.ID, Fields: []fields.Number{f.Number}, Had: had})
 	})
 	if len(pairs) > 0 {
 		set := fields.MapOf(pairs...)
-		had := o.Class.Had(set, func(slot int) []byte { return values[slot] })
+		had := fieldset.Had(o.Class, set, func(slot int) []byte { return values[slot] })
 		a.send(o.Channel(), &wire.SetFields{Context: a.Requests.Add(&setBack{o, set}), DO: o.ID, Fields: set, Had: had})
 	}
 }

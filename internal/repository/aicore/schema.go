@@ -15,6 +15,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/sys/backoff"
 	"github.com/otpd/otpd/wire"
@@ -79,7 +81,7 @@ func (y *schemaSync) retires(class uint32) bool {
 		return false
 	}
 	c := y.newest.ByNumber(class)
-	return c != nil && slices.ContainsFunc(c.Stored(), (*do.Field).Retired)
+	return c != nil && slices.ContainsFunc(c.Stored(), evolve.Retired)
 }
 
 // claim is called when this process gets its role. From now on its schema says which fields are in use.
@@ -87,7 +89,7 @@ func (y *schemaSync) claim() {
 	if y.newest == nil || y.a.ac.Guest {
 		return
 	}
-	if both, err := do.Merge(y.newest, y.known()); err == nil && both != y.newest {
+	if both, err := evolve.Merge(y.newest, y.known()); err == nil && both != y.newest {
 		y.claims, y.asksFirst = true, false
 		y.offer()
 		return
@@ -152,37 +154,39 @@ func (y *schemaSync) refused(code wire.Code, err error) {
 // unreadable handles that the daemon could not parse an offer. If it has stopped at the guard, it does not know a
 // keyword of the game, and must not serve it.
 func (y *schemaSync) unreadable(why string) {
-	_, rest, guarded := strings.Cut(why, do.GuardNotice)
+	_, rest, guarded := strings.Cut(why, decl.GuardNotice)
 	if !guarded {
 		return
 	}
 
 	keywords := strings.TrimSpace(rest[:strings.IndexAny(rest+";", ";.")])
-	text := "the daemon is older than this game, which " + do.GuardNotice + " " + keywords + ". Update otpd first"
+	text := "the daemon is older than this game, which " + decl.GuardNotice + " " + keywords + ". Update otpd first"
 	y.a.fail(fmt.Errorf("repository: offer schema: %w", &wire.Error{Code: wire.CodeSchema, Text: text}))
 }
 
 // fit compares the cluster's schema with the game's. adds reports whether the game's has something that the cluster's lacks.
 func (y *schemaSync) fit(cluster *do.Schema) (adds bool, err error) {
 	own := y.a.Config.Registry.Schema()
-	if y.longer = do.Grow(own, cluster); y.longer == own {
+	if y.longer = evolve.Grow(own, cluster); y.longer == own {
 		y.longer = nil
 	}
 	known := cmp.Or(y.longer, own)
-	if held := y.a.ClusterSchema; held != nil && do.Grow(held, cluster) != held {
+	if held := y.a.ClusterSchema; held != nil && evolve.Grow(held, cluster) != held {
 		known = held // this process has values of the shorter types, and has to start again
 	}
-	fit, why := do.Compare(cluster, known)
+	fit, why := evolve.Compare(cluster, known)
 	if own.Step() > cluster.Step() { // also when it joins again, after the database was restored from a backup
-		fit, why = do.Incompatible, fmt.Sprintf("step %d has not run yet. Stop the daemon and run the game's own program, as in: mygame migrate up --replace", cluster.Step()+1)
+		fit, why = evolve.Incompatible, fmt.Sprintf("step %d has not run yet. "+
+			"Stop the daemon and run the game's own program, as in: mygame migrate up --replace",
+			cluster.Step()+1)
 	}
 	switch {
-	case y.refusal != nil && !y.joined && (fit == do.Incompatible || y.longer == nil):
+	case y.refusal != nil && !y.joined && (fit == evolve.Incompatible || y.longer == nil):
 		return false, y.refusal
-	case fit == do.Incompatible:
+	case fit == evolve.Incompatible:
 		return false, fmt.Errorf("repository: schema of the cluster: %w", &wire.Error{Code: wire.CodeSchema, Text: why})
 	}
-	both, err := do.Merge(cluster, known)
+	both, err := evolve.Merge(cluster, known)
 	if err != nil && y.refusal != nil {
 		return false, y.refusal
 	}
@@ -281,8 +285,8 @@ func (y *schemaSync) receive(b *wire.SchemaRecord) {
 func differences(own, grown, cluster *do.Schema, runs bool) (all []string) {
 	for _, c := range grown.Classes() {
 		theirs := cluster.Class(c.Name())
-		for i := 0; theirs != nil && i < min(len(c.Own()), len(theirs.Own())); i++ {
-			f, g, declared := &c.Own()[i], &theirs.Own()[i], &own.Class(c.Name()).Own()[i]
+		for i := 0; theirs != nil && i < min(len(evolve.Own(c)), len(evolve.Own(theirs))); i++ {
+			f, g, declared := &evolve.Own(c)[i], &evolve.Own(theirs)[i], &evolve.Own(own.Class(c.Name()))[i]
 			say := func(format string, args ...any) {
 				all = append(all, c.Name()+"."+max(f.Name, g.Name)+": "+fmt.Sprintf(format, args...))
 			}
@@ -311,7 +315,7 @@ func differences(own, grown, cluster *do.Schema, runs bool) (all []string) {
 		all = append(all, fmt.Sprintf("the data was converted up to step %d, and this program knows only %d; steps are not undone, and do not run again for what it stores",
 			cluster.Step(), own.Step()))
 	}
-	for _, d := range do.Differences(cluster, grown) {
+	for _, d := range evolve.Differences(cluster, grown) {
 		if d.Tighter() {
 			all = append(all, wording.Replace(d.Text))
 		}
@@ -377,7 +381,7 @@ func executable() string {
 func rankOf(s *do.Schema, committed time.Time) string {
 	changes, room := len(s.Classes())+len(s.UberDOGs()), 0.0
 	for _, c := range s.Classes() {
-		for _, f := range c.Own() {
+		for _, f := range evolve.Own(c) {
 			if changes++; f.Gone {
 				changes++
 			}

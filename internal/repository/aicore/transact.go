@@ -11,6 +11,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/wire"
 )
@@ -32,7 +33,7 @@ type transaction struct {
 
 // transactionPart is its effect on one object.
 type transactionPart struct {
-	in    *do.Instance
+	in    *binding.Instance
 	id    do.ID
 	o     *repository.Object // the object's record; nil: it is not here, and in is a loaded row
 	late  bool               // it entered, or its values were told again, during the transaction
@@ -191,7 +192,7 @@ func (ts *transactions) decide(ctx context.Context, t *transaction) error {
 func (ts *transactions) begin(h *repository.Handler, t *transaction, objects []*do.Object) error {
 	// The changes of rows are dropped, but only behind the save point. An object that is gone counts as a row, and its
 	// changes belong to the handler's earlier transaction, which must not leave without them.
-	var rows []*do.Instance
+	var rows []*binding.Instance
 	defer func() {
 		for _, in := range rows {
 			in.Undo()
@@ -199,7 +200,7 @@ func (ts *transactions) begin(h *repository.Handler, t *transaction, objects []*
 	}()
 
 	for i, x := range objects {
-		in := do.InstanceOf(x)
+		in := binding.InstanceOf(x)
 		if in == nil || x.ID().IsZero() {
 			return fmt.Errorf("repository: transact: %w: object %d has no id", repository.ErrTransaction, i)
 		}

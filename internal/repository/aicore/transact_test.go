@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
@@ -19,7 +20,7 @@ import (
 func (x *aiTest) row(id do.ID, name string, gold int) *coretest.AvatarAI {
 	a := do.New[coretest.AvatarAI]()
 	a.World = x.World
-	in, err := do.Bind(a)
+	in, err := binding.Bind(a)
 	require.NoError(x.t, err)
 	in.Attach(id, nil, nil)
 	for it := coretest.Values(x.t, x.class, "Name", name, "Gold", gold).Iter(); it.Next(); {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
@@ -206,7 +207,7 @@ func TestListsHaveSubclassesOnlyIfTheClassSaysSo(t *testing.T) {
 	require.False(t, repository.OfSubclass[Crab](s, crab))
 	require.False(t, repository.OfSubclass[Crab](s, kelp))
 	require.False(t, repository.OfSubclass[Crab](s, "no object"))
-	require.Equal(t, "Hermit", s.Declared(do.InstanceOf(&do.New[Hermit]().Object)).Name())
+	require.Equal(t, "Hermit", s.Declared(binding.InstanceOf(&do.New[Hermit]().Object)).Name())
 }
 
 func TestObjectStaysInViewWhenTheZoneThatItLeftIsClosed(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/wire"
 )
@@ -87,7 +88,7 @@ func (a *AI) askGrid(ctx context.Context, parent do.ID, g *farGrid) {
 	g.grid = do.Grid{}
 	if class := a.ClusterSchema.ByNumber(all.Entry.Class); class != nil && class.Marked(fields.Grid) != nil {
 		value, _ := all.Entry.Fields.Get(class.Marked(fields.Grid).Number)
-		if grid, err := do.ParseGrid(value); err == nil {
+		if grid, err := fieldset.ParseGrid(value); err == nil {
 			g.grid = grid
 		}
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/wire"
 )
@@ -128,7 +129,7 @@ func had(p *repository.Op, set fields.Map) uint32 {
 			}
 		}
 	}
-	return p.Object.Class.Had(set, func(slot int) []byte { return valueBefore(p, slot) })
+	return fieldset.Had(p.Object.Class, set, func(slot int) []byte { return valueBefore(p, slot) })
 }
 
 // valueBefore returns the value that a slot had before an op, nil if it was unset.
@@ -146,7 +147,7 @@ func (a *AI) patched(p *repository.Op, had uint32) fields.Map {
 	if had == 0 {
 		return p.Fields
 	}
-	return p.Object.Class.Diff(p.Fields, func(f *do.Field) []byte { return valueBefore(p, f.Slot) })
+	return fieldset.Diff(p.Object.Class, p.Fields, func(f *do.Field) []byte { return valueBefore(p, f.Slot) })
 }
 
 // nothing returns a map with nil for each field.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/wire"
 )
@@ -97,7 +98,7 @@ func NewClient(cfg repository.Config, cc ClientConfig) *Client {
 	cfg.Cache = cmp.Or(cfg.Cache, repository.DefaultCache)
 	c.Setup(cfg, c)
 	if cfg.Registry != nil {
-		cfg.Registry.Clients()
+		binding.ExpectClients(cfg.Registry)
 	}
 	return c
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/wire"
 )
@@ -359,7 +360,7 @@ func (c *Client) receiveSchema(f *wire.ClientSchema) error {
 	if err != nil {
 		return err
 	}
-	if fit, why := do.Compare(s, do.Grow(c.gameSchema(), s)); fit == do.Incompatible {
+	if fit, why := evolve.Compare(s, evolve.Grow(c.gameSchema(), s)); fit == evolve.Incompatible {
 		return &wire.Error{Code: wire.CodeSchema, Text: why}
 	}
 	c.cluster = s

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/wire"
 )
@@ -279,7 +280,7 @@ func (hs *handles) receiveGround(f *wire.ClientGround) error {
 	if len(f.Grid) == 0 {
 		return nil
 	}
-	g, err := do.ParseGrid(f.Grid)
+	g, err := fieldset.ParseGrid(f.Grid)
 	if err != nil {
 		return fmt.Errorf("grid of %s: %w", f.Parent, err)
 	}

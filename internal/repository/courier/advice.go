@@ -92,7 +92,7 @@ func (c *Courier) adviseOfRemoval(o *repository.Object, removed map[do.ID]bool) 
 
 	var missing []string
 	orClear := ""
-	for _, kind := range messagekind.Of(b).Kinds {
+	for _, kind := range b.Messages().Kinds {
 		if c.hasGoneMethod(kind.Class, kind.Name) || removed[messagerow.AlarmID(o.ID, kind.Name)] {
 			continue
 		}

@@ -8,6 +8,8 @@ import (
 	"reflect"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/binding"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/messagekind"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/storedargs"
@@ -22,7 +24,7 @@ type batch struct {
 	at        place
 	gone      bool      // the methods are those for a target that is gone
 	class     *do.Class // of the target, unless it is gone
-	behaviour *do.Behaviour
+	behaviour *binding.Behaviour
 	rowClass  *do.Class             // of the messages
 	page      []messagerow.Row      // all that the visit has read and not delivered
 	methods   []*messagekind.Method // for the first of those, which are the batch
@@ -67,7 +69,7 @@ func (v *visit) newBatch(at place, page []messagerow.Row, first route) *batch {
 // mayShare reports whether the ledger can name the senders of two messages in one transaction.
 func (b *batch) mayShare(x, y *messagerow.Row) bool {
 	sameSender := x.Sender == y.Sender && x.SenderHandler == y.SenderHandler && x.SenderAccount == y.SenderAccount
-	return !b.c.repo.ClusterSchema.HasLedger() || (sameSender && x.Kind == y.Kind)
+	return !persist.HasLedger(b.c.repo.ClusterSchema) || (sameSender && x.Kind == y.Kind)
 }
 
 // deliver runs the batch as a handler of its own, and waits until that is applied or undone.
@@ -123,7 +125,9 @@ func (b *batch) runInMemory(ctx context.Context) error {
 
 // runMethods calls the methods and removes their messages. row is the same as target if that is not in memory. After
 // each method, check says whether it has done something wrong, and whether the next one may follow.
-func (b *batch) runMethods(ctx context.Context, target, row *do.Instance, check func() (more bool, err error)) error {
+func (b *batch) runMethods(
+	ctx context.Context, target, row *binding.Instance, check func() (more bool, err error),
+) error {
 	b.done, b.blamed = 0, -1
 	b.visit.earliest = messagerow.Latest
 
@@ -156,7 +160,7 @@ func (b *batch) runMethods(ctx context.Context, target, row *do.Instance, check 
 }
 
 // runMethod calls the method of the next message.
-func (b *batch) runMethod(ctx context.Context, target, row *do.Instance) error {
+func (b *batch) runMethod(ctx context.Context, target, row *binding.Instance) error {
 	m, method := &b.page[b.done], b.methods[b.done]
 	b.actFor(b.done)
 
@@ -198,7 +202,7 @@ type methodError struct{ error }
 func (e *methodError) Unwrap() error { return e.error }
 
 // call decodes the argument of a message and calls its method.
-func call(ctx context.Context, method *messagekind.Method, target *do.Instance, m *messagerow.Row) error {
+func call(ctx context.Context, method *messagekind.Method, target *binding.Instance, m *messagerow.Row) error {
 	arg := reflect.New(method.Arg)
 	err := storedargs.DecodeMessage(m.JSON(), arg.Interface())
 	switch {

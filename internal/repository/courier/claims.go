@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/messagekind"
 	"github.com/otpd/otpd/wire"
 )
@@ -42,8 +43,8 @@ type peer struct {
 }
 
 // learn notes the methods of a behaviour, under the present and earlier names of their messages.
-func (c *Courier) learn(b *do.Behaviour) {
-	messages := messagekind.Of(b)
+func (c *Courier) learn(b *binding.Behaviour) {
+	messages := b.Messages()
 	for _, m := range messages.Methods {
 		for class, kind := range namesOf(m.Kind) {
 			q := c.queue(class)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/stored/messagerow"
 	"github.com/otpd/otpd/wire"
@@ -65,8 +66,8 @@ func (c *Courier) Start() {
 }
 
 // behaviourOf returns this program's behaviour for a class, or nil.
-func (c *Courier) behaviourOf(class *do.Class) *do.Behaviour {
-	return c.repo.Config.Registry.Behaviour(class.Name(), c.repo.Config.Side)
+func (c *Courier) behaviourOf(class *do.Class) *binding.Behaviour {
+	return binding.BehaviourFor(c.repo.Config.Registry, class.Name(), c.repo.Config.Side)
 }
 
 // Join subscribes to the other couriers, also at a new director.

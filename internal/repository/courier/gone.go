@@ -6,19 +6,20 @@ import (
 	"fmt"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/messagekind"
 	"github.com/otpd/otpd/internal/stored/messagerow"
 )
 
 // goneMethod is the method that gets a kind of message if its target is gone.
 type goneMethod struct {
-	behaviour *do.Behaviour
+	behaviour *binding.Behaviour
 	method    *messagekind.Method
 }
 
 // learnGone notes such a method. Nothing tells which subclass the target had, so that of the declaring class wins. A
 // present name also wins against the earlier name of another class.
-func (c *Courier) learnGone(b *do.Behaviour, m *messagekind.Method) {
+func (c *Courier) learnGone(b *binding.Behaviour, m *messagekind.Method) {
 	for class, kind := range namesOf(m.Kind) {
 		_, taken := c.gone[class+"."+kind]
 		if !taken {

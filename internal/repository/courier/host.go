@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/wire"
 )
@@ -42,7 +43,7 @@ type Host interface {
 	Transact(ctx context.Context, fn func() error, objects []*do.Object) error
 
 	// AttachCopy gives an id to a Go object that stays outside of the repository.
-	AttachCopy(in *do.Instance, id do.ID, class *do.Class)
+	AttachCopy(in *binding.Instance, id do.ID, class *do.Class)
 	// CopyLink returns the link through which such a copy reaches its object.
-	CopyLink() do.Link
+	CopyLink() binding.Link
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/wire"
 )
@@ -60,7 +61,7 @@ func (v *visit) locate(ctx context.Context) (place, error) {
 	}
 
 	class, stored := v.c.repo.ClusterSchema.ByNumber(row.Class), wire.StoredAt(row.Fields)
-	if class == nil || !class.ComesWithZone() || stored.IsZero() {
+	if class == nil || !persist.ComesWithZone(class) || stored.IsZero() {
 		return place{whereabouts: inRow, row: row}, nil
 	}
 	return v.wake(ctx, row, stored)
@@ -115,7 +116,7 @@ func hasNoRow(err error) bool { return isAny(err, wire.CodeNoObject, wire.CodeNo
 // and of objects that come with their zone, rely on more than a row. A set of a latest field would overwrite what the
 // transaction does.
 func fitsRow(o *repository.Object) bool {
-	if o.Class.ComesWithZone() || o.ID.IsWellKnown() {
+	if persist.ComesWithZone(o.Class) || o.ID.IsWellKnown() {
 		return false
 	}
 
@@ -208,7 +209,7 @@ func (v *visit) placesAbove(ctx context.Context, at do.Location) (chain []do.Loc
 
 		class := c.repo.ClusterSchema.ByNumber(parent.Entry.Class)
 		at = parent.Entry.Location
-		if class == nil || !class.ComesWithZone() || at.IsZero() {
+		if class == nil || !persist.ComesWithZone(class) || at.IsZero() {
 			break
 		}
 	}

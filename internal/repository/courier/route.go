@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/messagekind"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/stored/messagerow"
@@ -17,7 +18,7 @@ import (
 type route struct {
 	claim     string
 	class     *do.Class           // of the method's receiver; nil: the target is gone, or its class is unknown
-	behaviour *do.Behaviour       // with method
+	behaviour *binding.Behaviour  // with method
 	method    *messagekind.Method // nil: this program has none
 
 	// What the message becomes without a method. Gone also says that the method is the one for that case.
@@ -60,12 +61,12 @@ var errNoTarget = errors.New("there is no such object")
 
 // methodOf returns the On method of a message, or nil. b may be nil. A class has only one message with a name, so the
 // stored name of the class only serves to notice a wrong id.
-func (c *Courier) methodOf(b *do.Behaviour, m *messagerow.Row) *messagekind.Method {
+func (c *Courier) methodOf(b *binding.Behaviour, m *messagerow.Row) *messagekind.Method {
 	if b == nil {
 		return nil
 	}
 
-	methods := messagekind.Of(b).Methods
+	methods := b.Messages().Methods
 	for i, x := range methods {
 		named := x.Name == m.Kind || x.Was == m.Kind
 		if named && (x.Class == m.TargetClass || x.ClassWas == m.TargetClass || c.isFormerName(m.TargetClass)) {

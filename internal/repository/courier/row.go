@@ -8,6 +8,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
+	"github.com/otpd/otpd/internal/class/decl"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/wire"
 )
@@ -65,7 +67,7 @@ func (b *batch) runOnRow(ctx context.Context) error {
 }
 
 // instance makes a Go object of the target's behaviour, with the values of its row.
-func (b *batch) instance() (*do.Instance, error) {
+func (b *batch) instance() (*binding.Instance, error) {
 	in, err := b.c.repo.NewInstance(b.behaviour)
 	if err != nil {
 		return nil, err
@@ -85,7 +87,7 @@ func (b *batch) instance() (*do.Instance, error) {
 }
 
 // savedValues returns what a Go object was last told of each of its fields.
-func savedValues(in *do.Instance) (values [][]byte) {
+func savedValues(in *binding.Instance) (values [][]byte) {
 	for _, f := range in.Object().Class().Fields() {
 		value, _ := in.Saved(f.Number)
 		values = append(values, bytes.Clone(value))
@@ -94,7 +96,7 @@ func savedValues(in *do.Instance) (values [][]byte) {
 }
 
 // checkRow refuses what a method has done that a transaction over the row cannot have.
-func (b *batch) checkRow(in *do.Instance) (err error) {
+func (b *batch) checkRow(in *binding.Instance) (err error) {
 	in.EachChanged(func(f *do.Field, _ []byte, refused error) {
 		switch {
 		case refused != nil:
@@ -129,7 +131,7 @@ func (b *batch) addRows(rows []repository.Op) error {
 	return nil
 }
 
-// rowLink is the do.Link of a target that is not in memory.
+// rowLink is the binding.Link of a target that is not in memory.
 type rowLink struct{ b *batch }
 
 func needsObject(verb string, x *do.Object) error {
@@ -161,7 +163,7 @@ func (l rowLink) Delete(x *do.Object) error {
 	}
 
 	b := l.b
-	value, _ := b.at.row.Fields.Get(do.ParentField)
+	value, _ := b.at.row.Fields.Get(decl.ParentField)
 	hasChildren, _, _ := fields.ReadBool(value)
 	b.deleted = true
 	b.needsMemory = b.at.active && b.c.repo.Objects[x.ID()].TakesMessages()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
 )
 
 // State predicts the field V of one object from inputs T. It is owned by the loop of the object's repository.
@@ -37,8 +38,8 @@ func New[V, T any](field *do.Input[T], step func(V, T) V) (*State[V, T], error) 
 	if input, _ := o.Class().Inputs(); input == nil {
 		return nil, fmt.Errorf("%w: the server's %s has no inputs", do.ErrNoField, o.Class())
 	}
-	goType := do.InstanceOf(o).GoType()
-	own, err := do.Bind(reflect.New(goType).Interface())
+	goType := binding.InstanceOf(o).GoType()
+	own, err := binding.Bind(reflect.New(goType).Interface())
 	if err != nil {
 		return nil, err
 	}
@@ -63,7 +64,7 @@ func New[V, T any](field *do.Input[T], step func(V, T) V) (*State[V, T], error) 
 
 // served returns the server's newest value.
 func served(o *do.Object, predicted *do.Field) []byte {
-	if b, ok := do.InstanceOf(o).Saved(predicted.Number); ok {
+	if b, ok := binding.InstanceOf(o).Saved(predicted.Number); ok {
 		if b, err := predicted.Reshape(o.Class().Field(predicted.Number), b, nil); err == nil {
 			return b
 		}
@@ -102,7 +103,7 @@ func (s *State[V, T]) write(first uint32, inputs [][]byte) error {
 	for i, b := range inputs {
 		f.Inputs[i] = decode[T](s.inputs, b)
 	}
-	in := do.InstanceOf(o)
+	in := binding.InstanceOf(o)
 	in.Touch(s.Input.Number)
 	err := o.Save()
 	if err != nil {

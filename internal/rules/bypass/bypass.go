@@ -42,7 +42,7 @@ func Field(c *do.Class) *do.Field {
 	input, predicted := c.Inputs()
 	f := cmp.Or(predicted, first(fields.Latest|fields.Position), first(fields.Latest|fields.Broadcast))
 	switch {
-	case f == nil, !f.Keywords.Has(fields.Broadcast), f.Keywords&^harmless != 0, f.Words.Has(fields.Ledger):
+	case f == nil, !f.Keywords.Has(fields.Broadcast), f.Keywords&^harmless != 0, f.Has(fields.Ledger):
 		return nil
 	case f.Keywords.Has(fields.DB) && (f.Save == 0 || !f.Keywords.Has(fields.Position)): // it might hold goods
 		return nil

@@ -5,7 +5,10 @@
 // that counts more declarations in a class has all the fields and calls that the other one has.
 package knowledge
 
-import "github.com/otpd/otpd/do"
+import (
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/evolve"
+)
 
 // Classes has a size for each class, by name. It describes what a process knows, or what some work needs.
 type Classes map[string]uint32
@@ -21,10 +24,10 @@ func Of(s *do.Schema) Classes {
 
 // Size counts a class itself and its declarations, including inherited and removed ones.
 func Size(c *do.Class) uint32 {
-	size := 1 + len(c.Own())
+	size := 1 + len(evolve.Own(c))
 	for _, ancestor := range c.Ancestors() {
 		if ancestor != c {
-			size += len(ancestor.Own())
+			size += len(evolve.Own(ancestor))
 		}
 	}
 	return uint32(size)

@@ -6,13 +6,15 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/stored/storedvalue"
 	"github.com/otpd/otpd/wire"
 )
 
 // Reads reports whether entries need the value of a field of a row: it is marked, or names the row's account or place.
 func Reads(f *do.Field) bool {
-	return f.Words.Has(fields.Ledger) || isOwner(f) || f.Number == do.PlaceField
+	return f.Has(fields.Ledger) || isOwner(f) || f.Number == decl.PlaceField
 }
 
 // isOwner reports whether a field names the account to which its object belongs. The field may be nil.
@@ -31,7 +33,7 @@ type Write struct {
 }
 
 // Matters reports whether a write can have entries. If not, its row need not be read.
-func (w *Write) Matters() bool { return slices.ContainsFunc(w.Class.Ledger(), w.changes) }
+func (w *Write) Matters() bool { return slices.ContainsFunc(persist.Ledger(w.Class), w.changes) }
 
 // Prunes reports whether the write does nothing but remove a thing of an unchanged zone.
 func (w *Write) Prunes() bool {
@@ -132,7 +134,7 @@ func (w *Write) result(before row) row {
 
 	after := before.with(w.Class, w.Fields)
 	for i := range after.values {
-		f := w.Class.Ledger()[i]
+		f := persist.Ledger(w.Class)[i]
 		if _, set := w.Fields.Get(f.Number); !set && w.changes(f) {
 			after.values[i] = absent(f)
 		}
@@ -142,7 +144,7 @@ func (w *Write) result(before row) row {
 
 // step returns a row after the change that a note is about.
 func (w *Write) step(before row, note *wire.Note) row {
-	marked := w.Class.Ledger()
+	marked := persist.Ledger(w.Class)
 	switch note.Kind {
 	case wire.NoteDelete:
 		return row{}
@@ -164,8 +166,8 @@ func (w *Write) step(before row, note *wire.Note) row {
 
 // newRow returns a row without values.
 func newRow(class *do.Class) row {
-	r := row{values: make([][]byte, len(class.Ledger()))}
-	for i, f := range class.Ledger() {
+	r := row{values: make([][]byte, len(persist.Ledger(class)))}
+	for i, f := range persist.Ledger(class) {
 		r.values[i] = absent(f)
 	}
 	return r
@@ -181,7 +183,7 @@ func (r row) with(class *do.Class, values fields.Map) row {
 	for it := values.Iter(); it.Next(); {
 		f, value := class.Field(it.Number()), it.Value()
 		switch {
-		case it.Number() == do.PlaceField:
+		case it.Number() == decl.PlaceField:
 			r.at = wire.StoredAt(values)
 		case isOwner(f):
 			id, _, _ := fields.ReadBin(value) // nil is no account
@@ -189,7 +191,7 @@ func (r row) with(class *do.Class, values fields.Map) row {
 			copy(r.owner[:], id)
 		}
 
-		switch i := slices.Index(class.Ledger(), f); {
+		switch i := slices.Index(persist.Ledger(class), f); {
 		case i < 0:
 		case fields.IsNil(value):
 			r.values[i] = reset(f)
@@ -239,7 +241,7 @@ func (b *Book) compare(class *do.Class, before, after row, note *wire.Note) {
 		kind = Delete
 	}
 
-	for i, f := range class.Ledger() {
+	for i, f := range persist.Ledger(class) {
 		switch kind {
 		case Set:
 			b.Entries = appendChanges(b.Entries, f, before.values[i], after.values[i])

@@ -9,6 +9,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -97,11 +99,11 @@ func New(from, offered *do.Schema, o Options) (*Change, error) {
 	if err != nil {
 		return nil, fmt.Errorf("rename classes: %w", err)
 	}
-	next, left := do.Replace(others, offered)
+	next, left := evolve.Replace(others, offered)
 	c.left = left
 
 	// Planned twice: the first plan finds the was= that To has to keep, and the second one is about the classes of To.
-	var decls []do.ClassDecl
+	var decls []decl.Class
 	for i, class := range next.Classes() {
 		d := declOf(class)
 		if i < len(classes.was) {
@@ -116,10 +118,10 @@ func New(from, offered *do.Schema, o Options) (*Change, error) {
 		}
 		decls = append(decls, d)
 	}
-	if c.To, err = do.NewSchema(decls, next.UberDOGs()); err != nil {
+	if c.To, err = evolve.NewSchema(decls, next.UberDOGs()); err != nil {
 		return nil, err
 	}
-	c.To = c.To.WithStep(max(from.Step(), offered.Step())) // it never goes back, so that no step runs twice
+	c.To = evolve.WithStep(c.To, max(from.Step(), offered.Step())) // it never goes back, so that no step runs twice
 	for i, class := range c.To.Classes() {
 		if k := c.newClass(sources[class.Name()], next.Classes()[i], class); k.From != nil || len(k.Sources) > 0 {
 			c.Classes, c.byOld[k.From] = append(c.Classes, k), k
@@ -138,23 +140,23 @@ func withEarlierNames(s, earlier *do.Schema) *do.Schema {
 	if earlier == nil {
 		return s
 	}
-	var decls []do.ClassDecl
+	var decls []decl.Class
 	for _, class := range s.Classes() {
 		d, before := declOf(class), earlier.Class(class.Name())
 		d.Was = cmp.Or(d.Was, before.Was())
-		for i, f := range before.Own() {
+		for i, f := range evolve.Own(before) {
 			if len(f.Was) > 0 {
 				d.Fields[i].Was = maps.Clone(f.Was)
-				maps.Copy(d.Fields[i].Was, class.Own()[i].Was)
+				maps.Copy(d.Fields[i].Was, evolve.Own(class)[i].Was)
 			}
 		}
 		decls = append(decls, d)
 	}
-	with, err := do.NewSchema(decls, s.UberDOGs())
+	with, err := evolve.NewSchema(decls, s.UberDOGs())
 	if err != nil { // the tags have been rewritten since, and count
 		return s
 	}
-	return with.WithStep(s.Step())
+	return evolve.WithStep(with, s.Step())
 }
 
 func classNames(s *do.Schema) (list []named) {
@@ -164,8 +166,10 @@ func classNames(s *do.Schema) (list []named) {
 	return list
 }
 
-func declOf(c *do.Class) do.ClassDecl {
-	d := do.ClassDecl{Name: c.Name(), Fields: slices.Clone(c.Own()), Traits: c.OwnTraits(), Was: c.Was()}
+func declOf(c *do.Class) decl.Class {
+	d := decl.Class{
+		Name: c.Name(), Fields: slices.Clone(evolve.Own(c)), Traits: decl.Traits(c.OwnTraits()), Was: c.Was(),
+	}
 	for _, p := range c.Parents() {
 		d.Parents = append(d.Parents, p.Name())
 	}
@@ -176,7 +180,7 @@ func declOf(c *do.Class) do.ClassDecl {
 func (c *Change) withNewNames(offered *do.Schema) (*do.Schema, error) {
 	name := func(old string) string { return cmp.Or(c.renamed[old], old) }
 	displaced := func(old string) bool { return c.renamed[old] == "" && offered.Class(old) != nil }
-	var decls []do.ClassDecl
+	var decls []decl.Class
 	for _, class := range c.From.Classes() {
 		d := declOf(class)
 		if displaced(d.Name) {
@@ -199,7 +203,7 @@ func (c *Change) withNewNames(offered *do.Schema) (*do.Schema, error) {
 	for i := range uberdogs {
 		uberdogs[i].Class = name(uberdogs[i].Class)
 	}
-	return do.NewSchema(decls, uberdogs)
+	return evolve.NewSchema(decls, uberdogs)
 }
 
 // renameKeys gives the classes in the value of a limit field their new names.

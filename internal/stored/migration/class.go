@@ -12,6 +12,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/persist"
 )
 
 // Class converts the objects of one class.
@@ -210,7 +211,8 @@ func (k *Class) Count(rows int64, values []int64) {
 }
 
 // Row converts a row, together with what the world has of its object. old has a value or nil for each source; next has one for each
-// target with a column. version is that of the row. place has the text of its do.PlaceField, empty for none, and gets the new one.
+// target with a column. version is that of the row. place has the text of its decl.PlaceField, empty for none, and gets
+// the new one.
 func (k *Class) Row(id do.ID, version uint64, old [][]byte, place *string) (next [][]byte, aside []Aside, err error) {
 	k.rows++
 	o := object{id: id, old: old, stored: old, hasRow: true, place: *place}
@@ -296,8 +298,9 @@ func (k *Class) convert(o *object) error {
 		o.place, o.moved = row.place, true
 		k.moved++
 	}
-	if at, err := do.ParseLocation(o.place); err == nil && o.hasRow && (k.needsLocations() || o.moved && k.To.ComesWithZone()) {
-		k.change.places.needParent(at.Parent, k, o.id)
+	location, invalid := do.ParseLocation(o.place)
+	if invalid == nil && o.hasRow && (k.needsLocations() || (o.moved && persist.ComesWithZone(k.To))) {
+		k.change.places.needParent(location.Parent, k, o.id)
 	}
 	o.next = make([][]byte, len(k.Targets))
 	for _, t := range k.Targets {

@@ -6,6 +6,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/evolve"
 )
 
 // LooseLimit is a field that keeps looser limits in the cluster than the game declares.
@@ -39,8 +41,8 @@ func (c *Change) keepLooseLimits(offered *do.Schema, sources map[string]*do.Clas
 	}
 
 	for i, class := range offered.Classes() {
-		for j, declared := range class.Own() {
-			if f := kept.Classes()[i].Own()[j]; !f.Type.Equal(declared.Type) {
+		for j, declared := range evolve.Own(class) {
+			if f := evolve.Own(kept.Classes()[i])[j]; !f.Type.Equal(declared.Type) {
 				c.loose = append(c.loose, LooseLimit{
 					Field: class.Name() + "." + f.Name, Kept: f.Type.String(), Declared: declared.Type.String(),
 				})
@@ -52,20 +54,20 @@ func (c *Change) keepLooseLimits(offered *do.Schema, sources map[string]*do.Clas
 
 // wasTightened reports whether a release may have tightened the limits of a field of From, which may be nil.
 func (c *Change) wasTightened(f *do.Field) bool {
-	return f != nil && (c.options.Unmarked || f.Class.Own()[f.Number.Index()].Tightened)
+	return f != nil && (c.options.Unmarked || evolve.Own(f.Class)[f.Number.Index()].Tightened)
 }
 
 // loosened returns s with limits for the field f that also allow the values of the type old. It returns s itself if f
 // allows them already, if the types differ in more than limits and new parts, or if the game could not join then.
 func loosened(s, game *do.Schema, f *do.Field, old *fields.Type) *do.Schema {
 	class := slices.Index(game.Classes(), f.Class)
-	has := s.Classes()[class].Own()[f.Number.Index()].Type
+	has := evolve.Own(s.Classes()[class])[f.Number.Index()].Type
 	both := has.Union(old.Grown(has))
 	if both == nil || both.Equal(has) {
 		return s
 	}
 
-	var decls []do.ClassDecl
+	var decls []decl.Class
 	for _, c := range s.Classes() {
 		decls = append(decls, declOf(c))
 	}
@@ -73,12 +75,12 @@ func loosened(s, game *do.Schema, f *do.Field, old *fields.Type) *do.Schema {
 	d.Type = both
 	d.Tightened = true
 
-	next, err := do.NewSchema(decls, s.UberDOGs())
+	next, err := evolve.NewSchema(decls, s.UberDOGs())
 	if err != nil {
 		return s
 	}
-	if fit, _ := do.Compare(next, game); fit == do.Incompatible { // as when the limits change the initial value
+	if fit, _ := evolve.Compare(next, game); fit == evolve.Incompatible { // as when the limits change the initial value
 		return s
 	}
-	return next.WithStep(s.Step())
+	return evolve.WithStep(next, s.Step())
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/evolve"
+	"github.com/otpd/otpd/internal/class/persist"
 )
 
 // Pending returns why an offered schema cannot be merged into a cluster's although the two may be compatible, or "".
@@ -16,7 +18,7 @@ func Pending(have, offered *do.Schema) string {
 	}
 
 	// A program may declare only some fields of a class, and none of its subclasses. So the merged schema counts.
-	merged, err := do.Merge(do.Grow(have, offered), do.Grow(offered, have))
+	merged, err := evolve.Merge(evolve.Grow(have, offered), evolve.Grow(offered, have))
 	if err != nil {
 		return ""
 	}
@@ -45,9 +47,9 @@ func loadingChange(from, to *do.Class) string {
 	switch {
 	case from == nil || !from.Traits().Persistent || !to.Traits().Persistent:
 		return ""
-	case from.ComesWithZone() == to.ComesWithZone():
+	case persist.ComesWithZone(from) == persist.ComesWithZone(to):
 		return ""
-	case to.ComesWithZone():
+	case persist.ComesWithZone(to):
 		return fmt.Sprintf("class %s is loaded with its zone from now on: "+
 			"its objects appear on the map, also while their accounts are offline", to)
 	}

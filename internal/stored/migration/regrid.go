@@ -11,6 +11,9 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/fieldset"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/rules/offgrid"
 	"github.com/otpd/otpd/wire"
 )
@@ -38,7 +41,7 @@ func (g *Regrid) check() error {
 }
 
 // moves reports whether any zone changes its meaning.
-func (g *Regrid) moves() bool { return g.From.Geometry() != g.To.Geometry() }
+func (g *Regrid) moves() bool { return persist.Geometry(g.From) != persist.Geometry(g.To) }
 
 // cellsOver returns the new zones that have a part of an old one.
 func (g *Regrid) cellsOver(z do.Zone) (zones []do.Zone) {
@@ -79,7 +82,7 @@ func (g *Regrid) run(r *StepRow) error {
 	if !r.row.To.Traits().Persistent || at.Parent != g.Parent || r.row.erased || !g.moves() {
 		return nil
 	}
-	if r.row.To.Name() == do.PlaceMark { // its id depends on its zone, so Marks makes it anew
+	if r.row.To.Name() == decl.PlaceMark { // its id depends on its zone, so Marks makes it anew
 		r.row.class.change.places.generated[stepZone{at: at}] = struct{}{}
 		r.Remove()
 		return nil
@@ -108,7 +111,7 @@ func (g *Regrid) cellOf(z do.Zone, position Value) do.Zone {
 		return over[0]
 	}
 
-	x, y, ok := (&do.Field{Type: position.Type}).Position(position.Data)
+	x, y, ok := fieldset.Position((&do.Field{Type: position.Type}), position.Data)
 	if !ok || !g.From.Fits(z, x, y) {
 		x, y = g.From.Centre(z)
 	}
@@ -211,11 +214,11 @@ func (c *Change) RecordGrids(ctx context.Context, records GridRecords) error {
 			}
 			recorded = cmp.Or(recorded, c.places.oldGrids[g.Parent])
 		}
-		if g.moves() && recorded != "" && recorded != g.From.Geometry() {
+		if g.moves() && recorded != "" && recorded != persist.Geometry(g.From) {
 			return fmt.Errorf("step %d: the cells of %s are stored with the grid {%s}, and not with {%s}",
-				s.Number, g.Parent, recorded, g.From.Geometry())
+				s.Number, g.Parent, recorded, persist.Geometry(g.From))
 		}
-		now[g.Parent] = g.To.Geometry()
+		now[g.Parent] = persist.Geometry(g.To)
 	}
 
 	for _, parent := range slices.SortedFunc(maps.Keys(now), do.ID.Compare) {
@@ -234,8 +237,8 @@ func (c *Change) noteOldGrid(row *Row, f *do.Field) {
 		return
 	}
 
-	if old, err := do.ParseGrid(v.Data); err == nil { // the field may have had another type
-		c.places.oldGrids[row.ID] = old.Geometry()
+	if old, err := fieldset.ParseGrid(v.Data); err == nil { // the field may have had another type
+		c.places.oldGrids[row.ID] = persist.Geometry(old)
 	}
 }
 

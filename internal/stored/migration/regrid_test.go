@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/persist"
 )
 
 func TestCellsOverAreThoseThatShareAnArea(t *testing.T) {
@@ -38,7 +39,7 @@ func TestCellsOverAreThoseThatShareAnArea(t *testing.T) {
 		require.Equal(t, want, got)
 		require.True(t, len(want) == 0 || want[g.cellOf(z, Value{})])
 
-		again, err := g.To.WithGeometry(g.From.Geometry())
+		again, err := persist.WithGeometry(g.To, persist.Geometry(g.From))
 		require.NoError(t, err)
 		require.Equal(t, g.From, again)
 	})

@@ -6,6 +6,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -17,7 +18,7 @@ var ErrRemoved = errors.New("a step has removed the object")
 func (r *StepRow) Remove() { r.row.removed = true }
 
 // Removed gives a removed object a tombstone if there may be rows below it, which the next daemon then deletes. parent
-// is the do.ParentField of its row.
+// is the decl.ParentField of its row.
 func (k *Class) Removed(id do.ID, parent bool) {
 	traits := k.To.Traits()
 	if !traits.Persistent || !parent && !id.IsWellKnown() && traits.Paged == 0 {
@@ -34,7 +35,7 @@ func (k *Class) Removed(id do.ID, parent bool) {
 // removeImage takes a removed object out of the saved world.
 func (k *Class) removeImage(img *wire.Image) {
 	if len(img.Row) > 0 {
-		_, unwritten := img.Row[0].Fields.Get(do.ParentField)
+		_, unwritten := img.Row[0].Fields.Get(decl.ParentField)
 		k.Removed(img.Entry.DO, img.Row[0].Parent || unwritten)
 	}
 
@@ -79,7 +80,7 @@ func zoneOf(img *wire.Image) *wire.ZoneState {
 
 // erases reports whether the unwritten changes of a row say that it has to go.
 func erases(unwritten fields.Map) bool {
-	kind, has := unwritten.Get(do.PlaceField - 1)
+	kind, has := unwritten.Get(decl.PlaceField - 1)
 	n, _, _ := fields.ReadUint(kind)
 	return has && n == uint64(wire.DBWriteErase)
 }

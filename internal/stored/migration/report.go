@@ -8,6 +8,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/persist"
 )
 
 // Report says what a migration does to the stored values. Commands print it as JSON, so its members stay.
@@ -133,7 +135,7 @@ func (c *Change) Report() *Report {
 	r := &Report{Classes: []ClassReport{}, Hints: slices.Clone(c.hints), Generated: int64(len(c.generated()))}
 	r.Loose = slices.Clone(c.loose)
 	for _, s := range c.regrids {
-		from, to := s.Regrid.From.Geometry(), s.Regrid.To.Geometry()
+		from, to := persist.Geometry(s.Regrid.From), persist.Geometry(s.Regrid.To)
 		r.Grids = append(r.Grids, fmt.Sprintf("grid of %s: from {%s} to {%s}", s.Regrid.Parent, from, to))
 	}
 	for _, name := range c.left {
@@ -148,7 +150,7 @@ func (c *Change) Report() *Report {
 		}
 		switch change := loadingChange(k.From, k.To); {
 		case change == "" || k.rows == 0:
-		case k.To.ComesWithZone():
+		case persist.ComesWithZone(k.To):
 			r.Hints = append(r.Hints, change)
 		default:
 			r.Notes = append(r.Notes, change)
@@ -162,7 +164,7 @@ func (c *Change) Report() *Report {
 
 func (k *Class) report() ClassReport {
 	r := ClassReport{Name: k.To.Name(), Rows: k.rows, Objects: k.objects, Located: k.moved}
-	if r.Name != do.PlaceMark { // Regrid only replaces marks
+	if r.Name != decl.PlaceMark { // Regrid only replaces marks
 		r.Removed = k.removed
 	}
 	if k.OldName() != r.Name {

@@ -9,6 +9,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -141,7 +143,7 @@ func (o *object) join(k *Class, img *wire.Image, version uint64) {
 	o.erased = erases(img.Row[0].Fields)
 	if row := img.Row[0]; row.Row == 0 || version == 0 || row.Row == version {
 		k.spread(row.Fields, o.old)
-		if value, ok := row.Fields.Get(do.PlaceField); ok && !o.inMemory {
+		if value, ok := row.Fields.Get(decl.PlaceField); ok && !o.inMemory {
 			text, _, _ := fields.ReadString(value)
 			o.place = string(text)
 		}
@@ -180,16 +182,17 @@ func (o *object) split(k *Class, img *wire.Image, written bool) {
 		row.Fields = fields.Merge(row.Fields, unwrittenPlace(img.Row[0].Fields, written))
 	}
 	if o.moved {
-		row.Fields = fields.Merge(row.Fields, fields.MapOf(fields.Pair{Number: do.PlaceField, Value: fields.AppendString(nil, o.place)}))
+		row.Fields = fields.Merge(row.Fields,
+			fields.MapOf(fields.Pair{Number: decl.PlaceField, Value: fields.AppendString(nil, o.place)}))
 	}
 	img.Row = []wire.RowImage{row}
 }
 
 // unwrittenPlace returns what a State has yet to write about a persistent object besides its values: its location, and under the number
-// before do.PlaceField, that its row is new or has to go. If the row has been written, it is not new.
+// before decl.PlaceField, that its row is new or has to go. If the row has been written, it is not new.
 func unwrittenPlace(unwritten fields.Map, written bool) fields.Map {
 	return unwritten.Filter(func(f fields.Number) bool {
-		return f >= do.PlaceField || f == do.PlaceField-1 && (!written || erases(unwritten))
+		return f >= decl.PlaceField || f == decl.PlaceField-1 && (!written || erases(unwritten))
 	})
 }
 
@@ -270,8 +273,8 @@ func (p *places) needParent(parent do.ID, k *Class, child do.ID) {
 	}
 }
 
-// MarkParents is called after the last row. mark gives do.ParentField to those of some rows that are persistent, and returns their ids.
-// Any other parent is an error.
+// MarkParents is called after the last row. mark gives decl.ParentField to those of some rows that are persistent, and
+// returns their ids. Any other parent is an error.
 func (c *Change) MarkParents(mark func(ids []do.ID) (found []do.ID, err error)) error {
 	const page = 500
 	for removed := range c.places.tombs { // the rows below it follow it
@@ -290,7 +293,7 @@ func (c *Change) MarkParents(mark func(ids []do.ID) (found []do.ID, err error)) 
 	return nil
 }
 
-// Mark is a row of do.PlaceMark.
+// Mark is a row of decl.PlaceMark.
 type Mark struct {
 	ID    do.ID
 	Place string
@@ -310,7 +313,7 @@ func (c *Change) Marks() (marks []Mark) {
 
 // needsLocations reports whether the rows are loaded with their zones from now on.
 func (k *Class) needsLocations() bool {
-	return k.To.ComesWithZone() && (k.From == nil || !k.From.ComesWithZone())
+	return persist.ComesWithZone(k.To) && (k.From == nil || !persist.ComesWithZone(k.From))
 }
 
 // Location is migrate.Row.Location.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/evolve"
 )
 
 // Step is migrate.Step.
@@ -29,7 +30,7 @@ const maxStep = 1<<31 - 1
 
 // Register checks the steps, and keeps them in the registry that has their classes.
 func (steps Steps) Register(r *do.Registry) error {
-	if r.Steps() != nil {
+	if evolve.Steps(r) != nil {
 		return errors.New("the registry has steps already: pass all of them in one call")
 	}
 	if len(steps) == 0 {
@@ -52,13 +53,13 @@ func (steps Steps) Register(r *do.Registry) error {
 			steps[i].Run = s.Regrid.run
 		}
 	}
-	r.SetSteps(steps[len(steps)-1].Number, steps)
+	evolve.SetSteps(r, steps[len(steps)-1].Number, steps)
 	return nil
 }
 
 // StepsOf returns the steps of a game.
 func StepsOf(r *do.Registry) Steps {
-	steps, _ := r.Steps().(Steps)
+	steps, _ := evolve.Steps(r).(Steps)
 	return steps
 }
 

@@ -8,6 +8,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -38,7 +40,7 @@ func TestRegridWithoutARecordGoesByTheParentsGrid(t *testing.T) {
 		require.NoError(t, steps.Register(after))
 
 		class := before.Schema().Class("Moor")
-		cells := fields.Pair{Number: class.Marked(fields.Grid).Number, Value: do.EncodeGrid(square(11))}
+		cells := fields.Pair{Number: class.Marked(fields.Grid).Number, Value: fieldset.EncodeGrid(square(11))}
 		entry := wire.Entry{DO: moor, Class: class.Number(), Fields: fields.MapOf(cells)}
 		world := &World{Images: []wire.Image{{Is: wire.ImageAlive, Entry: entry}}}
 
@@ -50,6 +52,6 @@ func TestRegridWithoutARecordGoesByTheParentsGrid(t *testing.T) {
 	}
 
 	require.NoError(t, regrid(square(11), geometries{}))
-	require.NoError(t, regrid(square(13), geometries{moor: square(13).Geometry()}), "a record goes first")
+	require.NoError(t, regrid(square(13), geometries{moor: persist.Geometry(square(13))}), "a record goes first")
 	require.ErrorContains(t, regrid(square(13), geometries{}), "stored with the grid {Start 0, Cols 11")
 }

@@ -6,6 +6,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -32,7 +34,7 @@ type row struct {
 	owned    bool // of a top: it, or something in it, belongs to an account
 }
 
-func isMark(c *do.Class) bool { return c.Name() == do.PlaceMark }
+func isMark(c *do.Class) bool { return c.Name() == decl.PlaceMark }
 
 func (r *row) isOwned() bool { return r.top.owned }
 
@@ -105,7 +107,7 @@ func (m *Map) readLevel(parents map[span]*row, seen map[do.ID]bool) (map[span]*r
 	children := make(map[span]*row)
 	for _, class := range schema.Classes() {
 		switch {
-		case class.ComesWithZone():
+		case persist.ComesWithZone(class):
 			err = m.scan(class, withThings, func(in span, stored *wire.DBObject) {
 				if seen[stored.DO] { // it has moved since an earlier page
 					return
@@ -137,9 +139,9 @@ func (r *row) addChild(class *do.Class, stored *wire.DBObject) *row {
 		}
 	}
 
-	_, hadChildren := stored.Fields.Get(do.ParentField)
+	_, hadChildren := stored.Fields.Get(decl.ParentField)
 	child.isParent = hadChildren || child.id.IsWellKnown() || class.Traits().Paged != 0
-	if f := class.AccountField(); f != nil {
+	if f := persist.AccountField(class); f != nil {
 		if account, set := stored.Fields.Get(f.Number); set && !bytes.Equal(account, f.Type.Zero()) {
 			child.top.owned = true
 		}

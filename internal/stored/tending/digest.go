@@ -8,6 +8,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 	"github.com/otpd/otpd/internal/stored/storedvalue"
 	"github.com/otpd/otpd/wire"
 )
@@ -25,7 +26,7 @@ func DigestOf(id do.ID, class *do.Class, row fields.Map) Digest {
 		if f != nil { // otherwise the cluster has just got a newer schema
 			value = normal(f, value)
 			startsAtZero := f.Keywords.Has(fields.Required) && f.Default == nil
-			if f.Number == do.ParentField || (startsAtZero && bytes.Equal(value, normal(f, f.Initial()))) {
+			if f.Number == decl.ParentField || (startsAtZero && bytes.Equal(value, normal(f, f.Initial()))) {
 				continue
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/stored/ledger"
 	"github.com/otpd/otpd/wire"
 )
@@ -240,7 +241,7 @@ func (j *job) commit(removals ...removal) (bool, error) {
 		return false, err
 	}
 	var by []wire.Cause
-	if j.mode == Prune && schema.HasLedger() {
+	if j.mode == Prune && persist.HasLedger(schema) {
 		by = []wire.Cause{{Handler: ledger.Pruning}}
 	}
 

@@ -7,6 +7,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -28,7 +30,7 @@ func exactly(at do.Location) span { return span{at.String(), at.String() + " "} 
 func below(parent do.ID) span { return span{parent.String() + "/", parent.String() + "0"} }
 
 func placeOf(row *wire.DBObject) string {
-	value, _ := row.Fields.Get(do.PlaceField)
+	value, _ := row.Fields.Get(decl.PlaceField)
 	text, _, _ := fields.ReadString(value)
 	return string(text)
 }
@@ -39,7 +41,7 @@ func (m *Map) page(class *do.Class, s span, after do.ID, limit int) ([]wire.DBOb
 	found, err := ask[*wire.DBFound](m, do.Control(do.RoleDatabase), func(context uint32) wire.Body {
 		return &wire.DBSelect{
 			Context: context, Class: class.Number(), After: after, Limit: uint32(limit),
-			Order: []wire.DBOrder{{Field: do.PlaceField, Value: fields.AppendString(nil, s.from)}},
+			Order: []wire.DBOrder{{Field: decl.PlaceField, Value: fields.AppendString(nil, s.from)}},
 		}
 	})
 	if err != nil {
@@ -115,7 +117,8 @@ func (m *Map) Next(cursor string) (zones []do.Zone, next string, err error) {
 	}
 
 	// Nearly all zones have a mark, so the marks come first, and narrow the span for the other classes.
-	classes := slices.DeleteFunc(slices.Clone(schema.Classes()), func(c *do.Class) bool { return !c.ComesWithZone() })
+	classes := slices.DeleteFunc(slices.Clone(schema.Classes()),
+		func(c *do.Class) bool { return !persist.ComesWithZone(c) })
 	if i := slices.IndexFunc(classes, isMark); i > 0 {
 		classes[0], classes[i] = classes[i], classes[0]
 	}

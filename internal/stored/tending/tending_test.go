@@ -11,6 +11,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -53,7 +54,7 @@ func (q *quarry) add(at do.Location, beacon bool) {
 	row := wire.DBObject{DO: do.NewID(1, 1, uint64(len(q.rows))), Fields: fields.MapOf(
 		fields.Pair{Number: q.class.FieldByName("Ore").Number, Value: fields.AppendInt(nil, 5)},
 		fields.Pair{Number: q.class.FieldByName("Beacon").Number, Value: fields.AppendBool(nil, beacon)},
-		fields.Pair{Number: do.PlaceField, Value: fields.AppendString(nil, at.String())},
+		fields.Pair{Number: decl.PlaceField, Value: fields.AppendString(nil, at.String())},
 	)}
 	q.rows = slices.Insert(q.rows, q.behind(at.String(), row.DO), row)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 	"github.com/otpd/otpd/internal/stored/messagerow"
 	"github.com/otpd/otpd/otpdtest"
 	"github.com/otpd/otpd/wire"
@@ -209,7 +210,7 @@ func TestZoneThatDoesNotLoadItsObjectsHoldsUpNoOtherTarget(t *testing.T) {
 	ripe := w.in(10 * time.Second)
 
 	// These rows name a place whose objects have been loaded without them.
-	place := fields.Pair{Number: do.PlaceField, Value: messagerow.Text(w.online(East).Location().String())}
+	place := fields.Pair{Number: decl.PlaceField, Value: messagerow.Text(w.online(East).Location().String())}
 	const stuck = 160 // more than a process serves at once
 	for range stuck {
 		id := w.sow(1, do.ID{}, time.Time{}, ripe)

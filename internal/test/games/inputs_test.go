@@ -11,6 +11,7 @@ import (
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -168,7 +169,7 @@ func (t *table) shove(hero *Hero, st *steering) {
 
 	_, f := hero.Class().Inputs()
 	set := fields.MapOf(fields.Pair{Number: f.Number, Value: shoved.encode()})
-	had := hero.Class().Had(set, func(int) []byte { return hero.Body.encode() })
+	had := fieldset.Had(hero.Class(), set, func(int) []byte { return hero.Body.encode() })
 
 	t.must(t.operator.Do(func(ctx context.Context) error {
 		_, err := t.operator.Request(ctx, do.ObjectChannel(hero.ID()), func(context uint32) wire.Body {

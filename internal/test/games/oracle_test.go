@@ -13,6 +13,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 	"github.com/otpd/otpd/internal/stored/messagerow"
 )
 
@@ -411,7 +412,7 @@ func decodeRow(class *do.Class, stored database.Row) row {
 	}
 
 	// A value that is missing or does not decode is empty, and the count then misses its tokens.
-	place, _ := stored.Fields.Get(do.PlaceField)
+	place, _ := stored.Fields.Get(decl.PlaceField)
 	place, _, _ = fields.ReadString(place)
 	blind, _, _ := fields.ReadString(value("Blind"))
 

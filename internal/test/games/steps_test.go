@@ -12,6 +12,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/otpdtest"
 	"github.com/otpd/otpd/wire"
 )
@@ -287,7 +288,7 @@ func (s Edit) take(t *table) {
 	h := &handler{order: t.order("an edit of "+seen.id.String(), nil)}
 	class := t.operator.Schema().Class(seen.class)
 	set := fields.MapOf(fields.Pair{Number: class.FieldByName("Stock").Number, Value: encode(h.stamped(seen.stock...))})
-	had := class.Had(set, func(int) []byte { return encode(seen.stock) })
+	had := fieldset.Had(class, set, func(int) []byte { return encode(seen.stock) })
 
 	t.must(t.operator.Do(func(ctx context.Context) error {
 		_, err := t.operator.Request(ctx, do.ObjectChannel(seen.id), func(context uint32) wire.Body {

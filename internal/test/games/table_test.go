@@ -118,6 +118,11 @@ func play(tb *testing.T, g Game) result {
 	return t.result
 }
 
+// inBeats returns the option that has a world's agent work in beats. C is the unexported configuration of otpdtest.
+func inBeats[Option ~func(C), C interface{ WorkInBeats() }]() Option {
+	return func(config C) { config.WorkInBeats() }
+}
+
 // setUp starts the processes, and creates all tokens.
 func (t *table) setUp(tb testing.TB) {
 	registry, err := classes(nil)
@@ -125,8 +130,11 @@ func (t *table) setUp(tb testing.TB) {
 
 	t.ledger = newLedger(t)
 	options := []otpdtest.Option{
-		otpdtest.Beats(t.game.Beats), otpdtest.Seed(t.game.Seed), otpdtest.Shards(1 + t.game.MoreShards),
-		otpdtest.Database(t.ledger),
+		otpdtest.Seed(t.game.Seed), otpdtest.Shards(1 + t.game.MoreShards), otpdtest.Database(t.ledger),
+	}
+
+	if t.game.Beats {
+		options = append(options, inBeats[otpdtest.Option]())
 	}
 
 	if t.game.DirectSteps {

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/decl"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -138,7 +139,7 @@ func (l *ledger) byPlace(class string) map[do.Location][]do.ID {
 
 // auditTerrain checks the stones and the marks. It returns the chests that pruned cells will be generated with.
 func (l *ledger) auditTerrain() (coming []row) {
-	marks, stones := l.byPlace(do.PlaceMark), l.byPlace("Stone")
+	marks, stones := l.byPlace(decl.PlaceMark), l.byPlace("Stone")
 	expect := func(at do.Location, want int) {
 		if len(stones[at]) != want || len(marks[at]) > 1 {
 			l.t.accuse(wrongTerrain, "%s has %d marks, and %d of %d stones", at, len(marks[at]), len(stones[at]), want)

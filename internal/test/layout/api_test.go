@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -15,8 +16,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// exportedFuncs returns the functions and methods that go doc shows of a package.
-func exportedFuncs(t *testing.T, dir string) []*doc.Func {
+// docOf returns what go doc shows of a package.
+func docOf(t *testing.T, dir string) *doc.Package {
 	t.Helper()
 	paths, err := filepath.Glob(filepath.Join(root(t), dir, "*.go"))
 	require.NoError(t, err)
@@ -31,6 +32,13 @@ func exportedFuncs(t *testing.T, dir string) []*doc.Func {
 	}
 	p, err := doc.NewFromFiles(set, files, module+"/"+dir)
 	require.NoError(t, err)
+	return p
+}
+
+// exportedFuncs returns the functions and methods that go doc shows of a package.
+func exportedFuncs(t *testing.T, dir string) []*doc.Func {
+	t.Helper()
+	p := docOf(t, dir)
 	all := p.Funcs
 	for _, typ := range p.Types {
 		all = append(append(all, typ.Funcs...), typ.Methods...)
@@ -75,18 +83,62 @@ func mention(f *doc.Func) *regexp.Regexp {
 	return regexp.MustCompile(`(` + before + `)` + f.Name + `\b`)
 }
 
-func TestEachFunctionOfAIIsInAGuideOrDeprecated(t *testing.T) {
+func TestEachFunctionOfAIIsInAGuide(t *testing.T) {
 	guides := textOf(t, "docs/games/*.md")
-	models := textOf(t, "README.md", "docs/*/*.md", "ai/example_test.go", "examples/*/*.go", "cmd/otpd/internal/scaffold/templates/*/*.go")
 	var missing []string
 	for _, f := range exportedFuncs(t, "ai") {
-		if strings.Contains(f.Doc, "\nDeprecated: ") {
-			assert.Empty(t, mention(f).FindString(models), "it is deprecated, and still in the manual, an example or a template")
-		} else if !mention(f).MatchString(guides) {
+		if !mention(f).MatchString(guides) {
 			missing = append(missing, f.Recv+"."+f.Name)
 		}
 	}
-	require.Empty(t, missing, "name them in a page of docs/games, or deprecate them")
+	require.Empty(t, missing, "name them in a page of docs/games, or unexport them")
+}
+
+// forGames are the packages that games import. do/dc is for otpd's commands.
+var forGames = regexp.MustCompile(`^(do$|(ai|client|link|migrate|otpdtest|server|tiles|tracing|uberdog)(/|$))`)
+
+// shownComments returns the comments that go doc -all shows of a package, including those of struct members.
+func shownComments(p *doc.Package) []string {
+	comments := []string{p.Doc}
+	add := func(text string, shown ast.Node) {
+		comments = append(comments, text)
+		for n := range ast.Preorder(shown) {
+			if group, ok := n.(*ast.CommentGroup); ok {
+				comments = append(comments, group.Text())
+			}
+		}
+	}
+
+	values, funcs := slices.Concat(p.Consts, p.Vars), p.Funcs
+	for _, typ := range p.Types {
+		add(typ.Doc, typ.Decl)
+		values = slices.Concat(values, typ.Consts, typ.Vars)
+		funcs = slices.Concat(funcs, typ.Funcs, typ.Methods)
+	}
+	for _, v := range values {
+		add(v.Doc, v.Decl)
+	}
+	for _, f := range funcs {
+		add(f.Doc, f.Decl.Type)
+	}
+	return comments
+}
+
+// go doc is a game's reference. What only otpd needs belongs in internal, and no name is kept for older programs.
+func TestGoDocForGamesHasOnlyNamesForGames(t *testing.T) {
+	unwanted := regexp.MustCompile(`(?i)own\s+packages|Deprecated:`)
+	var checked []string
+	for _, dir := range sortedPaths(readPackages(t)) {
+		if !forGames.MatchString(dir) || strings.Contains(dir+"/", "/internal/") {
+			continue
+		}
+
+		checked = append(checked, dir)
+		for _, comment := range shownComments(docOf(t, dir)) {
+			assert.NotRegexp(t, unwanted, comment, dir)
+		}
+	}
+	require.Subset(t, checked, []string{"do", "ai", "ai/jobs", "tiles/tiled", "uberdog/auth/accounts"})
 }
 
 // A game can neither look up nor name a type of an internal package. Give the type a public name.

@@ -21,46 +21,47 @@ const importMap = `
 # The folders of internal, from the bottom up. ARCHITECTURE.md says what belongs into each.
 internal/sys/...             :                          # knows nothing of otpd
 internal/messagekind/...     :                          # package do imports it
-internal/rules/...           : internal/sys/... wire do fields # what several roles agree on, and no role
-internal/stored/...          : internal/rules/... internal/messagekind internal/sys/... wire do fields # the meaning of rows, in any database
+internal/class/...           : internal/messagekind do fields # the machinery around package do, which imports a part of it
+internal/tiledmap/...        : tiles                    # reads maps with the standard library
+internal/rules/...           : internal/class/... internal/sys/... wire do fields # what several roles agree on, and no role
+internal/stored/...          : internal/rules/... internal/messagekind internal/class/... internal/sys/... wire do fields # the meaning of rows, in any database
 internal/transport/...       : internal/sys/... wire do fields # frames, no session
 internal/web/...             : messagedirector internal/sys/... wire do # HTTP, also between daemons and AI processes
-internal/repository/...      : internal/stored/... internal/rules/... internal/messagekind internal/sys/... wire do fields # pure cores: no transport, no role
-internal/operator/...        : database internal/stored/... internal/rules/... internal/sys/... wire do fields # works without a daemon
-internal/admin/...           : stateserver clientagent database/... uberdog/auth internal/operator/... internal/transport messagedirector internal/stored/... internal/rules/... internal/sys/... wire do do/dc fields # looks into every role
-internal/daemon/...          : stateserver clientagent database/... ai clients/typescript internal/admin/... internal/operator/... internal/repository/... internal/web/... internal/transport/... messagedirector/... internal/stored/... internal/rules/... internal/sys/... wire do do/dc fields # wires the roles together
+internal/repository/...      : internal/stored/... internal/rules/... internal/messagekind internal/class/... internal/sys/... wire do fields # pure cores: no transport, no role
+internal/operator/...        : database internal/stored/... internal/rules/... internal/class/... internal/sys/... wire do fields # works without a daemon
+internal/admin/...           : stateserver clientagent database/... uberdog/auth internal/operator/... internal/transport messagedirector internal/stored/... internal/rules/... internal/class/... internal/sys/... wire do do/dc fields # looks into every role
+internal/daemon/...          : stateserver clientagent database/... ai clients/typescript internal/admin/... internal/operator/... internal/repository/... internal/web/... internal/transport/... messagedirector/... internal/stored/... internal/rules/... internal/class/... internal/sys/... wire do do/dc fields # wires the roles together
 internal/commands/...        : database/... internal/daemon/... internal/admin internal/operator/... internal/transport internal/stored/... internal/sys/... wire do # commands of otpd and of a game's program
 internal/rig/...             : stateserver clientagent database internal/transport messagedirector internal/stored/... internal/sys/... wire do fields # needs neither a daemon nor a game
 internal/test/...            : *                        # tests may look anywhere
 
 # The public packages.
 fields              :                                   # value types are vocabulary for everybody
-do/internal/lex     : fields                            # tokens, for both parsers of schemas
-do/internal/shadow  :                                   # copies of Go values, to find changes
-do                  : internal/messagekind fields       # ids, channels, classes, schema: no message, no role
-do/dc               : do do/internal/lex fields         # reads .dc files into a schema, and writes its Go
-wire                : do fields                         # the protocol in one place, for both ends
+do/internal/lex     : internal/class/decl fields        # tokens, for both parsers of schemas
+do                  : internal/class/bridge internal/class/tracking internal/class/shadow internal/class/decl internal/messagekind fields # ids, channels, classes, schema: no message, no role
+do/dc               : internal/class/... do do/internal/lex fields         # reads .dc files into a schema, and writes its Go
+wire                : internal/class/... do fields                         # the protocol in one place, for both ends
 link                : internal/transport/... wire            # the same listeners and connections, for servers of one's own
 messagedirector/... : internal/rules/... internal/sys/... wire do fields # routes by channel: knows no game and no role
-stateserver/...     : messagedirector internal/stored/... internal/rules/... internal/sys/... wire do fields # siblings meet on channels, never by import
-clientagent/...     : messagedirector internal/transport internal/rules/... internal/sys/... wire do do/dc fields # the same
-database/...        : messagedirector internal/stored/... internal/rules/... internal/sys/... wire do fields # the same
-ai                  : internal/repository/... internal/web/... messagedirector internal/stored/... internal/sys/... wire do fields # joins the cluster's bus; no server role
-ai/jobs             : ai internal/repository/... internal/sys/... wire do fields # durable jobs; the repository says what a run has done
-ai/boards           : ai internal/repository/scorekeeper internal/stored/scores do # leaderboards; operators share the code of their rows
+stateserver/...     : messagedirector internal/stored/... internal/rules/... internal/class/... internal/sys/... wire do fields # siblings meet on channels, never by import
+clientagent/...     : messagedirector internal/transport internal/rules/... internal/class/... internal/sys/... wire do do/dc fields # the same
+database/...        : messagedirector internal/stored/... internal/rules/... internal/class/... internal/sys/... wire do fields # the same
+ai                  : internal/repository/... internal/web/... messagedirector internal/stored/... internal/class/... internal/sys/... wire do fields # joins the cluster's bus; no server role
+ai/jobs             : ai internal/repository/... internal/class/... internal/sys/... wire do fields # durable jobs; the repository says what a run has done
+ai/boards           : ai internal/repository/aicore internal/repository/scorekeeper internal/stored/scores do # leaderboards; operators share the code of their rows
 ai/groups           : ai do                             # groups of accounts, as a game could have written them
 ai/matchmaking      :                                   # one pure function
 tracing             : ai internal/repository internal/rules/... wire do # OpenTelemetry, for otpd and the games that import it
-client              : internal/repository/... internal/transport internal/sys/... wire do fields # a game client carries no bus and no server
-uberdog/...         : ai internal/operator/... internal/repository internal/stored/... internal/sys/... wire do fields # global objects, served by an AI process
+client              : internal/repository/... internal/transport internal/class/... internal/sys/... wire do fields # a game client carries no bus and no server
+uberdog/...         : ai internal/operator/... internal/repository internal/repository/aicore internal/stored/... internal/class/... internal/sys/... wire do fields # global objects, served by an AI process
 tiles               :                                   # geometry, for a game's server and its Go clients
-tiles/tiled         : tiles                             # reads maps with the standard library
+tiles/tiled         : internal/tiledmap tiles           # what games need of a map
 migrate             : internal/stored/... do            # a game's steps: links no database
 server              : ai messagedirector internal/commands internal/daemon/... internal/repository internal/web/... internal/stored/... internal/sys/... do # a game's main, and the daemon in its process
 otpdtest/internal/... : wire do                         # what chaos needs of a world
-otpdtest/chaos      : otpdtest/... server ai ai/jobs client database uberdog/auth internal/rig/shrink internal/repository/... internal/stored/... internal/messagekind wire do fields # apart from otpdtest, which must not link the server
+otpdtest/chaos      : otpdtest/... server ai ai/jobs client database uberdog/auth internal/rig/shrink internal/repository/... internal/stored/... internal/messagekind internal/class/... wire do fields # apart from otpdtest, which must not link the server
 otpdtest/steptest   : clients/typescript internal/rig/tier do do/dc fields # runs a client's step beside the server's
-otpdtest            : ai client database stateserver internal/rig/... internal/operator/... internal/repository/... internal/web/... internal/stored/... internal/sys/... wire do fields # a world in a game's test: every role
+otpdtest            : ai client database stateserver internal/rig/... internal/operator/... internal/repository/... internal/web/... internal/stored/... internal/class/... internal/sys/... wire do fields # a world in a game's test: every role
 clients/...         :                                   # carry files
 
 # The programs.
@@ -245,6 +246,15 @@ func TestImportsFollowTheMap(t *testing.T) {
 	require.Empty(t, brokenImports(parseRules(t, usersCode+importMap), packages))
 	require.Empty(t, brokenExternals(parseRules(t, externalMap), parseRules(t, allowedOutside), packages))
 	require.Empty(t, brokenNever(parseRules(t, never), packages))
+}
+
+// Only do and the packages around it may know what do hides.
+func TestBridgeToDoStaysInItsFolder(t *testing.T) {
+	for path, p := range readPackages(t) {
+		if path != "do" && !fits("internal/class/...", path) {
+			require.NotContains(t, p.inside, "internal/class/bridge", path)
+		}
+	}
 }
 
 var folderRow = regexp.MustCompile("(?m)^\\| `(internal/\\w+)` \\|")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -322,7 +323,7 @@ func (w *World) had(c *do.Class, cmd *Command, set fields.Map) (uint32, error) {
 		}
 		values[c.Field(n).Slot] = v
 	}
-	return c.Had(set, func(slot int) []byte { return values[slot] }), nil
+	return fieldset.Had(c, set, func(slot int) []byte { return values[slot] }), nil
 }
 
 // nils returns a map of fields without values.

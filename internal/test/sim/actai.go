@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/wire"
 )
@@ -105,7 +106,7 @@ func object(x any) *do.Object {
 	if _, ok := x.(interface{ belongs(*actor, func() do.ID) }); !ok {
 		return nil
 	}
-	in, err := do.Bind(x)
+	in, err := binding.Bind(x)
 	if err != nil {
 		panic(err) // the registry has checked it
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 	"github.com/otpd/otpd/internal/repository/clientcore"
 )
 
@@ -322,7 +323,7 @@ func thingOf(c *do.Class, place string, m fields.Map) thing {
 // rows returns the rows of the forests and heroes, or nil while the database is away.
 func (f *woods) rows(s *do.Schema) map[do.ID]thing {
 	all := map[do.ID]thing{}
-	for _, name := range []string{"Hero", "Stone", "Woodpile", "Cart", do.PlaceMark} {
+	for _, name := range []string{"Hero", "Stone", "Woodpile", "Cart", decl.PlaceMark} {
 		c := s.Class(name)
 		if c == nil {
 			return nil
@@ -333,7 +334,7 @@ func (f *woods) rows(s *do.Schema) map[do.ID]thing {
 			return nil
 		}
 		for _, row := range results[0].Rows {
-			value, _ := row.Fields.Get(do.PlaceField)
+			value, _ := row.Fields.Get(decl.PlaceField)
 			place, _, _ := fields.ReadString(value)
 			all[row.ID] = thingOf(c, string(place), row.Fields)
 		}
@@ -379,7 +380,7 @@ func (f *woods) count(what string, all map[do.ID]thing, generated func(at string
 func (f *woods) written(s *do.Schema) {
 	rows, marks := f.rows(s), map[string]bool{}
 	for _, t := range rows {
-		marks[t.place] = marks[t.place] || t.class.Name() == do.PlaceMark
+		marks[t.place] = marks[t.place] || t.class.Name() == decl.PlaceMark
 	}
 	if rows != nil {
 		f.count("the rows", rows, func(at string) bool { return marks[at] })
@@ -442,7 +443,7 @@ func (f *woods) judge() {
 			w.problem("the row of %s %s at %s is still there", row.class, id, row.place)
 		case row.class.Name() == "Hero":
 			memory[id] = row
-		case row.class.Name() == do.PlaceMark:
+		case row.class.Name() == decl.PlaceMark:
 		case !has || o.place != row.place || !slices.Equal(o.wood, row.wood):
 			w.problem("%s is %v in its row and %v in memory", id, row, o)
 		case row.place == seen.String() && viewer.client != nil && viewer.client.Find(id) == nil:

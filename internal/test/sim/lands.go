@@ -6,6 +6,7 @@ import (
 	"github.com/otpd/otpd/clientagent"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/clientcore"
 	"github.com/otpd/otpd/wire"
@@ -29,15 +30,15 @@ func (l land) read(class *do.Class, m fields.Map) (land, error) {
 		switch f := class.Field(it.Number()); {
 		case f == nil:
 		case f.Keywords.Has(fields.Grid):
-			l.grid, err = do.ParseGrid(it.Value())
+			l.grid, err = fieldset.ParseGrid(it.Value())
 		case f.Keywords.Has(fields.Edges):
-			l.doors, err = do.ParseEdges(it.Value())
+			l.doors, err = fieldset.ParseEdges(it.Value())
 		case f.Keywords.Has(fields.Auto):
-			l.inside, err = do.ParseZones(it.Value())
+			l.inside, err = fieldset.ParseZones(it.Value())
 			slices.Sort(l.inside)
 			l.inside = slices.Compact(l.inside)
 		case f.Keywords.Has(fields.Open):
-			l.rooms, err = do.ParseZones(it.Value())
+			l.rooms, err = fieldset.ParseZones(it.Value())
 		}
 		if err != nil {
 			return l, err
@@ -661,7 +662,7 @@ func (s *situations) checkWay(session do.Channel, b *wire.Bundle) {
 	class := s.w.schema.Class("Avatar")
 	for _, op := range b.Ops[1:] {
 		if v, ok := op.Fields.Get(class.Marked(fields.Position).Number); ok {
-			x, y, positioned = class.Marked(fields.Position).Position(v)
+			x, y, positioned = fieldset.Position(class.Marked(fields.Position), v)
 		}
 	}
 	if !s.w.told.mayGo(froms, to, x, y, positioned) {

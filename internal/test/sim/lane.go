@@ -2,6 +2,7 @@ package sim
 
 import (
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -26,7 +27,7 @@ func (w *world) countLane(s *shard, from do.Channel, b *wire.SetEach, inherited 
 		switch {
 		case set.After != 0:
 			w.count.StepsInARow++
-		case set.Had != o.Class().Had(set.Fields, func(int) []byte { return o.Value(predicted) }):
+		case set.Had != fieldset.Had(o.Class(), set.Fields, func(int) []byte { return o.Value(predicted) }):
 			w.count.StepsInConflict++
 		}
 	}

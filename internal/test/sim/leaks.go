@@ -8,6 +8,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -92,7 +93,7 @@ func (l *leaks) change(id do.ID, v do.Version, set fields.Map, edit func(*phase)
 	last.until = l.w.now
 	next.version, next.from, next.until = v, l.w.now, math.MaxInt64
 	next.values = fields.Merge(last.values, set)
-	for f, value := range next.class.Entries(next.values) {
+	for f, value := range fieldset.Entries(next.class, next.values) {
 		for _, marker := range markerPattern.FindAll(value, -1) {
 			l.shown[string(marker)] = append(l.shown[string(marker)], showing{&next, f})
 		}

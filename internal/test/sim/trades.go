@@ -9,6 +9,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/wire"
@@ -439,7 +440,7 @@ func (a *process) purse(ctx context.Context, id do.ID) (*Purse, error) {
 		return nil, fmt.Errorf("sim: load %s: %w: a %s", id, errNo, b.Type())
 	}
 	p := do.New[Purse]()
-	in, err := do.Bind(p)
+	in, err := binding.Bind(p)
 	if err != nil {
 		return nil, err
 	}

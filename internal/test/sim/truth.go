@@ -13,6 +13,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/stateserver"
@@ -442,7 +443,7 @@ func valuesIn(object any) func(fields.Number) ([]byte, bool) {
 		return func(fields.Number) ([]byte, bool) { return nil, false }
 	}
 	base := reflect.ValueOf(object).Elem().FieldByName("Object").Addr().Interface().(*do.Object)
-	return do.InstanceOf(base).Saved
+	return binding.InstanceOf(base).Saved
 }
 
 // hears reports whether a view of an object gets changes of a field. It deliberately does not use package fields like the roles

@@ -11,6 +11,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/internal/test/scenario"
@@ -87,7 +88,7 @@ func (w *world) who(name string) (*program, error) {
 }
 
 // of returns the program and its object that are named at the beginning of a command.
-func (w *world) of(cmd *scenario.Command) (*program, *do.Instance, error) {
+func (w *world) of(cmd *scenario.Command) (*program, *binding.Instance, error) {
 	p, err := w.who(cmd.Word(0))
 	if err != nil {
 		return nil, nil, err
@@ -96,7 +97,7 @@ func (w *world) of(cmd *scenario.Command) (*program, *do.Instance, error) {
 	if target == nil {
 		return nil, nil, fmt.Errorf("%s does not see %s", p.name, cmd.Word(1))
 	}
-	in, err := do.Bind(target)
+	in, err := binding.Bind(target)
 	return p, in, err
 }
 
@@ -133,7 +134,7 @@ func (w *world) login(cmd *scenario.Command) error {
 }
 
 // fill sets the fields that are arguments of a command.
-func (w *world) fill(in *do.Instance, class *do.Class, cmd *scenario.Command, except ...string) error {
+func (w *world) fill(in *binding.Instance, class *do.Class, cmd *scenario.Command, except ...string) error {
 	m, err := w.names.Fields(class, cmd, except...)
 	if err != nil {
 		return err
@@ -157,8 +158,8 @@ func (w *world) create(cmd *scenario.Command) error {
 	if err != nil {
 		return err
 	}
-	var in *do.Instance
-	p.on(func() { in, err = w.game.Behaviour(class.Name(), do.SideAI).New() })
+	var in *binding.Instance
+	p.on(func() { in, err = binding.BehaviourFor(w.game, class.Name(), do.SideAI).New() })
 	if err != nil {
 		return err
 	}

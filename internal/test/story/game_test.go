@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/wire"
@@ -70,7 +71,7 @@ func (h *hears) generated(o *do.Object) {
 	}
 	var values []string
 	for _, f := range o.Class().Fields() {
-		if v, ok := do.InstanceOf(o).Value(f.Number); ok && f.Stored() {
+		if v, ok := binding.InstanceOf(o).Value(f.Number); ok && f.Stored() {
 			values = append(values, f.Name+":"+f.Type.Text(v))
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -16,7 +17,7 @@ func TestValueFromTheConsoleIsStampedRightAfterAStep(t *testing.T) {
 	r, console := add[RunnerAI](w), w.AI("console")
 	w.push(r, 1)
 
-	in, err := do.Bind(&Runner{Body: Body{X: 2}})
+	in, err := binding.Bind(&Runner{Body: Body{X: 2}})
 	require.NoError(t, err)
 	var set fields.MapBuilder
 	require.NoError(t, in.Changed(&set))

@@ -13,6 +13,7 @@ import (
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/otpdtest"
 	"github.com/otpd/otpd/wire"
 )
@@ -198,7 +199,7 @@ func TestValueFromTheConsoleIsStampedAfterwards(t *testing.T) {
 	w := newWorld(t)
 	r, console := add[RunnerAI](w), w.AI("console")
 	for i, at := range []time.Time{r.Body.At, {}, w.Now().Add(time.Hour)} {
-		in, err := do.Bind(&Runner{Body: Body{X: float32(i + 1), At: at}})
+		in, err := binding.Bind(&Runner{Body: Body{X: float32(i + 1), At: at}})
 		require.NoError(t, err)
 		var set fields.MapBuilder
 		require.NoError(t, in.Changed(&set))

@@ -12,6 +12,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/internal/rig/testpg"
 	"github.com/otpd/otpd/otpdtest"
 )
@@ -129,8 +130,8 @@ func TestAddingAwakeIsCompatible(t *testing.T) {
 
 			before := w.registry.Schema()
 			w.register(next)
-			fit, _ := do.Compare(before, w.registry.Schema())
-			require.Equal(t, do.Compatible, fit)
+			fit, _ := evolve.Compare(before, w.registry.Schema())
+			require.Equal(t, evolve.Compatible, fit)
 			require.Contains(t, string(w.registry.Schema().Text()), "needs an otpd that knows the keywords: awake")
 
 			_, err = w.Upgrade(w.registry)

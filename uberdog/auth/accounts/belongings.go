@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/operator/belongings"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
 )
@@ -35,7 +37,7 @@ func (u *AuthUD) OnBelongings(ctx context.Context, id do.ID) ([]do.ID, error) {
 	// While the database takes no writes, support still has to find a player's objects.
 	flushing, cancel := context.WithTimeout(ctx, agentTime)
 	defer cancel()
-	_, _ = u.repo.FlushRows(flushing, false)
+	_ = aicore.Of(u.repo).FlushRows(flushing, false)
 
 	owned, err := u.belongings(ctx, a)
 	if err != nil {
@@ -60,7 +62,7 @@ func (u *AuthUD) Export(ctx context.Context, account do.ID) (_ []byte, err error
 	if err != nil {
 		return nil, err
 	}
-	if _, err := u.repo.FlushRows(ctx, true); err != nil {
+	if err := aicore.Of(u.repo).FlushRows(ctx, true); err != nil {
 		return nil, err
 	}
 
@@ -128,7 +130,7 @@ func (u *AuthUD) belongings(ctx context.Context, a *account) (*property, error) 
 // rowsNaming returns the rows whose field Account has an account's id.
 func (u *AuthUD) rowsNaming(w *belongings.World, account do.ID) (all []*belongings.Row, err error) {
 	for _, class := range w.Schema.Classes() {
-		f := class.AccountField()
+		f := persist.AccountField(class)
 		switch {
 		case f == nil:
 		case belongings.IsIndexed(f):

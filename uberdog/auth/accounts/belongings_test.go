@@ -12,6 +12,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/otpdtest"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/uberdog/auth/accounts"
@@ -149,7 +150,7 @@ func TestADeletionSparesWhatArrivesAtAnyMoment(t *testing.T) {
 		},
 		"buys": func(ctx context.Context, game *ai.Repository, tent, _ do.ID) error {
 			_, err := game.Request(ctx, do.ObjectChannel(tent), func(c uint32) wire.Body {
-				account := game.Schema().Class("Tent").AccountField().Number
+				account := persist.AccountField(game.Schema().Class("Tent")).Number
 				set := fields.MapOf(fields.Pair{Number: account, Value: fields.AppendBin(nil, stranger[:])})
 				return &wire.Bundle{Context: c, DO: tent, Ops: []wire.Op{{Kind: wire.OpSet, DO: tent, Fields: set}}}
 			})

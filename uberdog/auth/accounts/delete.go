@@ -6,7 +6,9 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/operator/belongings"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/internal/stored/accountrow"
 )
 
@@ -51,7 +53,7 @@ func (u *AuthUD) deleteAccount(ctx context.Context, a *account) error {
 
 // newestBelongings also finds the rows that were not written yet.
 func (u *AuthUD) newestBelongings(ctx context.Context, a *account) (*property, error) {
-	if _, err := u.repo.FlushRows(ctx, false); err != nil {
+	if err := aicore.Of(u.repo).FlushRows(ctx, false); err != nil {
 		return nil, err
 	}
 	return u.belongings(ctx, a)
@@ -108,7 +110,7 @@ func (u *AuthUD) deleteBelongings(ctx context.Context, a *account) error {
 func removeMessages(w *belongings.World, account do.ID, before []*belongings.Row, left *belongings.Set) error {
 	certain := []do.ID{account}
 	for _, row := range left.Rows {
-		if row.Class.AccountField() == nil && !row.Class.Traits().Persistent {
+		if persist.AccountField(row.Class) == nil && !row.Class.Traits().Persistent {
 			certain = append(certain, row.ID)
 		}
 	}
@@ -140,7 +142,7 @@ func (u *AuthUD) deleteListed(ctx context.Context, set *belongings.Set, ids []do
 		switch row := rows[id]; {
 		case containers[id] != nil:
 			err = u.deleteContainer(ctx, id, containers)
-		case row != nil && row.Class.AccountField() != nil:
+		case row != nil && persist.AccountField(row.Class) != nil:
 			err = u.deleteUnlessSold(ctx, row)
 		default:
 			err = u.deleteObject(ctx, id)

@@ -11,6 +11,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/operator/belongings"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/otpdtest"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
@@ -81,7 +82,7 @@ func (c *camp) pitch(account, parent do.ID, partition do.Partition) (tent, baske
 		require.NoError(c.t, err)
 		basket = inner.ID()
 
-		_, err = c.game.FlushRows(ctx, false)
+		err = aicore.Of(c.game).FlushRows(ctx, false)
 		return err
 	})
 	return tent, basket

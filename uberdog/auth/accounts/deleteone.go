@@ -5,14 +5,16 @@ import (
 	"errors"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/operator/belongings"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/wire"
 )
 
 // deleteContainer is deleteObject for an object into which other players can put theirs. Erasing the ledger and the
 // other objects may have taken many seconds, so it reads the contents again.
 func (u *AuthUD) deleteContainer(ctx context.Context, id do.ID, containers map[do.ID]*belongings.Row) error {
-	if _, err := u.repo.FlushRows(ctx, false); err != nil {
+	if err := aicore.Of(u.repo).FlushRows(ctx, false); err != nil {
 		return err
 	}
 
@@ -62,7 +64,7 @@ func (u *AuthUD) deletePersistent(ctx context.Context, row *belongings.Row, eras
 	}
 
 	if err := erase(); err != nil {
-		if activated && !row.Class.ComesWithZone() { // or its buyer could not activate it
+		if activated && !persist.ComesWithZone(row.Class) { // or its buyer could not activate it
 			u.endObjects(ctx, []do.ID{row.ID})
 		}
 		return err

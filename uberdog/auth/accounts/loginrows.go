@@ -9,6 +9,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/stored/accountrow"
 	"github.com/otpd/otpd/internal/stored/sanctions"
 	"github.com/otpd/otpd/uberdog/auth"
@@ -196,7 +197,8 @@ func (l *loginRows) remove(ctx context.Context, row loginRow) error {
 func (u *AuthUD) findLogins(ctx context.Context, field string, value []byte) ([]wire.DBObject, *do.Class, error) {
 	schema := u.repo.Schema()
 	class := schema.Class("AccountLogin")
-	if schema.Class("Logins") == nil || class == nil || class.AccountField() == nil || class.FieldByName(field) == nil {
+	if schema.Class("Logins") == nil || class == nil || persist.AccountField(class) == nil ||
+		class.FieldByName(field) == nil {
 		return nil, nil, nil
 	}
 
@@ -220,7 +222,7 @@ func (u *AuthUD) ownerOfLogin(ctx context.Context, field string, value []byte) (
 		return do.ID{}, err
 	}
 
-	stored, _ := rows[0].Fields.Get(class.AccountField().Number)
+	stored, _ := rows[0].Fields.Get(persist.AccountField(class).Number)
 	id, _, err := fields.ReadBin(stored)
 	if err != nil || len(id) != len(do.ID{}) {
 		return do.ID{}, fmt.Errorf("the login %s has no account", rows[0].DO)

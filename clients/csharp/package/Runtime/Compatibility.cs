@@ -4,7 +4,7 @@ using System.Linq;
 
 namespace Otpd
 {
-    /// <summary>Whether the game's schema fits the server's. These are the rules of do.Compare.</summary>
+    /// <summary>Whether the game's schema fits the server's. These are the rules of evolve.Compare.</summary>
     internal static class Compatibility
     {
         /// <summary>Returns the first difference that makes two schemas incompatible, or null.</summary>

@@ -1,4 +1,4 @@
-// Reads the files of Tiled, as tiles/tiled/format.go does. The types have the parts of its JSON format that are used.
+// Reads the files of Tiled, as internal/tiledmap/format.go does. The types have the parts of its JSON format that are used.
 
 export interface MapFile {
   orientation: string

@@ -1,4 +1,4 @@
-// Finds the tiles under a shape. tiles/tiled/shapes.go does the same for the server: change both together.
+// Finds the tiles under a shape. internal/tiledmap/shapes.go does the same for the server: change both together.
 // Both round their numbers so that sums and products are exact, and every machine finds the same walls.
 
 import type { MapObject, Pixel } from './format.js'

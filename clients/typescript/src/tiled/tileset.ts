@@ -1,4 +1,4 @@
-// Looks up the tiles of a map's tilesets, as tiles/tiled/tileset.go does, and loads their images.
+// Looks up the tiles of a map's tilesets, as internal/tiledmap/tileset.go does, and loads their images.
 
 import { beside, isTrue, read, type Layer, type MapFile, type TileInfo, type TilesetFile } from './format.js'
 import { loadImage } from './images.js'

@@ -1,4 +1,4 @@
-// Finds the walls of a map. tiles/tiled/layers.go does the same for the server: change both together.
+// Finds the walls of a map. internal/tiledmap/layers.go does the same for the server: change both together.
 
 import { isTrue, meansWalls, named, type Layer, type MapFile, type MapObject, type Pixel } from './format.js'
 import { moved, place, shapesOf, tilesUnder, type Shape } from './shapes.js'

@@ -6,6 +6,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/internal/rules/offgrid"
 	"github.com/otpd/otpd/wire"
 )
@@ -31,7 +32,7 @@ func (p *player) set(c *command) (any, error) {
 // cellAfter returns where an object is after a set.
 func (p *player) cellAfter(o *object, set fields.Map) (do.Location, error) {
 	at := o.record.At
-	x, y, walks := o.record.Class.PositionIn(set)
+	x, y, walks := fieldset.PositionIn(o.record.Class, set)
 	grid, _ := p.core.GridOf(at.Parent)
 	if !walks || !grid.Contains(at.Zone) {
 		return at, nil
@@ -41,7 +42,7 @@ func (p *player) cellAfter(o *object, set fields.Map) (do.Location, error) {
 	}
 
 	position := o.record.Class.Marked(fields.Position)
-	fromX, fromY, had := position.Position(o.record.Values[position.Slot])
+	fromX, fromY, had := fieldset.Position(position, o.record.Values[position.Slot])
 	if !had || !offgrid.Returns(grid, at.Zone, fromX, fromY, x, y) {
 		return at, refuse(wire.CodePlace, "%g, %g is outside of the grid", x, y)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
@@ -111,7 +112,7 @@ func (c *dbCmd) within(ctx context.Context, f func(ctx context.Context, w *dbWor
 		return s, err
 	}
 	if opening.Schema != nil {
-		if w.schema, err = do.Merge(opening.Schema, w.schema); err != nil {
+		if w.schema, err = evolve.Merge(opening.Schema, w.schema); err != nil {
 			return s, fmt.Errorf("bench: the database has the schema of something else: %w", err)
 		}
 	}

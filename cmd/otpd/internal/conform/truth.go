@@ -15,6 +15,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 )
 
 // interest is an interest that is open: some zones below a parent, or those around an object.
@@ -132,7 +133,7 @@ func (p *play) covered(truth map[do.ID]*state) map[do.Location]bool {
 		cover(in.parent, in.zones)
 		for s, level := truth[in.follows], 0; s != nil && !s.at.IsZero() && level <= in.outer; s, level = truth[s.at.Parent], level+1 {
 			covered[s.at] = true
-			if grid, err := do.ParseGrid(truth[s.at.Parent].marked(fields.Grid)); err == nil {
+			if grid, err := fieldset.ParseGrid(truth[s.at.Parent].marked(fields.Grid)); err == nil {
 				cover(s.at.Parent, grid.Around(nil, s.at.Zone))
 			}
 		}
@@ -140,7 +141,7 @@ func (p *play) covered(truth map[do.ID]*state) map[do.Location]bool {
 	for before := -1; before < len(covered); {
 		before = len(covered)
 		for id, s := range truth {
-			if zones, err := do.ParseZones(s.marked(fields.Auto)); err == nil && covered[s.at] {
+			if zones, err := fieldset.ParseZones(s.marked(fields.Auto)); err == nil && covered[s.at] {
 				cover(id, zones)
 			}
 		}
@@ -162,7 +163,7 @@ func watched(truth map[do.ID]*state) map[do.ID]fields.Words {
 			for range n {
 				var id []byte
 				id, rest, _ = fields.ReadBin(rest)
-				all[do.ID(id)] |= f.Words | fields.Words(f.Keywords)
+				all[do.ID(id)] |= fieldset.Words(f)
 			}
 		}
 	}

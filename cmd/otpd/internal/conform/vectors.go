@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 )
 
 // samples returns the Sample that the client writes. The first call creates it, and another one that the client reads.
@@ -85,7 +85,7 @@ func (p *play) gridStep(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	grid, err := do.ParseGrid(truth[from.Parent].marked(fields.Grid))
+	grid, err := fieldset.ParseGrid(truth[from.Parent].marked(fields.Grid))
 	if err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/cmd/otpd/internal/conform/game"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/rig/relay"
 	"github.com/otpd/otpd/uberdog"
@@ -175,7 +176,7 @@ func (w *world) stop() (err error) {
 
 // create creates an object. It is called in a handler of the AI.
 func (w *world) create(ctx context.Context, c creation) error {
-	b := w.registry.Behaviour(c.class, do.SideAI)
+	b := binding.BehaviourFor(w.registry, c.class, do.SideAI)
 	if b == nil {
 		return fmt.Errorf("the game has no class %s", c.class)
 	}

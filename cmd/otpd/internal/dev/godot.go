@@ -10,7 +10,7 @@ import (
 	"github.com/otpd/otpd/clients/godot"
 	"github.com/otpd/otpd/cmd/otpd/internal/dev/godotmap"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/tiles/tiled"
+	"github.com/otpd/otpd/internal/tiledmap"
 )
 
 // godotDir is the folder of a game's Godot project.
@@ -43,7 +43,7 @@ func writeMapScenes(project string) error {
 	names, _ := fs.Glob(os.DirFS(project), "*.tm[xj]"+mapSuffix) // the pattern is valid
 
 	for _, name := range names {
-		picture, err := tiled.LoadPicture(maps, strings.TrimSuffix(name, mapSuffix))
+		picture, err := tiledmap.LoadPicture(maps, strings.TrimSuffix(name, mapSuffix))
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/sys/textfile"
 	"github.com/otpd/otpd/internal/sys/userfile"
@@ -75,7 +76,7 @@ func join(ctx context.Context, url string) (_ carrier, _ *do.Schema, err error) 
 		p.close()
 		return nil, nil, fmt.Errorf("read the schema: %w", err)
 	}
-	p.hasLedger = s.HasLedger()
+	p.hasLedger = persist.HasLedger(s)
 	return p, s, nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/otpd/otpd/ai/jobs"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/uberdog/auth"
+	"github.com/otpd/otpd/wire"
 )
 
 // Vec2 is a place on the street, in metres.
@@ -133,24 +135,31 @@ func rows(ctx context.Context, url string) error {
 
 // print writes the rows of a class, without fields that change while nobody plays.
 func print[T any](ctx context.Context, repo *ai.Repository, without ...string) error {
-	for row, err := range ai.List[T](ctx, repo) {
+	class := repo.Schema().Class(reflect.TypeFor[T]().Name())
+	for after := (do.ID{}); ; {
+		answer, err := repo.Request(ctx, do.Control(do.RoleDatabase), func(c uint32) wire.Body {
+			return &wire.DBList{Context: c, Class: class.Number(), After: after}
+		})
 		if err != nil {
 			return err
 		}
-		in, err := do.Bind(row.Object)
-		if err != nil {
-			return err
+
+		rows := answer.(*wire.DBFound).Objects
+		if len(rows) == 0 {
+			return nil
 		}
-		class := in.Object().Class()
-		fmt.Print(class.Name(), " ", row.ID)
-		for _, f := range class.Fields() {
-			if v, ok := in.Saved(f.Number); ok && !contains(without, f.Name) {
-				fmt.Print(" ", f.Name, "=", f.Type.Text(v))
+
+		for _, row := range rows {
+			fmt.Print(class.Name(), " ", row.DO)
+			for _, f := range class.Fields() {
+				if v, ok := row.Fields.Get(f.Number); ok && !contains(without, f.Name) {
+					fmt.Print(" ", f.Name, "=", f.Type.Text(v))
+				}
 			}
+			fmt.Println()
+			after = row.DO
 		}
-		fmt.Println()
 	}
-	return nil
 }
 
 func contains(names []string, name string) bool {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -105,7 +106,8 @@ func (c *client) act() {
 
 // had returns the sum by which a set says which Gold it replaces.
 func had(gold int64) uint32 {
-	return thing().Classes()[0].Had(set(fieldGold, gold), func(int) []byte { return fields.AppendInt(nil, gold) })
+	return fieldset.Had(thing().Classes()[0], set(fieldGold, gold),
+		func(int) []byte { return fields.AppendInt(nil, gold) })
 }
 
 func (c *client) hear(m wire.Message) {

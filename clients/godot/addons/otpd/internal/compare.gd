@@ -1,5 +1,5 @@
 extends RefCounted
-## Whether the game's schema fits the server's, both in the form of /schema.json. These are the rules of do.Compare and do.Grow.
+## Whether the game's schema fits the server's, both in the form of /schema.json. These are the rules of evolve.Compare and evolve.Grow.
 
 const Type = preload("type.gd")
 const Writer = preload("writer.gd")

@@ -15,7 +15,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/otpd/otpd/tiles/tiled"
+	"github.com/otpd/otpd/internal/tiledmap"
 )
 
 // These bits of a cell's alternative tile are the TRANSFORM constants of TileSetAtlasSource.
@@ -29,7 +29,7 @@ const (
 //
 // The root has the metadata tile_size, in pixels, and walls: a string for each row, with # for a wall. Each layer is a
 // TileMapLayer, or a Node2D with sprites if its tiles do not fit the grid. Layers above the players have the z_index 1.
-func Scene(picture *tiled.Picture, folder string) ([]byte, error) {
+func Scene(picture *tiledmap.Picture, folder string) ([]byte, error) {
 	s := scene{side: picture.TileSize, atlases: map[atlasKey]*atlas{}, names: map[string]bool{}}
 	s.addRoot(picture.Map)
 	for _, layer := range picture.Layers {
@@ -78,12 +78,12 @@ func quote(text string) string {
 
 func (s *scene) line(format string, args ...any) { fmt.Fprintf(&s.nodes, format+"\n", args...) }
 
-func (s *scene) addRoot(m *tiled.Map) {
+func (s *scene) addRoot(m *tiledmap.Map) {
 	rows := make([]string, m.Height)
 	for y := range rows {
 		row := bytes.Repeat([]byte("."), m.Width)
 		for x := range row {
-			if m.Wall(tiled.Tile{X: int32(x), Y: int32(y)}) {
+			if m.Wall(tiledmap.Tile{X: int32(x), Y: int32(y)}) {
 				row[x] = '#'
 			}
 		}
@@ -95,7 +95,7 @@ func (s *scene) addRoot(m *tiled.Map) {
 	s.line("metadata/walls = PackedStringArray(\n%s\n)", strings.Join(rows, ",\n"))
 }
 
-func (s *scene) addLayer(layer tiled.Layer) {
+func (s *scene) addLayer(layer tiledmap.Layer) {
 	name := quote(s.takeName(layer.Name))
 	if layer.OnGrid {
 		s.line("\n[node name=%s type=\"TileMapLayer\" parent=\".\"]", name)
@@ -129,7 +129,7 @@ func (s *scene) takeName(wanted string) string {
 	return name
 }
 
-func (s *scene) addSprites(parent string, sprites []tiled.Sprite) {
+func (s *scene) addSprites(parent string, sprites []tiledmap.Sprite) {
 	for i, sprite := range sprites {
 		frame := sprite.Frame
 		s.line("\n[node name=\"%d\" type=\"Sprite2D\" parent=%s]", i, parent)
@@ -142,7 +142,7 @@ func (s *scene) addSprites(parent string, sprites []tiled.Sprite) {
 }
 
 // addCells writes tile_map_data, which has numbers of 16 bits: the format 0, and then six for each cell.
-func (s *scene) addCells(sprites []tiled.Sprite) {
+func (s *scene) addCells(sprites []tiledmap.Sprite) {
 	data := []byte{0, 0}
 	for _, sprite := range sprites {
 		cell := image.Pt(int(sprite.Middle.X), int(sprite.Middle.Y)).Div(s.side)
@@ -156,7 +156,7 @@ func (s *scene) addCells(sprites []tiled.Sprite) {
 	s.line(`tile_map_data = PackedByteArray("%s")`, base64.StdEncoding.EncodeToString(data))
 }
 
-func flips(sprite tiled.Sprite) (bits int) {
+func flips(sprite tiledmap.Sprite) (bits int) {
 	if sprite.Right.X == 0 {
 		bits |= transpose
 	}
@@ -177,7 +177,7 @@ func (s *scene) imageID(file string) int {
 }
 
 // useTile puts a sprite's tile into the tile set, and returns its atlas and its coordinates there.
-func (s *scene) useTile(sprite tiled.Sprite) (source int, tile image.Point) {
+func (s *scene) useTile(sprite tiledmap.Sprite) (source int, tile image.Point) {
 	tile = sprite.Frame.Min.Div(s.side)
 	key := atlasKey{image: s.imageID(sprite.Image), margin: sprite.Frame.Min.Sub(tile.Mul(s.side))}
 	if s.atlases[key] == nil {

@@ -1,4 +1,4 @@
-package tiled
+package tiledmap
 
 import (
 	"bytes"
@@ -161,7 +161,7 @@ func checkLoad(t *testing.T, files fs.FS, name string) (loaded bool) {
 
 	m, err := r.picture(maxSprites)
 	require.NoError(t, err)
-	require.Len(t, m.walls, m.Width*m.Height)
+	require.Len(t, m.Walls, m.Width*m.Height)
 	return true
 }
 
@@ -196,7 +196,7 @@ func TestOddNumbersAreReadOrRefused(t *testing.T) {
 }
 
 func FuzzLoad(f *testing.F) {
-	formats, maps := filesOf(f, "testdata")
+	formats, maps := filesOf(f, testdata)
 	for _, name := range maps {
 		f.Add(formats[name].Data, []byte{})
 	}

@@ -1,4 +1,4 @@
-package tiled
+package tiledmap
 
 import (
 	"path"
@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const samples = "testdata/samples"
+const samples = testdata + "/samples"
 
 // wallsOf returns the picture that is expected of a sample.
 func wallsOf(files fstest.MapFS, name string) string {

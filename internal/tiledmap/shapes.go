@@ -1,4 +1,4 @@
-package tiled
+package tiledmap
 
 import "math"
 
@@ -97,7 +97,7 @@ func (r *reader) block(shapes []shape) {
 
 			for x := left; x < right && r.spend(len(edges)+1); x++ {
 				if overlaps(edges, point{(x + 0.5) * r.side, (y + 0.5) * r.side}, r.side/2) {
-					m.walls[int(y)*m.Width+int(x)] = true
+					m.Walls[int(y)*m.Width+int(x)] = true
 				}
 			}
 		}

@@ -1,4 +1,4 @@
-package tiled
+package tiledmap
 
 import (
 	"cmp"
@@ -12,14 +12,14 @@ import (
 // maxSprites limits the memory of a picture.
 const maxSprites = 2 * MaxSide * MaxSide
 
-// Picture is a map with what it takes to draw it. It is for otpd's own packages.
+// Picture is a map with what it takes to draw it.
 type Picture struct {
 	*Map
 	TileSize int     // in pixels
 	Layers   []Layer // those that show something, from the bottom up
 }
 
-// Layer is a layer of a [Picture]. It is for otpd's own packages.
+// Layer is a layer of a [Picture].
 type Layer struct {
 	Name    string
 	Above   bool // it is drawn over the players
@@ -28,7 +28,7 @@ type Layer struct {
 	Sprites []Sprite // in the order of drawing
 }
 
-// Sprite is a tile in its place. It is for otpd's own packages.
+// Sprite is a tile in its place.
 type Sprite struct {
 	Image string          // a path among the map's files
 	Frame image.Rectangle // the tile's part of that image
@@ -38,7 +38,7 @@ type Sprite struct {
 	Middle, Right, Down struct{ X, Y float64 }
 }
 
-// LoadPicture is [Load] for a program that draws the map. It is for otpd's own packages.
+// LoadPicture is [Load] for a program that draws the map.
 func LoadPicture(files fs.FS, name string) (*Picture, error) {
 	r, err := read(files, name, maxSteps)
 	if err != nil {

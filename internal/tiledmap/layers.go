@@ -1,4 +1,4 @@
-package tiled
+package tiledmap
 
 import (
 	"cmp"
@@ -51,17 +51,17 @@ func (r *reader) readLayer(l layer, is inherited) {
 }
 
 func (r *reader) readTiles(l layer, is inherited) {
-	if len(r.result.walls) == 0 { // the map's size is refused, so only the format can be checked
+	if len(r.result.Walls) == 0 { // the map's size is refused, so only the format can be checked
 		if cmp.Or(l.Compression, l.XMLData.Compression) == "zstd" {
 			r.refuse(is.where, "%w", errLayerFormat)
 		}
 		return
 	}
 
-	if !r.spend(tileSteps * len(r.result.walls)) {
+	if !r.spend(tileSteps * len(r.result.Walls)) {
 		return
 	}
-	gids, err := l.gids(len(r.result.walls))
+	gids, err := l.gids(len(r.result.Walls))
 	if err != nil {
 		r.refuse(is.where, "%w", err)
 		return
@@ -89,7 +89,7 @@ func (r *reader) readTiles(l layer, is inherited) {
 // blockTile adds the walls of a layer's tile. A large one extends up and to the right from its place.
 func (r *reader) blockTile(tile stamp, at Tile) {
 	if tile.size() == (point{r.side, r.side}) {
-		r.result.walls[int(at.Y)*r.file.Width+int(at.X)] = true
+		r.result.Walls[int(at.Y)*r.file.Width+int(at.X)] = true
 		return
 	}
 

@@ -1,4 +1,4 @@
-package tiled
+package tiledmap
 
 import (
 	"io/fs"
@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 )
+
+const testdata = "../../tiles/tiled/testdata"
 
 // The folder testdata has one map in each format. Its README says how the files were made.
 
@@ -54,7 +56,7 @@ func picture(m *Map) string {
 }
 
 func TestAllFormatsGiveTheSameMap(t *testing.T) {
-	files, maps := filesOf(t, "testdata")
+	files, maps := filesOf(t, testdata)
 	check := func() {
 		for _, name := range maps {
 			m, err := Load(files, name)
@@ -119,7 +121,7 @@ func TestRefusalsSayWhatToChange(t *testing.T) {
 		{tileset, "<image ", `<tileoffset x="0" y="4"/><image `, "drawing offset"},
 		{tileset, `tileheight="16"`, `tileheight="32"`, "cut its image into tiles of 16"},
 	} {
-		files, _ := filesOf(t, "testdata")
+		files, _ := filesOf(t, testdata)
 		edit(t, files, c.file, c.old, c.changed)
 
 		_, err := Load(files, strings.Replace(c.file, tileset, "csv.tmj", 1))
@@ -128,7 +130,7 @@ func TestRefusalsSayWhatToChange(t *testing.T) {
 }
 
 func TestWrongNameIsExplained(t *testing.T) {
-	files, _ := filesOf(t, "testdata")
+	files, _ := filesOf(t, testdata)
 	_, err := Load(files, "./csv.tmx")
 	require.NoError(t, err)
 

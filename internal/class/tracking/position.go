@@ -1,10 +1,12 @@
-package do
+package tracking
 
 import (
 	"math"
+	"time"
 	"unsafe"
 
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
 )
 
 // coordinate is where X or Y of a position is in a Go object. It is zero unless that is a float which can be read
@@ -25,16 +27,16 @@ var packedRanges = map[fields.Kind][2]float64{
 }
 
 // coordinates finds X and Y in a member with the keyword position.
-func (m *member) coordinates() (xy [2]coordinate) {
-	x, y, ok := positionOf(m.field.Type)
+func (m *Member) coordinates() (xy [2]coordinate) {
+	x, y, ok := decl.PositionOf(m.Type)
 	if !ok {
 		return xy
 	}
 
 	for i, index := range [...]int{x, y} {
-		part := m.field.Type.Members()[index]
-		inGo, _ := m.rt.FieldByName(part.Name)
-		offset := m.offset + inGo.Offset
+		part := m.Type.Members()[index]
+		inGo, _ := m.GoType.FieldByName(part.Name)
+		offset := m.Offset + inGo.Offset
 
 		switch kind := part.Type.Kind(); kind {
 		case fields.KindFloat32, fields.KindFloat64:
@@ -67,15 +69,22 @@ func (c *coordinate) read(object unsafe.Pointer) (v float64, ok bool) {
 	return v / c.scale, v >= c.lo && v <= c.hi
 }
 
-// Position returns X and Y of the present Go value of f, the field with the keyword position, rounded as by its
-// encoding. ok is false if the Go type has no such field, or if the value cannot be encoded.
-func (in *Instance) Position(f *Field) (x, y float64, ok bool) {
-	x, okX := in.plan.position[0].read(in.base)
-	y, okY := in.plan.position[1].read(in.base)
-	if okX && okY && !in.longer {
-		return x, y, true
-	}
+// PlainPosition returns X and Y of the present Go value of the position, rounded as by its encoding. ok is false if
+// only the encoding can tell them.
+func (vs *Values) PlainPosition() (x, y float64, ok bool) {
+	x, okX := vs.Plan.position[0].read(vs.Base)
+	y, okY := vs.Plan.position[1].read(vs.Base)
+	return x, y, okX && okY && !vs.Longer()
+}
 
-	value, _ := in.Value(f.Number)
-	return f.Position(value)
+// Stamp returns the members At and Teleports of the position, or nil if it is not timed or lacks the member.
+func (vs *Values) Stamp() (at *time.Time, teleports *uint8) {
+	s := &vs.Plan.Stamp
+	if s.Timed {
+		at = (*time.Time)(unsafe.Add(vs.Base, s.At))
+	}
+	if s.HasTeleports {
+		teleports = (*uint8)(unsafe.Add(vs.Base, s.Teleports))
+	}
+	return at, teleports
 }
