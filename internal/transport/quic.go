@@ -109,20 +109,3 @@ func closeError(err error) error {
 	}
 	return &ClosedError{Remote: app.Remote, Reason: wire.Reason(app.ErrorCode), Text: app.ErrorMessage}
 }
-
-// Traffic counts the packets of a connection and their bytes, without headers of UDP and IP.
-type Traffic struct {
-	PacketsIn, BytesIn   uint64
-	PacketsOut, BytesOut uint64
-}
-
-// Counter is a Conn that counts its packets.
-type Counter interface {
-	Traffic() Traffic
-}
-
-// Traffic implements Counter.
-func (c *quicConn) Traffic() Traffic {
-	s := c.conn.ConnectionStats()
-	return Traffic{PacketsIn: s.PacketsReceived, BytesIn: s.BytesReceived, PacketsOut: s.PacketsSent, BytesOut: s.BytesSent}
-}
