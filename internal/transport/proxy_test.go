@@ -70,7 +70,7 @@ func TestProxyHeader(t *testing.T) {
 		"from a chained nginx":    {[]byte("PROXY TCP6 2001:db8::7 192.0.2.8 4711 443\r\n"), six, true},
 		"version 1, IPv6":         {[]byte("PROXY TCP6 2001:db8::7 2001:db8::8 4711 443\r\n"), six, true},
 		"version 1, no client":    {[]byte("PROXY UNKNOWN\r\n"), netip.AddrPort{}, true},
-		"version 1, wrong family": {[]byte("PROXY TCP6 192.0.2.7 192.0.2.8 4711 443\r\n"), netip.AddrPort{}, false},
+		"version 1, wrong family": {[]byte("PROXY TCP4 2001:db8::7 192.0.2.8 4711 443\r\n"), netip.AddrPort{}, false},
 		"version 1, wrong port":   {[]byte("PROXY TCP4 192.0.2.7 192.0.2.8 70000 443\r\n"), netip.AddrPort{}, false},
 		"version 1, too long":     {[]byte("PROXY UNKNOWN " + strings.Repeat("x", 100) + "\r\n"), netip.AddrPort{}, false},
 		"no header at all":        {[]byte("GET / HTTP/1.1\r\nHost: a\r\n\r\n"), netip.AddrPort{}, false},
