@@ -139,7 +139,8 @@ stage_tests() {
 		-run "^($names)\$" -skip "$daemon_tests" "${packages[@]}"
 }
 
-# What was released keeps working. The old side is built from the git history: see internal/test/compat.
+# The last release, built from the git history, keeps working, and the data of all releases opens: see
+# internal/test/compat.
 stage_compat() { go_test -shuffle=on -parallel 4 -timeout 20m ./internal/test/compat; }
 
 stage_tidy() { go mod tidy -diff; }
@@ -451,7 +452,7 @@ case ${1:-} in
 	;;
 "")
 	run "${quick[@]}"
-	left="Left to make test-integration: PostgreSQL, clusters, browsers, proxies, earlier releases, the clients for
+	left="Left to make test-integration: PostgreSQL, clusters, browsers, proxies, the last release, the clients for
     TypeScript, C#, Godot, C and Python, the linters, the files in deploy, and the race detector."
 	;;
 --integration)

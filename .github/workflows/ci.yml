@@ -40,7 +40,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # earlier releases are built from the history, which also tells the linters what is new
+          fetch-depth: 0 # the last release is built from the history, which also tells the linters what is new
           persist-credentials: false
       - name: Let git use a checkout that another user owns
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"

@@ -38,15 +38,6 @@ console.log(JSON.stringify(await (async () => {` + body + `})()))`
 	require.NoError(t, json.Unmarshal(out, output))
 }
 
-// firstLibrary returns the library as it was first released, which pages may still have.
-func firstLibrary(t *testing.T) []byte {
-	t.Helper()
-	tier.Integration(t)
-	library, err := exec.CommandContext(t.Context(), "git", "show", "ca94e5aa:clients/typescript/dist/otpd.js").Output()
-	require.NoError(t, err, "the test needs the history of the repository")
-	return library
-}
-
 // described parses a schema, and returns it with its JSON.
 func described(t *testing.T, text string) (*do.Schema, json.RawMessage) {
 	t.Helper()

@@ -77,14 +77,13 @@ func TestPatternsMeanWhatTheyDoInGo(t *testing.T) {
 		patterns, in.Schemas = append(patterns, pattern), append(in.Schemas, schema)
 	}
 	require.Greater(t, len(patterns), 350)
-	for name, library := range map[string][]byte{"present": Client, "first": firstLibrary(t)} {
-		var got []string
-		inNode(t, library, matchAll, in, &got)
-		for i, pattern := range patterns {
-			re := regexp.MustCompile(`\A(?:` + pattern + `)\z`)
-			for j, text := range in.Texts {
-				require.Equal(t, re.MatchString(text), got[i][j] == '1', "the %s library: %+q on %+q", name, pattern, text)
-			}
+
+	var got []string
+	inNode(t, Client, matchAll, in, &got)
+	for i, pattern := range patterns {
+		re := regexp.MustCompile(`\A(?:` + pattern + `)\z`)
+		for j, text := range in.Texts {
+			require.Equal(t, re.MatchString(text), got[i][j] == '1', "%+q on %+q", pattern, text)
 		}
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -104,27 +103,15 @@ func openStall(t *testing.T, s *server) *ai.Repository {
 	return game
 }
 
-// schemaPage opens a page that has this library as present, and the first released one as first. firstForm(schema) is a schema as
-// the first release generated it. sell(library, url, schema, item) connects and returns the answer, or the error with its reason.
+// schemaPage opens a page that has this library as present. sell(library, url, schema, item) connects and returns the
+// answer, or the error with its reason.
 func schemaPage(t *testing.T) *browser.Page {
-	first, err := exec.CommandContext(t.Context(), "git", "show", "ca94e5aa:clients/typescript/dist/otpd.js").Output()
-	require.NoError(t, err, "the test needs the history of the repository")
-	pages := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if serveClient(w, r); r.URL.Path == "/first.js" {
-			w.Header().Set("Content-Type", "text/javascript")
-			_, _ = w.Write(first)
-		}
-	}))
+	pages := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { serveClient(w, r) }))
 	t.Cleanup(pages.Close)
 	page := browser.Start(t).Open(pages.URL)
 	page.Until("location.port")
 	page.Eval(`(async () => {
 		present = await import('/otpd.js')
-		first = await import('/first.js')
-		const later = ['anonymous', 'parents', 'hidden', 'keywords', 'line', 'lo', 'hi', 'ints', 'key', 'source', 'program']
-		firstForm = schema => JSON.parse(JSON.stringify(schema, function (k, v) {
-			return k === 'pattern' ? this.source : later.includes(k) || (k === 'kind' && this.is) ? undefined : v
-		}))
 		sell = async (library, url, schema, item = 'sword') => {
 			let world
 			try {
@@ -146,8 +133,8 @@ func schemaJSON(t *testing.T, r *do.Registry) string {
 	return string(b)
 }
 
-// A game changes in a way that contradicts its pages. They are refused with the first difference, whichever library and types they
-// have. Compatible ones play, and one that asked the daemon for its schema follows.
+// A game changes in a way that contradicts its pages. They are refused with the first difference.
+// Compatible ones play, and one that asked the daemon for its schema follows.
 func TestBrowserWithAnotherSchema(t *testing.T) {
 	tier.Integration(t)
 	t.Parallel()
@@ -168,12 +155,8 @@ func TestBrowserWithAnotherSchema(t *testing.T) {
 	require.Equal(t, "sold sword", text(page, "stall.Sell('sword')"))
 	require.Equal(t, "Stall has no call Look.", text(page, "stall.Look('sword').catch(e => e.message)"))
 
-	for _, with := range []string{"present, url, old", "present, url, firstForm(old)", "first, url, old", "first, url, firstForm(old)"} {
-		require.Regexp(t, `^125 .*class Stall: field 0 is .*Look`, text(page, "sell("+with+")"), with)
-	}
-	for _, with := range []string{"present, url, small", "present, url, firstForm(small)", "first, url, firstForm(small)", "first, url, null"} {
-		require.Equal(t, "sold sword", text(page, "sell("+with+")"), with)
-	}
+	require.Regexp(t, `^125 .*class Stall: field 0 is .*Look`, text(page, "sell(present, url, old)"))
+	require.Equal(t, "sold sword", text(page, "sell(present, url, small)"))
 	require.Contains(t, text(page, "sell(present, url, small, 'a long sword')"), "refused Stall.Sell cannot be", "the server's limit counts")
 
 	// A compatible change reaches an open session.
@@ -185,8 +168,9 @@ func TestBrowserWithAnotherSchema(t *testing.T) {
 	require.Equal(t, "3", text(page, "String(logins)"))
 }
 
-// The daemon refuses the first library's pages after migrate up --replace, too: it remembers earlier schemas in its database.
-func TestBrowserOfTheFirstReleaseAfterAMigration(t *testing.T) {
+// The daemon refuses the fingerprint of a schema that migrate up --replace has replaced, even if the client's own
+// comparison finds nothing: it remembers earlier schemas in its database.
+func TestBrowserWithASupersededFingerprint(t *testing.T) {
 	tier.Integration(t)
 	t.Parallel()
 	data := filepath.Join(t.TempDir(), "data")
@@ -195,11 +179,14 @@ func TestBrowserOfTheFirstReleaseAfterAMigration(t *testing.T) {
 	next := dcFile(t, "new.dc", string(stallClasses(t, Stall{}, Peddler{}).Schema().Text()))
 	require.NoError(t, migrateUpCmd{place: place{Data: data, Schema: next}, Replace: true}.Run(io.Discard, io.Discard))
 	s = serve(t, data, "--schema="+next)
-	got := text(schemaPage(t), fmt.Sprintf("sell(first, 'http://%s', firstForm(%s))", s.addr, schemaJSON(t, firstStall(t))))
+
+	schema := fmt.Sprintf("{ ...%s, hash: '%x' }",
+		schemaJSON(t, stallClasses(t, Stall{}, Peddler{})), firstStall(t).Schema().Fingerprint())
+	got := text(schemaPage(t), fmt.Sprintf("sell(present, 'http://%s', %s)", s.addr, schema))
 	require.Regexp(t, `^125 .*class Stall: field 0 is Look`, got)
 }
 
-// Nothing that a page gives to a set, a move, an interest or an answer ends its session, even with the types of the first release.
+// Nothing that a page gives to a set, a move, an interest or an answer ends its session.
 // With strict types, a field that it may not see is undefined.
 func TestBrowserRefusesWhatTheServerWould(t *testing.T) {
 	tier.Integration(t)
@@ -210,7 +197,7 @@ func TestBrowserRefusesWhatTheServerWould(t *testing.T) {
 	page.Eval(fmt.Sprintf(`(async () => {
 		url = 'http://%s', schema = await (await fetch(url + '/schema.json')).json()
 		enter = schema => present.connect(url, schema, { carrier: 'websocket', login: w => w.Stall.Enter('') })
-		world = await enter(firstForm(schema)), me = await world.own('Peddler')
+		world = await enter(schema), me = await world.own('Peddler')
 		view = await world.open(me.parent, 1)
 		refusal = async f => { try { await f() } catch (e) { return e.message } return 'accepted' }
 	})()`, s.addr), nil)

@@ -113,24 +113,6 @@ func TestGodotTemplateIsExported(t *testing.T) {
 	v.interrupt()
 }
 
-// The template of 0.6 had the server of world, and one scene with the client as its root.
-func TestGodotTemplateOfAnEarlierReleasePlays(t *testing.T) {
-	const released = "a3b2e087b16504c0c66162dbefae76e51b6f522f:cmd/otpd/internal/scaffold/templates/godot"
-
-	g, p := newGodotProject(t), newProject(t, "world")
-	start(t, nil, "git", "-C", "../..", "archive", "--output", filepath.Join(p.dir, "old.tar"), released).succeeds()
-	p.sh("tar -xf old.tar").succeeds()
-	p.develop("otpd dev")
-	g.dir = filepath.Join(p.dir, "godot")
-	g.check("two.gd", "expired.gd")
-
-	require.Contains(t, g.run(g.command("-s", "two.gd", "--", p.url)...).out.String(), "both see both")
-	out := g.run(g.command("-s", "expired.gd", "--", p.url)...).out.String()
-	require.Contains(t, out, "asks, and keeps the token expired")
-	require.Contains(t, out, "comes back: true")
-	p.interrupt()
-}
-
 // The first layer has a tile that is flipped each way, and one that is rotated.
 const awkwardMap = `<map orientation="orthogonal" width="3" height="2" tilewidth="8" tileheight="8">
 	<tileset firstgid="1" tilewidth="8" tileheight="8" margin="1" spacing="2"><image source="a.png"/></tileset>

@@ -3,7 +3,6 @@
 import { useSyncExternalStore } from 'react'
 import { connect, Smoother } from '@otpd/client'
 import { schema, type Avatar } from './game.js'
-import { schema as releasedSchema } from './released.js'
 
 export async function play(): Promise<void> {
   const world = await connect('https://play.example.com:7198', schema)
@@ -42,13 +41,4 @@ export async function play(): Promise<void> {
   world.on('Dragon', {})
   // @ts-expect-error: a member is missing
   await me.Buy({})
-}
-
-/** Types that the first release generated compile with this library, and allow what they always did. */
-export async function released(): Promise<void> {
-  const world = await connect('https://play.example.com:7198', releasedSchema)
-  const me = await world.own('Avatar')
-  world.allow(me, 'Gold')
-  await world.set(me, { Gold: 5 })
-  me.HP = 1
 }

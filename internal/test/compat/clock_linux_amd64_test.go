@@ -23,7 +23,7 @@ const (
 // Real processes get wall clocks that jump. The clock of the machine is not touched.
 func TestClocksJump(t *testing.T) {
 	tier.Integration(t)
-	program := buildSundial(t, "../../..")
+	program := buildSundial(t)
 
 	for name, test := range map[string]func(*testing.T, *machine){
 		"slip":       slipIsNotFollowed,
@@ -31,7 +31,6 @@ func TestClocksJump(t *testing.T) {
 		"bare start": bareStartIsGuarded,
 		"taken back": gameEndsWhenTimeGoesBack,
 		"cluster":    clusterOutlivesOneClock,
-		"released":   releasedGameAnswersAfterSlip,
 		"lasting":    lastingJumpIsFollowed,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -120,31 +119,6 @@ func clusterOutlivesOneClock(t *testing.T, first *machine) {
 	first.daemon.end()
 	second.daemon.says("this node keeps the registry")
 	require.Zero(t, must(t, second.visit()), "the daemon with the wrong clock leads")
-}
-
-// Release 0.6 is the last whose processes keep a time of their own.
-func releasedGameAnswersAfterSlip(t *testing.T, m *machine) {
-	old := buildSundial(t, must(t, releases[firstWithMessages].source), "-gcflags="+module+"/...=-l -dwarf=false")
-	m.bootDaemon()
-	m.joinGame(old)
-	ask := m.visit()
-	require.Zero(t, must(t, ask))
-
-	m.setClock(year)
-	m.daemon.says("a process of an earlier release")
-	require.Equal(t, year, must(t, ask))
-
-	m.game.end()
-	m.joinGame(old)
-	require.Equal(t, year, must(t, ask), "it has joined meanwhile")
-	m.setClock(0)
-	require.Equal(t, year, must(t, ask), "it stays ahead")
-
-	former := newMachine(t, old)
-	former.bootDaemon()
-	former.joinGame(m.program)
-	former.setClock(night)
-	require.Equal(t, night, must(t, former.visit()), "today's game follows at once if its daemon does")
 }
 
 // In one cluster all clocks jump, and in another only that of the leader.

@@ -11,79 +11,74 @@ import (
 
 	"github.com/otpd/otpd/internal/rig/testpg"
 	"github.com/otpd/otpd/internal/rig/tier"
-	"github.com/otpd/otpd/wire"
 )
-
-// The step of the CHANGELOG: stop all daemons of a released cluster, and start today's. The two never run on one database.
-func TestClusterIsUpgradedByStoppingIt(t *testing.T) {
-	t.Parallel()
-	eachSinceSecond(t, upgradedByStopping)
-}
 
 // clusterOn returns the flags of a daemon of a cluster.
 func clusterOn(url string) []string {
 	return []string{"--cluster", "--db=" + url, "--bus-token=secret", "--migrate=auto"}
 }
 
-// refusals returns what today's daemon says beside a cluster of the release, and what the release's daemon says beside
-// today's. Either the format of the database keeps them apart, or their protocol.
-func (r *release) refusals(t *testing.T) (ofToday, ofRelease string) {
-	if !r.hasPlaces() {
-		return "daemons of an older release are running", "database has a newer format: 6, and this release knows up to"
+// A cluster of the last release rolls to today's daemons and back, as upgrading.md says. The game's process is a
+// released binary that keeps running. After each step, a player plays at each daemon.
+//
+// The test runs alone: a cluster declares a process dead that gets too little time.
+func TestReleasedClusterRollsToTodayAndBack(t *testing.T) {
+	tier.Integration(t)
+	old, now := must(t, released), must(t, checkout)
+	c := &rollingCluster{t: t, args: append(clusterOn(testpg.URL(t)), "--shards=2")}
+	serve := func(m *member, s side) {
+		m.side = s
+		m.serve(s, m.data, append([]string{"--node-name=" + m.name}, c.args...))
 	}
 
-	const speaks = "speaks version %d of the daemon protocol, this process version %d"
-	released := slices.Index(releases, r) - 1
-	ofToday = fmt.Sprintf(speaks+": stop all daemons", released, wire.NewestLevel)
-	return ofToday, fmt.Sprintf(speaks, wire.NewestLevel, released)
-}
-
-func upgradedByStopping(t *testing.T, r *release) {
-	old, now, url := must(t, r.built), must(t, checkout), testpg.URL(t)
-	db, args := "--db="+url, clusterOn(url)
-	refused := func(s side) string {
-		return refusal(t, s.program("otpd"), []string{"run", "--db-wait=0"}, onLoopback(t.TempDir()), args)
+	for i := range 2 {
+		c.all = append(c.all, &member{world: world{t: t}, name: fmt.Sprint("daemon-", i), data: t.TempDir()})
+		serve(c.all[i], old)
 	}
-	ofToday, ofRelease := r.refusals(t)
-	before := open(t, old, t.TempDir(), args)
-	require.Contains(t, before.play(old, "flippy"), "paid 3 has 17\n")
+	game := start(t, old.program("game"), "ai", c.all[0].join)
+	game.says("the world stands\n")
+	c.until("standbys", c.protected)
 
-	require.Contains(t, refused(now), ofToday)
-	if !r.hasPlaces() {
-		require.Contains(t, refusal(t, now.program("otpd"), []string{"migrate", "up", db}), ofToday)
+	first, players := c.all[0].play(old, "flippy"), 0
+	require.Contains(t, first, "paid 3 has 17\n")
+	inMemory := func() []map[string]any {
+		var all []map[string]any
+		c.until("each object once", func() bool {
+			all = slices.Concat(c.all[0].objects(), c.all[1].objects())
+			return len(all) == allObjects
+		})
+		for _, o := range all {
+			delete(o, "version") // players ring a chest
+		}
+		return all
 	}
-	_, err := run(".", now.program("otpd"), "migrate", "status", db)
-	require.NoError(t, err)
-	require.Contains(t, before.play(old, "duke"), "paid 3 has 17\n", "the cluster plays on")
-	late := &world{t: t}
-	late.serve(old, t.TempDir(), args) // the database is as it was
-	late.daemon.end()
-	rows := before.rows(old)
-	before.close()
+	want := inMemory()
 
-	first, second := &world{t: t}, &world{t: t}
-	first.serve(now, t.TempDir(), args)
-	second.serve(now, t.TempDir(), args)
-	require.Contains(t, refused(old), ofRelease)
+	restart := func(m *member, s side) {
+		serve(m, s)
+		c.until("standbys", c.protected)
+		for _, at := range c.all {
+			players++
+			require.Equal(t, first, at.play(old, fmt.Sprint("player", players)))
+		}
+		require.ElementsMatch(t, want, inMemory())
+	}
+	for _, s := range []side{now, old} {
+		for _, m := range c.all {
+			m.daemon.end()
+			restart(m, s)
+		}
+	}
 
-	// A released AI binary starts with the join.url of a daemon that is down.
-	first.daemon.until("both daemons in join.url", func() bool {
-		text, err := os.ReadFile(strings.TrimPrefix(first.join, "file:"))
-		return err == nil && strings.Contains(string(text), ",")
-	})
-	first.daemon.end()
-	second.game = start(t, old.program("game"), "ai", first.join)
-	second.game.says("the world stands\n")
-	require.Equal(t, rows, second.rows(now))
-	require.Contains(t, second.play(old, "flippy"), "paid 3 has 13\n")
-	second.close()
+	require.Contains(t, c.all[0].play(now, "flippy"), "paid 3 has 13\n")
+	require.Equal(t, 1, strings.Count(game.end(), "a new street\n"), "the street is in no database")
 }
 
 // A cluster that is stopped saves its objects in the database, and today's daemons go on with them. The game's process keeps running.
 func TestClusterKeepsItsWorldThroughTheUpgrade(t *testing.T) {
 	tier.Integration(t)
 	t.Parallel()
-	old, now := must(t, latest().built), must(t, checkout)
+	old, now := must(t, released), must(t, checkout)
 	args, data := []string{"--cluster", "--db=" + testpg.URL(t), "--bus-token=secret", "--migrate=auto", "--shards=2"}, t.TempDir()
 	w, other := open(t, old, data, args), &world{t: t}
 	other.serve(old, t.TempDir(), args)
@@ -104,27 +99,41 @@ func TestClusterKeepsItsWorldThroughTheUpgrade(t *testing.T) {
 	w.close()
 }
 
-// Whoever rehearses a rolling upgrade from the release learns that there is none.
-func TestDemoShowsThatReleasesDoNotMix(t *testing.T) {
+// Whoever rehearses the upgrade with the demo sees that it works.
+func TestDemoRollsFromTheRelease(t *testing.T) {
 	tier.Long(t)
-	t.Parallel()
-	old, now := must(t, latest().built), must(t, checkout)
-	_, err := run(".", now.program("otpd"), "demo", "--cluster=2", "--bots=0", "--for=20s", "--replace=1s", "--from="+old.program("otpd"),
-		"--db="+testpg.URL(t), "--data="+t.TempDir())
-	ofToday, _ := latest().refusals(t)
-	require.ErrorContains(t, err, ofToday)
+	old, now := must(t, released), must(t, checkout)
+	_, err := run(".", now.program("otpd"), "demo", "--cluster=2", "--bots=4", "--for=20s", "--replace=1s",
+		"--from="+old.program("otpd"), "--db="+testpg.URL(t), "--data="+t.TempDir())
+	require.NoError(t, err)
 }
 
-// An AI process of the second release numbers no messages and sends no copies to a standby. It keeps its messages while a shard moves, and
-// compares its objects with the next owner after a failover.
+// A released AI binary starts with the join.url of a daemon that is down.
+func TestReleasedAIFindsAnotherDaemon(t *testing.T) {
+	tier.Integration(t)
+	t.Parallel()
+	old, now, args := must(t, released), must(t, checkout), clusterOn(testpg.URL(t))
+	first, second := &world{t: t}, &world{t: t}
+	first.serve(now, t.TempDir(), args)
+	second.serve(now, t.TempDir(), args)
+
+	first.daemon.until("both daemons in join.url", func() bool {
+		text, err := os.ReadFile(strings.TrimPrefix(first.join, "file:"))
+		return err == nil && strings.Contains(string(text), ",")
+	})
+	first.daemon.end()
+
+	second.game = start(t, old.program("game"), "ai", first.join)
+	second.game.says("the world stands\n")
+	require.Contains(t, second.play(old, "flippy"), "paid 3 has 17\n")
+	second.close()
+}
+
+// A released AI binary serves its players while its shard moves, and after a failover.
 func TestReleasedAIOutlivesMovesAndFailover(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	eachSinceSecond(t, outlivesMovesAndFailover)
-}
-
-func outlivesMovesAndFailover(t *testing.T, r *release) {
-	old, now := must(t, r.built), must(t, checkout)
+	old, now := must(t, released), must(t, checkout)
 	args := []string{"--cluster", "--db=" + testpg.URL(t), "--bus-token=secret", "--migrate=auto"}
 	first, second, data := &world{t: t}, &world{t: t}, t.TempDir()
 	first.serve(now, t.TempDir(), append(args, "--node-name=first"))

@@ -1,32 +1,31 @@
-// Package compat checks that what was released keeps working. Its tests compare the checkout with each commit in released.txt:
+// Package compat checks two promises: programs of the last release keep working, and what any release has stored still
+// opens, whole.
 //
-//   - The exported API of every public package has everything that it had (api_test.go), but for what was marked as otpd's own.
-//   - So have the command line, the configuration, the HTTP routes and the metrics (surface_test.go).
-//   - A released client binary plays on today's daemon, with databases that the released daemon wrote. The world is run by an AI
-//     that was written against the released API and is built with today's packages (world_test.go). The program is package game.
-//   - An AI binary of each release but the first joins today's daemon, which opens the world file of that release.
-//   - A released cluster is stopped, and today's daemons go on with its world (cluster_test.go).
-//   - Persistent objects and sleeping zones outlive the upgrade (places_test.go). The program is package places.
-//   - A database with a ledger, linked logins, waiting jobs and pruned zones opens whole, and without a migration
-//     (manor_test.go). The program is package manor.
-//   - Waiting and failed messages take effect once, and the instances of a pool pass between builds (post_test.go).
-//     Couriers of two releases work side by side. The program is package post.
-//   - Players' records and bans hold (records_test.go).
-//   - After a start or a migration that is refused, the release goes on with its world (refused_test.go).
+// # Programs
+//
+// released.txt has the commit of the last release. That is built from the git history, once for all tests. Its source
+// stays in the user's cache directory, so that the next run finds it compiled.
+//
+//   - The Go names that the release documents are still there (api_test.go, documented_test.go), and so are its
+//     commands, flags, settings, routes and metrics (surface_test.go). An intended break is a line in breaks.txt.
+//   - Its clients and AI binaries run on today's daemon, and today's on its daemon (world_test.go, places_test.go).
+//   - Its cluster rolls to today's daemons and back (cluster_test.go).
+//   - Couriers of both builds work side by side, and the instances of a pool pass between them (post_test.go).
 //   - A game with a new keyword is served by no daemon that does not know it (keywords_test.go).
-//   - Recordings of a released daemon print.
-//   - Messages and keywords are those of their level, and a released level stays as it is (frozen_test.go).
+//   - Its recordings print (world_test.go), and its level stays as it is (frozen_test.go).
 //
-// The released client libraries play their own conformance suite on today's daemon: see cmd/otpd/internal/conform/released_test.go.
+// The released client libraries play their own conformance suite in cmd/otpd/internal/conform/released_test.go.
+//
+// # Data
+//
+// testdata/stored has the databases, saved worlds, exports and backups that each release wrote, with what that release
+// showed of them. Its README lists them. stored_test.go unpacks them, and write_test.go writes those of a new release.
+// Each kind of world is a scene, whose file has both the play that writes it and the tests that open it. Refused
+// starts and migrations leave these worlds as they are (refused_test.go).
+//
+// # The next release
 //
 // The checkout is also upgraded to a made-up next release, testdata/next.patch: a single daemon in level_test.go, and a
-// cluster under play in rolling_test.go. The program of that cluster is package quarry.
-//
-// It also checks that HEAD could be released: it can be fetched as a module, and makes a game (install_test.go).
-//
-// Additions are free. Where a test fails, fix the change: keep the old name as an alias, the old key, the old column.
-//
-// Each release is built from the git history, once for all tests. Its source stays in the user's cache directory, so that
-// the next run finds it compiled. After a release, append its commit to released.txt.
-// Tests that build a release are in the long tier, except for the latest release.
+// cluster under play in rolling_test.go. The program of that cluster is package quarry. install_test.go checks that
+// HEAD can be fetched as a module, and makes a game.
 package compat

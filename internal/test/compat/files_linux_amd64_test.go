@@ -13,7 +13,7 @@ import (
 
 func TestEachListenerLogsTheLimitOfFiles(t *testing.T) {
 	tier.Integration(t)
-	m := newMachine(t, buildSundial(t, "../../.."))
+	m := newMachine(t, buildSundial(t))
 	m.boot(m.program, "--dev")
 
 	var limit unix.Rlimit

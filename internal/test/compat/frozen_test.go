@@ -47,7 +47,7 @@ var frozenLate = map[string]string{
 // A level that was released is frozen for good, and the next release still speaks it.
 func TestReleasedLevelsStayAsTheyAre(t *testing.T) {
 	tier.Integration(t)
-	released := digestsOfLevels(t, must(t, latest().source))
+	released := digestsOfLevels(t, must(t, releasedTree))
 	maps.Copy(released, frozenLate)
 	now := digestsOfLevels(t, "../../..")
 

@@ -29,11 +29,14 @@ const needsTrial = "needs an otpd that knows the keywords: trial"
 // useKeyword makes package places a game with that keyword.
 const useKeyword = "-next=keyword"
 
-// eachWithoutKeyword runs a subtest for today's programs, and for each release since 0.4.0, which knew nothing of
-// guarded keywords.
+// eachWithoutKeyword runs a subtest for the programs of the last release, and one for today's.
 func eachWithoutKeyword(t *testing.T, test func(t *testing.T, old, next side)) {
+	tier.Integration(t)
 	t.Parallel()
-	eachWithPlaces(t, func(t *testing.T, r *release) { test(t, must(t, r.built), must(t, withKeyword)) })
+	t.Run("released", func(t *testing.T) {
+		t.Parallel()
+		test(t, must(t, released), must(t, withKeyword))
+	})
 	t.Run("today", func(t *testing.T) {
 		t.Parallel()
 		test(t, must(t, checkout), must(t, withKeyword))

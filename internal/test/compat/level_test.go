@@ -98,12 +98,6 @@ func bothLevels(t *testing.T, args []string) *upgrade {
 	return u
 }
 
-// start starts the daemon of a side, with none of dev mode's conversions.
-func (u *upgrade) start(s side) {
-	u.t.Helper()
-	u.serve(s, u.data, append([]string{"--migrate=auto"}, u.args...))
-}
-
 // restart replaces the daemon, and checks that the objects in memory are the same.
 func (u *upgrade) restart(s side) {
 	u.t.Helper()

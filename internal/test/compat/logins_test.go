@@ -13,26 +13,18 @@ import (
 	"github.com/otpd/otpd/uberdog/auth/accounts"
 )
 
-// An account of a release gets a linked login and a reset code from a process of today. The released AI binary still
-// serves the logins of the released client, beside that process and after it.
-func TestReleasedAccountsGetLogins(t *testing.T) {
-	t.Parallel()
-	eachSinceSecond(t, func(t *testing.T, r *release) {
-		onEachDatabase(t, func(t *testing.T, args ...string) {
-			old, now, data := must(t, r.built), must(t, checkout), t.TempDir()
-			w := open(t, old, data, args)
-			w.play(old, "flippy")
+// A stored account gets a linked login and a reset code from a process of today. The released AI binary still serves
+// the logins of the released client, beside that process and after it.
+func TestStoredAccountsGetLogins(t *testing.T) {
+	streetScene.eachOf(t, "0.1.0", []setup{onSQLite, onPostgres}, func(u *upgrade) {
+		u.start(u.now)
+		u.startStreet(u.old)
 
-			w.daemon.end()
-			w.serve(now, data, args)
-			w.daemon.until("all objects", func() bool { return len(w.objects()) >= allObjects })
-
-			stop := addLogins(t, w.join, "flippy")
-			require.Contains(t, w.play(old, "flippy"), "paid 3 has 13\n")
-			stop()
-			require.Contains(t, w.play(old, "flippy"), "paid 3 has 9\n")
-			w.close()
-		})
+		stop := addLogins(u.t, u.join, "flippy")
+		require.Contains(u.t, u.play(u.old, "flippy"), "paid 3 has 13\n")
+		stop()
+		require.Contains(u.t, u.play(u.old, "flippy"), "paid 3 has 9\n")
+		u.close()
 	})
 }
 

@@ -1,14 +1,14 @@
 package compat
 
 import (
+	"encoding/json"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/rig/testpg"
+	"github.com/otpd/otpd/internal/rig/tier"
 )
 
 // The numbers of objects that package places has in memory: the land, and two crates in each zone that is awake.
@@ -16,14 +16,6 @@ const (
 	nearAwake = 3
 	bothAwake = 5
 )
-
-// eachWithPlaces runs a subtest for each release that has persistent objects.
-func eachWithPlaces(t *testing.T, test func(*testing.T, *release)) {
-	eachOf(t, releases[firstWithPlaces:], func(t *testing.T, r *release) {
-		t.Parallel()
-		test(t, r)
-	})
-}
 
 // settled waits until the daemon has that many objects in memory, and returns them without their versions, which
 // change when a zone wakes.
@@ -40,7 +32,7 @@ func (w *world) settled(count int) (all []map[string]any) {
 }
 
 // land is what package places has in memory while its far zone sleeps, and while that is awake.
-type land struct{ asleep, awake []map[string]any }
+type land struct{ Asleep, Awake []map[string]any }
 
 // survey wakes the far zone with the program of a side, and lets it sleep again.
 func (w *world) survey(s side) land {
@@ -52,66 +44,102 @@ func (w *world) survey(s side) land {
 	look.end()
 
 	w.settled(nearAwake)
-	return land{asleep: asleep, awake: awake}
+	return land{Asleep: asleep, Awake: awake}
 }
 
 func (l land) requireSame(t *testing.T, got land) {
 	t.Helper()
-	require.ElementsMatch(t, l.asleep, got.asleep, "the objects of the saved world")
-	require.ElementsMatch(t, l.awake, got.awake, "with those of the zone that has slept through the upgrade")
+	requireSameObjects(t, byID(t, l.Asleep), byID(t, got.Asleep))
+	requireSameObjects(t, byID(t, l.Awake), byID(t, got.Awake))
 }
 
-// The AI binary of a release keeps running while its daemon is replaced. A zone that was awake comes from the saved
-// world with what it had only in memory. One that was asleep comes from its rows, and is not generated again.
+func byID(t *testing.T, objects []map[string]any) map[string]map[string]any {
+	page, err := json.Marshal(objects)
+	require.NoError(t, err)
+	return objectsIn(t, string(page))
+}
+
+// placesScene is package places: persistent objects in a zone that is awake, and in one that sleeps.
+var placesScene = scene{
+	name: "places", since: "0.4.0", setups: []setup{onSQLite, onPostgres, inCluster, killed}, write: writePlaces,
+}
+
+// writePlaces runs a game that contains its daemon, and one apart from it in a cluster and for the kill.
+func writePlaces(u *upgrade) {
+	if u.setup == inCluster {
+		u.args = append(u.args, "--shards=3")
+	}
+
+	apart := u.setup == inCluster || u.setup == killed
+	if apart {
+		u.start(u.old)
+		u.game = start(u.t, u.old.program("places"), "--join="+u.join)
+		u.game.says("the land stands\n")
+	} else {
+		u.serveBy(u.data, u.old.program("places"), u.args...)
+	}
+
+	surveyed, err := json.Marshal(u.survey(u.old))
+	require.NoError(u.t, err)
+	u.shown["land"] = string(surveyed)
+
+	if apart {
+		u.endDaemonFirst()
+	} else {
+		u.daemon.end()
+	}
+}
+
+// shownLand returns what the release that wrote a world had in memory.
+func (u *upgrade) shownLand() (l land) {
+	require.NoError(u.t, json.Unmarshal([]byte(u.shown["land"]), &l))
+	return l
+}
+
+// placesGoOn starts the whole server of a side on a stored world. A zone that was awake comes from the saved world,
+// with what it had only in memory. One that was asleep comes from its rows, and is not generated again.
+func (u *upgrade) placesGoOn(s side) {
+	u.t.Helper()
+	u.serveBy(u.data, s.program("places"), slices.Concat(u.args, []string{"--migrate=manual", "--shards=3"})...)
+	u.shownLand().requireSame(u.t, u.survey(s))
+
+	said := u.daemon.end()
+	require.NotContains(u.t, said, "a new land")
+	require.NotContains(u.t, said, "generated zone")
+}
+
+func TestStoredPlacesOpenWhole(t *testing.T) {
+	placesScene.each(t, func(u *upgrade) { u.placesGoOn(u.now) })
+}
+
+// The AI binary of the last release keeps running while its daemon is replaced, and has the same zones afterwards.
 func TestPlacesOutliveTheirDaemon(t *testing.T) {
+	tier.Integration(t)
 	t.Parallel()
-	eachWithPlaces(t, func(t *testing.T, r *release) {
-		upgrade := func(t *testing.T, stop syscall.Signal, args ...string) {
-			old, now, data := must(t, r.built), must(t, checkout), t.TempDir()
-			w := &world{t: t}
-			w.serve(old, data, args)
-			w.game = start(t, old.program("places"), "--join="+w.join)
-			w.game.says("the land stands\n")
-			before := w.survey(old)
+	for _, one := range placesScene.setups {
+		t.Run(string(one), func(t *testing.T) {
+			t.Parallel()
+			u := newUpgrade(t, one.args(t))
+			if one == inCluster {
+				u.args = append(u.args, "--shards=3")
+			}
 
-			require.NoError(t, w.daemon.Process.Signal(stop))
-			require.Equal(t, stop == syscall.SIGKILL, w.daemon.Wait() != nil)
-			w.serve(now, data, args)
+			u.start(u.old)
+			u.game = start(t, u.old.program("places"), "--join="+u.join)
+			u.game.says("the land stands\n")
+			before := u.survey(u.old)
 
-			before.requireSame(t, w.survey(old))
-			said := w.close()
+			if one == killed {
+				u.daemon.kill()
+			} else {
+				u.daemon.end()
+			}
+			u.start(u.now)
+
+			before.requireSame(t, u.survey(u.old))
+			said := u.close()
 			require.Equal(t, 1, strings.Count(said, "a new land\n"))
 			require.Equal(t, 2, strings.Count(said, "generated zone"))
-		}
-
-		onEachDatabase(t, func(t *testing.T, args ...string) { upgrade(t, syscall.SIGTERM, args...) })
-		t.Run("killed", func(t *testing.T) {
-			t.Parallel()
-			upgrade(t, syscall.SIGKILL, "--world=always")
 		})
-		t.Run("cluster", func(t *testing.T) {
-			t.Parallel()
-			upgrade(t, syscall.SIGTERM, append(clusterOn(testpg.URL(t)), "--shards=3")...)
-		})
-	})
-}
-
-// A game that contains its daemon is built anew, and goes on with the world that its last build has saved.
-func TestPlacesOutliveANewBuildOfTheirServer(t *testing.T) {
-	t.Parallel()
-	eachWithPlaces(t, func(t *testing.T, r *release) {
-		onEachDatabase(t, func(t *testing.T, args ...string) {
-			old, now, data := must(t, r.built), must(t, checkout), t.TempDir()
-			w := &world{t: t}
-			w.serveBy(data, old.program("places"), args...)
-			before := w.survey(old)
-			w.daemon.end()
-
-			w.serveBy(data, now.program("places"), slices.Concat(args, []string{"--migrate=manual", "--shards=3"})...)
-			before.requireSame(t, w.survey(now))
-			said := w.daemon.end()
-			require.NotContains(t, said, "a new land")
-			require.NotContains(t, said, "generated zone")
-		})
-	})
+	}
 }

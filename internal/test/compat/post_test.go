@@ -2,7 +2,6 @@ package compat
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -10,143 +9,131 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/internal/rig/testpg"
+	"github.com/otpd/otpd/internal/rig/tier"
 )
 
-// eachWithMessages runs a subtest for each release since 0.6.0.
-func eachWithMessages(t *testing.T, test func(*testing.T, *release)) {
-	t.Parallel()
-	eachOf(t, releases[firstWithMessages:], func(t *testing.T, r *release) {
-		t.Parallel()
-		test(t, r)
+// postScene is package post: waiting, failed and secret messages.
+var postScene = scene{name: "post", since: "0.6.0", setups: []setup{onSQLite, onPostgres, inCluster}, write: writePost}
+
+// messageViews list the messages that could not be delivered, and those that wait.
+var messageViews = []string{"messages list", "messages list --state=waiting"}
+
+// The waiting and failed messages of a release are still there after the upgrade, and each takes effect once. In the
+// cluster, the game is a binary of the last release.
+func TestStoredMessagesAreDelivered(t *testing.T) {
+	postScene.each(t, func(u *upgrade) {
+		game := u.now
+		if u.setup == inCluster {
+			game = u.old
+		}
+		(&post{upgrade: u}).goesOn(u.now, game)
 	})
 }
 
-// The waiting and failed messages of a release are still there after the upgrade, and each takes effect once.
-func TestMessagesOfAReleaseAreDelivered(t *testing.T) {
-	eachWithMessages(t, func(t *testing.T, r *release) {
-		onEachDatabase(t, func(t *testing.T, args ...string) {
-			p := writePost(t, r, args)
-			p.goesOn(p.now, p.now)
-		})
-
-		t.Run("released AI in a cluster", func(t *testing.T) {
-			t.Parallel()
-			p := writePost(t, r, []string{"--db=" + testpg.URL(t), "--cluster", "--bus-token=secret"})
-			p.goesOn(p.now, p.old)
-		})
-
-		t.Run("released daemon", func(t *testing.T) {
-			t.Parallel()
-			p := writePost(t, r, nil)
-			p.goesOn(p.old, p.now)
-		})
-
-		t.Run("copied", func(t *testing.T) {
-			t.Parallel()
-			p := writePost(t, r, nil)
-			p.copyDatabase(testpg.URL(t))
-			p.goesOn(p.now, p.now)
-		})
+func TestStoredMessagesAreCopied(t *testing.T) {
+	postScene.eachOf(t, postScene.since, []setup{onSQLite}, func(u *upgrade) {
+		u.copyDatabase(testpg.URL(u.t))
+		(&post{upgrade: u}).goesOn(u.now, u.now)
 	})
+}
+
+func TestNewCourierRunsOnTheReleasedDaemon(t *testing.T) {
+	postScene.eachOf(t, lastVersion(), []setup{onSQLite}, func(u *upgrade) { (&post{upgrade: u}).goesOn(u.old, u.now) })
 }
 
 // The two builds agree on a dispatcher, whichever is older and whichever runs the depot. Either goes on alone.
 func TestReleasedCourierWorksBesideANewOne(t *testing.T) {
-	eachWithMessages(t, func(t *testing.T, r *release) {
-		for _, first := range []string{"released office", "released caves", "new office", "new caves"} {
-			t.Run(first+" first", func(t *testing.T) {
-				t.Parallel()
-				p := &post{upgrade: newUpgrade(t, r, nil)}
-				sides, roles := []side{p.old, p.now}, []string{"office", "caves"}
-				if strings.HasPrefix(first, "new") {
-					slices.Reverse(sides)
-				}
-				if strings.HasSuffix(first, "caves") {
-					slices.Reverse(roles)
-				}
+	tier.Integration(t)
+	t.Parallel()
+	for _, first := range []string{"released office", "released caves", "new office", "new caves"} {
+		t.Run(first+" first", func(t *testing.T) {
+			t.Parallel()
+			p := &post{upgrade: newUpgrade(t, nil)}
+			sides, roles := []side{p.old, p.now}, []string{"office", "caves"}
+			if strings.HasPrefix(first, "new") {
+				slices.Reverse(sides)
+			}
+			if strings.HasSuffix(first, "caves") {
+				slices.Reverse(roles)
+			}
 
-				p.serve(p.now, p.data, nil)
-				running := make(map[string]*process)
-				for i, role := range roles {
-					running[role] = p.startRole(sides[i], role, "--fixed")
-				}
-				p.call("4000 Send")
-				p.deliversAll()
+			p.serve(p.now, p.data, nil)
+			running := make(map[string]*process)
+			for i, role := range roles {
+				running[role] = p.startRole(sides[i], role, "--fixed")
+			}
+			p.call("4000 Send")
+			p.deliversAll()
 
-				running["caves"].end()
-				p.call("4000 Send")
-				p.untilMessages("Pay waiting", "Pay waiting")
-				require.Equal(t, []string{"1111", "1111"}, p.query(`SELECT "Gold" FROM "Hero"`))
-			})
-		}
-	})
+			running["caves"].end()
+			p.call("4000 Send")
+			p.untilMessages("Pay waiting", "Pay waiting")
+			require.Equal(t, []string{"1111", "1111"}, p.query(`SELECT "Gold" FROM "Hero"`))
+		})
+	}
 }
 
 // After a rollback, the programs of a release deliver the messages that today's have set aside for a missing root.
 func TestReleaseDeliversParkedMessages(t *testing.T) {
-	eachWithMessages(t, func(t *testing.T, r *release) {
-		onEachDatabase(t, func(t *testing.T, args ...string) {
-			p := &post{upgrade: newUpgrade(t, r, args)}
-			p.serve(p.old, p.data, append([]string{"--migrate=auto"}, args...))
-			p.game = p.startRole(p.now, "office", "--fixed")
-			p.call("4000 Send")
-			p.daemon.until("both parcels to be parked", func() bool {
-				return len(p.query(`SELECT 1 FROM "DurableMessage" WHERE "Error" LIKE 'it waits for the root%'`)) == 2
-			})
-			p.game.end()
+	tier.Integration(t)
+	t.Parallel()
+	onEachDatabase(t, func(t *testing.T, args ...string) {
+		p := &post{upgrade: newUpgrade(t, args)}
+		p.serve(p.old, p.data, append([]string{"--migrate=auto"}, args...))
+		p.game = p.startRole(p.now, "office", "--fixed")
+		p.call("4000 Send")
+		p.untilParked(2)
+		p.game.end()
 
-			p.game = p.startRole(p.old, "office", "--fixed")
-			p.deliversAll()
-		})
+		p.game = p.startRole(p.old, "office", "--fixed")
+		p.deliversAll()
 	})
 }
 
 // The binaries of a release keep running while today's daemon takes over their saved world. Their instances then pass
 // to a new build of the game, and back.
 func TestReleasedPoolOutlivesItsDaemon(t *testing.T) {
-	eachWithMessages(t, func(t *testing.T, r *release) {
-		p := &post{upgrade: newUpgrade(t, r, nil)}
-		p.serve(p.old, p.data, nil)
-		p.game = p.startRole(p.old, "office", "--fixed")
-		first, second := p.startRole(p.old, "caves", "--fixed"), p.startRole(p.old, "caves", "--fixed")
-		for range 4 {
-			p.explore()
-		}
-		p.digAll()
-
-		p.daemon.end()
-		p.serve(p.now, p.data, nil)
+	tier.Integration(t)
+	t.Parallel()
+	p := &post{upgrade: newUpgrade(t, nil)}
+	p.serve(p.old, p.data, nil)
+	p.game = p.startRole(p.old, "office", "--fixed")
+	first, second := p.startRole(p.old, "caves", "--fixed"), p.startRole(p.old, "caves", "--fixed")
+	for range 4 {
 		p.explore()
-		p.digAll()
+	}
+	p.digAll()
 
-		first.end()
-		p.digAll()
+	p.daemon.end()
+	p.serve(p.now, p.data, nil)
+	p.explore()
+	p.digAll()
 
-		rebuilt := p.startRole(p.now, "caves", "--fixed")
-		second.end()
-		p.explore()
-		p.digAll()
+	first.end()
+	p.digAll()
 
-		p.startRole(p.old, "caves", "--fixed")
-		rebuilt.end()
-		p.digAll()
+	rebuilt := p.startRole(p.now, "caves", "--fixed")
+	second.end()
+	p.explore()
+	p.digAll()
 
-		p.call("4000 Send")
-		p.deliversAll()
-	})
+	p.startRole(p.old, "caves", "--fixed")
+	rebuilt.end()
+	p.digAll()
+
+	p.call("4000 Send")
+	p.deliversAll()
 }
 
 // post is a world of package post.
 type post struct {
-	upgrade
-	listed string         // the messages that the release has left behind
+	*upgrade
 	depths map[string]int // by the id of each cave
 }
 
-// writePost sends messages with the programs of a release, and stops them.
-func writePost(t *testing.T, r *release, args []string) *post {
-	p := &post{upgrade: newUpgrade(t, r, args)}
-	p.serve(p.old, p.data, append([]string{"--migrate=auto"}, args...))
+func writePost(u *upgrade) {
+	t, p := u.t, &post{upgrade: u}
+	p.start(p.old)
 	p.game = p.startRole(p.old, "office")
 
 	p.call("4000 Send")
@@ -154,17 +141,18 @@ func writePost(t *testing.T, r *release, args []string) *post {
 	require.Equal(t, []string{"1"}, p.query(`SELECT "Gold" FROM "Hero"`))
 	p.game.end()
 
-	p.listed = p.list()
-	require.Contains(t, p.listed, "the till is jammed")
-	require.Equal(t, 1, strings.Count(p.listed, "ihn"), "one of the two parcels is secret")
+	p.showViews(messageViews...)
+	listed := fmt.Sprint(p.shown)
+	require.Contains(t, listed, "the till is jammed")
+	require.Equal(t, 1, strings.Count(listed, "ihn"), "one of the two parcels is secret")
 	p.daemon.end()
-	return p
 }
 
 // goesOn starts the daemon of one side, and the fixed game of another.
 func (p *post) goesOn(daemon, game side) {
 	p.serve(daemon, p.data, append([]string{"--migrate=manual"}, p.args...))
-	require.Equal(p.t, p.listed, p.list())
+	p.requireViews(messageViews...)
+	require.Equal(p.t, 1, strings.Count(p.otpd(p.now, "messages list --json --state=waiting"), "ihn"), "one is secret")
 
 	p.game = p.startRole(game, "office", "--fixed")
 	p.deliversAll()
@@ -187,32 +175,19 @@ func (p *post) startRole(s side, role string, args ...string) *process {
 	return game
 }
 
-// call makes a call as an operator, and returns its result. After a start, its object or AI may not be there yet.
-func (p *post) call(objectAndField string) string {
-	p.t.Helper()
-	words := strings.Fields("object call " + objectAndField)
-
-	var out []byte
-	var err error
-	p.daemon.until("an answer to "+objectAndField, func() bool {
-		out, err = run(".", p.old.program("otpd"), append(words, "--data="+p.data)...)
-		return err == nil || !notThereYet.MatchString(err.Error())
-	})
-	require.NoError(p.t, err)
-	return strings.Trim(string(out), "\"\n")
-}
-
-var notThereYet = regexp.MustCompile(`(?i)no ?AI|no process|no object`)
-
-func (p *post) list() string {
-	return p.otpd(p.old, "messages list --json") + p.otpd(p.old, "messages list --json --state=waiting")
-}
-
 // untilMessages waits until the table has exactly these kinds and states, in ascending order.
-func (p *post) untilMessages(want ...string) {
-	p.t.Helper()
-	p.daemon.until(strings.Join(want, ", "), func() bool {
-		return slices.Equal(want, p.query(`SELECT "Kind" || ' ' || "State" FROM "DurableMessage"`))
+func (u *upgrade) untilMessages(want ...string) {
+	u.t.Helper()
+	u.daemon.until(strings.Join(want, ", "), func() bool {
+		return slices.Equal(want, u.query(`SELECT "Kind" || ' ' || "State" FROM "DurableMessage"`))
+	})
+}
+
+// untilParked waits until that many messages are set aside for a root that is missing.
+func (u *upgrade) untilParked(count int) {
+	u.t.Helper()
+	u.daemon.until("parked messages", func() bool {
+		return len(u.query(`SELECT 1 FROM "DurableMessage" WHERE "Error" LIKE 'it waits for the root%'`)) == count
 	})
 }
 

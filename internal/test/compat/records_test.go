@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -9,53 +10,48 @@ import (
 	"github.com/otpd/otpd/internal/rig/testpg"
 )
 
+// recordsScene is package manor with a note, a mute and bans.
+var recordsScene = scene{name: "records", since: "0.6.0", setups: []setup{onSQLite, onPostgres}, write: writeRecords}
+
+var recordViews = []string{"account record anna", "account list --banned", "account list --muted"}
+
 // Players' records read the same after the upgrade, and bans hold: of an account, of its former login, and of the login
 // of an account that was deleted.
-func TestRecordsAndBansOfAReleaseHold(t *testing.T) {
-	eachWithMessages(t, func(t *testing.T, r *release) {
-		onEachDatabase(t, func(t *testing.T, args ...string) {
-			m, shown := writeRecords(t, r, args)
-			m.recordsGoOn(shown)
-		})
+func TestStoredRecordsAndBansHold(t *testing.T) { recordsScene.each(t, recordsGoOn) }
 
-		t.Run("copied", func(t *testing.T) {
-			t.Parallel()
-			m, shown := writeRecords(t, r, nil)
-			m.copyDatabase(testpg.URL(t))
-			m.recordsGoOn(shown)
-		})
+func TestStoredRecordsAreCopied(t *testing.T) {
+	recordsScene.eachOf(t, recordsScene.since, []setup{onSQLite}, func(u *upgrade) {
+		u.copyDatabase(testpg.URL(u.t))
+		recordsGoOn(u)
 	})
 }
 
-func writeRecords(t *testing.T, r *release, args []string) (m *manor, shown string) {
-	m = startManor(t, r, args)
+func writeRecords(u *upgrade) {
+	m := startManor(u)
 	m.session(m.old, "signup", "link=1401", "link=1402", "unlink=1402")
 	m.otpd(m.old, "account note anna warned")
-	m.otpd(m.old, "account mute anna shouting --for=7d")
-	m.otpd(m.old, "account ban anna botting --for=7d")
+	m.otpd(m.old, "account mute anna shouting --for=36500d")
+	m.otpd(m.old, "account ban anna botting --for=36500d")
 
 	m.session(m.old, "enter=1403")
 	m.otpd(m.old, "account ban steam/1403 fraud --for=forever")
 	m.otpd(m.old, "account delete steam/1403 --yes")
 
-	m.daemon.until("the last login", func() bool { return strings.Contains(m.records(), "last_login") })
-	shown = m.records()
+	m.daemon.until("the last login", func() bool {
+		m.showViews(recordViews...)
+		return strings.Contains(m.shown[recordViews[0]], "last_login")
+	})
 	for _, word := range []string{"warned", "shouting", "botting", "fraud"} {
-		require.Contains(t, shown, word)
+		require.Contains(m.t, fmt.Sprint(m.shown), word)
 	}
 
 	m.daemon.end()
-	return m, shown
 }
 
-func (m *manor) records() string {
-	return m.otpd(m.old, "account record anna --json") + m.otpd(m.old, "account list --banned") +
-		m.otpd(m.old, "account list --muted")
-}
-
-func (m *manor) recordsGoOn(shown string) {
+func recordsGoOn(u *upgrade) {
+	m := &manor{upgrade: u}
 	m.serveWhole(m.now)
-	require.Equal(m.t, shown, m.records())
+	m.requireViews(recordViews...)
 
 	for login, reason := range map[string]string{"1401": "botting", "1402": "botting", "1403": "fraud"} {
 		enter := []string{"play", m.addr, m.pin, "enter=" + login}

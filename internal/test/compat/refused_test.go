@@ -4,7 +4,6 @@ import (
 	"database/sql"
 	"fmt"
 	"net"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,12 +14,14 @@ import (
 	_ "modernc.org/sqlite"
 )
 
-// addressOf returns the address of the database that a daemon uses, given the arguments of onEachDatabase.
+// addressOf returns the address of the database that a daemon uses, given its flags.
 func addressOf(data string, args []string) string {
-	if len(args) == 0 {
-		return "sqlite:" + filepath.Join(data, "otpd.db")
+	for _, arg := range args {
+		if address, ok := strings.CutPrefix(arg, "--db="); ok {
+			return address
+		}
 	}
-	return strings.TrimPrefix(args[0], "--db=")
+	return "sqlite:" + filepath.Join(data, "otpd.db")
 }
 
 // rowsOf returns the result of a query, each row as a text.
@@ -84,25 +85,16 @@ func contents(t *testing.T, address string) map[string][]string {
 	return all
 }
 
-// Today's programs are refused in many ways on the world of a release. Afterwards the release goes on with all of it.
-func TestRefusalsLeaveTheWorldToItsRelease(t *testing.T) {
-	t.Parallel()
-	eachSinceSecond(t, func(t *testing.T, r *release) {
-		onEachDatabase(t, func(t *testing.T, args ...string) { refusalsLeaveTheWorld(t, r, args) })
-	})
+// Today's programs are refused in many ways on a stored world, which stays as it is. The last release then goes on
+// with all of its own world, and today's programs with an older one.
+func TestRefusalsLeaveTheWorldAsItIs(t *testing.T) {
+	streetScene.eachOf(t, "0.2.0", []setup{onSQLite, onPostgres}, refusalsLeaveTheWorld)
 }
 
-func refusalsLeaveTheWorld(t *testing.T, r *release, args []string) {
-	old, now, data := must(t, r.built), must(t, checkout), t.TempDir()
-	w := open(t, old, data, args)
-	require.Contains(t, w.play(old, "flippy"), "paid 3 has 17\n")
-	objects := w.settled(allObjects)
-	w.daemon.end()
-
+func refusalsLeaveTheWorld(u *upgrade) {
+	t, now, data, args := u.t, u.now, u.data, u.args
 	address := addressOf(data, args)
-	stored := contents(t, address)
-	saved, err := os.ReadFile(filepath.Join(data, "world"))
-	require.NoError(t, err)
+	stored, saved := contents(t, address), u.file("world")
 
 	otpd, places := now.program("otpd"), now.program("places")
 	daemon, db := slices.Concat(onLoopback(data), args), []string{"--db=" + address}
@@ -122,9 +114,7 @@ func refusalsLeaveTheWorld(t *testing.T, r *release, args []string) {
 	} {
 		require.Contains(t, refusal(t, c.program, strings.Fields(c.command), c.where), c.says)
 		require.Equal(t, stored, contents(t, address), c.command)
-		file, err := os.ReadFile(filepath.Join(data, "world"))
-		require.NoError(t, err)
-		require.Equal(t, saved, file, c.command)
+		require.Equal(t, saved, u.file("world"), c.command)
 	}
 
 	// A daemon of a cluster would take the world file into the database.
@@ -144,32 +134,35 @@ func refusalsLeaveTheWorld(t *testing.T, r *release, args []string) {
 		require.Equal(t, stored[table], after[table], table)
 	}
 
-	w.serve(old, data, append(args, "--migrate=manual"))
-	require.ElementsMatch(t, objects, w.settled(allObjects))
-	require.Contains(t, w.play(old, "flippy"), "paid 3 has 13\n")
-	require.Equal(t, 1, strings.Count(w.close(), "a new street\n"), "the street is in no database")
+	next := u.nextAfterRefusal()
+	u.start(next, "--migrate=manual")
+	u.startStreet(next)
+	u.requireSavedObjects()
+	require.Contains(t, u.play(u.old, "flippy"), "paid 3 has 13\n")
+	u.close()
+}
+
+// nextAfterRefusal returns the side that goes on with a stored world: its own release, if that is the last.
+func (u *upgrade) nextAfterRefusal() side {
+	if u.version == lastVersion() {
+		return u.old
+	}
+	return u.now
 }
 
 // The next release of a game with places fails in Start. The one before goes on, with its sleeping zone.
-func TestFailedStartLeavesThePlacesToTheirRelease(t *testing.T) {
-	t.Parallel()
-	eachWithPlaces(t, func(t *testing.T, r *release) {
-		onEachDatabase(t, func(t *testing.T, args ...string) {
-			old, next, data := must(t, r.built), must(t, withKeyword), t.TempDir()
-			w := &world{t: t}
-			w.serveBy(data, old.program("places"), args...)
-			before := w.survey(old)
-			w.daemon.end()
+func TestFailedStartLeavesThePlacesAsTheyAre(t *testing.T) {
+	placesScene.eachOf(t, placesScene.since, []setup{onSQLite, onPostgres}, func(u *upgrade) {
+		const schema = "SELECT version, text FROM otpd_schema"
+		stored := u.query(schema)
 
-			for _, adds := range []string{"memory", "table", "keyword"} {
-				flags := []string{"-next=" + adds, "-broken", "--migrate=auto"}
-				said := refusal(t, next.program("places"), flags, onLoopback(data), args)
-				require.Contains(t, said, "the shop's key is missing")
-			}
+		for _, adds := range []string{"memory", "table", "keyword"} {
+			flags := []string{"-next=" + adds, "-broken", "--migrate=auto"}
+			said := refusal(u.t, must(u.t, withKeyword).program("places"), flags, onLoopback(u.data), u.args)
+			require.Contains(u.t, said, "the shop's key is missing")
+		}
 
-			w.serveBy(data, old.program("places"), append(args, "--migrate=manual")...)
-			before.requireSame(t, w.survey(old))
-			require.NotContains(t, w.daemon.end(), "a new land")
-		})
+		require.Equal(u.t, stored, u.query(schema))
+		u.placesGoOn(u.nextAfterRefusal())
 	})
 }

@@ -27,27 +27,8 @@ const module = "github.com/otpd/otpd"
 //go:embed released.txt
 var releasedText string
 
-// The commits that some exceptions are limited to.
-const (
-	firstRelease  = "f83dee3336dd2b08cdce4364465953fb8121ea52"
-	secondRelease = "ca94e5aaf2d37b3acdc78fec1d2cedca13ef3306"
-)
-
-// firstWithPlaces is the index of the first release that has persistent objects, and the database format 6.
-const firstWithPlaces = 3
-
-// firstWithLedger is the index of the first release that has a ledger, linked logins and pruning.
-const firstWithLedger = 4
-
-// firstWithMessages is the index of the first release that has durable messages, pools and players' records.
-const firstWithMessages = 5
-
-// release is a released commit. Its source and its programs are made when a test first needs them.
-type release struct {
-	commit string // the full hash
-	source func() (string, error)
-	built  func() (side, error)
-}
+// releasedCommit is the full hash of the last release.
+var releasedCommit = strings.TrimSpace(releasedText)
 
 // side is a source tree and the programs that were built from it.
 type side struct{ src, bin string }
@@ -56,12 +37,18 @@ func (s side) program(name string) string { return filepath.Join(s.bin, name) }
 
 // Set by TestMain.
 var (
-	releases []*release // oldest first
+	released func() (side, error) // see buildRelease
 	checkout func() (side, error)
 
 	withKeyword func() (side, error) // see buildWithKeyword
 	withLevel   func() (side, error) // see buildNextLevel
 )
+
+// releasedTree returns the directory with the source of the last release.
+var releasedTree = sync.OnceValues(func() (string, error) { return releasedSource(releasedCommit) })
+
+// games are the programs that compile both with the last release and with the checkout.
+var games = []string{"game", "places", "manor", "post", "fair"}
 
 func TestMain(m *testing.M) {
 	temp, err := os.MkdirTemp("", "otpd-compat-")
@@ -69,12 +56,7 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	for commit := range strings.FieldsSeq(releasedText) {
-		r := &release{commit: commit}
-		r.source = sync.OnceValues(func() (string, error) { return releasedSource(commit) })
-		r.built = sync.OnceValues(func() (side, error) { return r.build(temp) })
-		releases = append(releases, r)
-	}
+	released = sync.OnceValues(func() (side, error) { return buildRelease(temp) })
 	checkout = sync.OnceValues(func() (side, error) { return buildNow(temp) })
 	withKeyword = sync.OnceValues(func() (side, error) { return buildWithKeyword(temp) })
 	withLevel = sync.OnceValues(func() (side, error) { return buildNextLevel(temp) })
@@ -84,35 +66,6 @@ func TestMain(m *testing.M) {
 		code = max(code, 1)
 	}
 	os.Exit(code)
-}
-
-func (r *release) String() string { return r.commit[:8] }
-
-// latest is the newest release.
-func latest() *release { return releases[len(releases)-1] }
-
-// eachOf runs a subtest for each of some releases. It may build them, so all but the latest are in the long tier.
-func eachOf(t *testing.T, some []*release, test func(*testing.T, *release)) {
-	tier.Integration(t)
-	for _, r := range some {
-		t.Run(r.String(), func(t *testing.T) {
-			if r != latest() {
-				tier.Long(t)
-			}
-			test(t, r)
-		})
-	}
-}
-
-// eachRelease is eachOf all releases.
-func eachRelease(t *testing.T, test func(*testing.T, *release)) { eachOf(t, releases, test) }
-
-// eachSinceSecond is eachRelease without the first, which had no world file and no cluster, and whose AI binaries are refused.
-func eachSinceSecond(t *testing.T, test func(*testing.T, *release)) {
-	eachOf(t, releases[1:], func(t *testing.T, r *release) {
-		t.Parallel()
-		test(t, r)
-	})
 }
 
 // must returns what was made for all tests, or fails this one.
@@ -133,46 +86,41 @@ func buildNow(temp string) (side, error) {
 	if err != nil {
 		return s, err
 	}
-	_, err = run(s.src, "go", "build", "-buildvcs=false", quickLink, "-o", s.bin+"/", "./cmd/otpd",
-		"./internal/test/compat/game", "./internal/test/compat/places", "./internal/test/compat/manor",
-		"./internal/test/compat/post", "./internal/test/compat/quarry")
+
+	build := []string{"build", "-buildvcs=false", quickLink, "-o", s.bin + "/", "./cmd/otpd"}
+	for _, game := range append(games, "quarry") {
+		build = append(build, "./internal/test/compat/"+game)
+	}
+	_, err = run(s.src, "go", build...)
 	if err != nil {
 		err = fmt.Errorf("a program for a release does not compile any more, or the checkout does not: %w", err)
 	}
 	return s, err
 }
 
-// releaseFlags are the go command's flags in the tree of a release. It gets today's versions of its dependencies, which are compiled
-// already, and its own packages are compiled without inlining, which is quicker. Only make test-all builds it as it was released.
+// releaseFlags are the go command's flags in the tree of the release. It gets today's versions of its dependencies,
+// which are compiled already, and its own packages are compiled without inlining, which is quicker. Only make test-all
+// and -write build it as it was released.
 func releaseFlags() ([]string, error) {
-	if tier.All() {
+	if tier.All() || *write {
 		return []string{"-buildvcs=false"}, nil
 	}
 	mod, err := filepath.Abs("../../../go.mod")
 	return []string{"-buildvcs=false", "-modfile=" + mod, "-gcflags=" + module + "/...=-l -dwarf=false"}, err
 }
 
-// hasPlaces reports whether package places compiles with the release.
-func (r *release) hasPlaces() bool { return slices.Index(releases, r) >= firstWithPlaces }
-
-// build builds the daemon of the release, and the games with the packages of the release.
-func (r *release) build(temp string) (side, error) {
-	src, err := r.source()
-	s := side{src: src, bin: filepath.Join(temp, r.commit)}
+// buildRelease builds the daemon of the last release, and the games with the packages of that release.
+func buildRelease(temp string) (side, error) {
+	src, err := releasedTree()
+	s := side{src: src, bin: filepath.Join(temp, "released")}
 	if err != nil {
 		return s, err
 	}
 	// The games stand in the old tree by an overlay, under a name that no release has.
 	const present = "internal/test/compat/present/"
-	programs := []string{"./cmd/otpd", "./" + present + "game"}
-	if r.hasPlaces() {
-		programs = append(programs, "./"+present+"places")
-	}
-	if slices.Index(releases, r) >= firstWithLedger {
-		programs = append(programs, "./"+present+"manor")
-	}
-	if slices.Index(releases, r) >= firstWithMessages {
-		programs = append(programs, "./"+present+"post")
+	programs := []string{"./cmd/otpd"}
+	for _, game := range games {
+		programs = append(programs, "./"+present+game)
 	}
 	overlay := struct{ Replace map[string]string }{map[string]string{}}
 	files, err := filepath.Glob("*/*.go")
@@ -201,7 +149,7 @@ func (r *release) build(temp string) (side, error) {
 	build := []string{"build", quickLink, "-overlay", list, "-o", s.bin + "/"}
 	_, err = run(src, "go", slices.Concat(build, flags, programs)...)
 	if err != nil {
-		err = fmt.Errorf("the daemon of %s and the games with its packages have to compile with %v: %w", r, flags, err)
+		err = fmt.Errorf("the released daemon and the games with its packages have to compile with %v: %w", flags, err)
 	}
 	return s, err
 }

@@ -81,7 +81,7 @@ func newRollingCluster(t *testing.T, s side) *rollingCluster {
 	}
 	c.all[0].daemon.says("the quarry stands\n")
 
-	c.post = &post{upgrade: newUpgrade(t, latest(), c.args)}
+	c.post = &post{upgrade: newUpgrade(t, c.args)}
 	c.post.world, c.post.data = c.all[0].world, c.all[0].data
 	for _, role := range []string{"office", "caves", "caves"} {
 		c.post.startRole(c.post.old, role, "--fixed")

@@ -21,19 +21,19 @@ import (
 	"github.com/otpd/otpd/do"
 )
 
-// buildSundial builds testdata/sundial with the packages of a source tree. An overlay cannot hold assembly.
-func buildSundial(t *testing.T, src string, flags ...string) string {
+// buildSundial builds testdata/sundial. An overlay cannot hold assembly.
+func buildSundial(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata/sundial")))
-	src, err := filepath.Abs(src)
+	src, err := filepath.Abs("../../..")
 	require.NoError(t, err)
 
 	for _, command := range [][]string{
 		{"cp", "../../../go.mod", "../../../go.sum", dir},
 		{"go", "-C", dir, "mod", "edit", "-module=sundial", "-require=" + module + "@v0.0.0"},
 		{"go", "-C", dir, "mod", "edit", "-replace=" + module + "=" + src},
-		append([]string{"go", "-C", dir, "build", "-buildvcs=false", "-ldflags=-s -w"}, flags...),
+		{"go", "-C", dir, "build", "-buildvcs=false", "-ldflags=-s -w"},
 	} {
 		_, err := run(".", command[0], command[1:]...)
 		require.NoError(t, err)

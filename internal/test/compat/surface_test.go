@@ -18,15 +18,13 @@ import (
 
 // Scripts that start otpd find its commands and their flags.
 func TestCommandLineHasWhatItHad(t *testing.T) {
-	var is []string
-	eachRelease(t, func(t *testing.T, r *release) {
-		if is == nil {
-			is = commandLine(t, must(t, checkout).program("otpd"))
-		}
-		was := commandLine(t, must(t, r.built).program("otpd"))
-		require.Greater(t, len(was), 100)
-		require.Empty(t, missing(was, is), "commands and flags that %s had, and scripts use", r)
-	})
+	tier.Integration(t)
+	t.Parallel()
+	was := commandLine(t, must(t, released).program("otpd"))
+	require.Greater(t, len(was), 100)
+
+	gone := missing(was, commandLine(t, must(t, checkout).program("otpd")))
+	requireListedBreaks(t, "command", outermost(gone, " -"))
 }
 
 var (
@@ -70,61 +68,59 @@ func missing(was, is []string) (gone []string) {
 	return gone
 }
 
-// A configuration file with all keys of the released daemon is good, and so are its environment variables.
-func TestConfigurationHasWhatItHad(t *testing.T) { eachRelease(t, hasConfiguration) }
-
-func hasConfiguration(t *testing.T, r *release) {
-	old, now := must(t, r.built), must(t, checkout)
+// The settings of the released daemon are still there, with their environment variables, and their defaults are valid.
+func TestConfigurationHasWhatItHad(t *testing.T) {
+	tier.Integration(t)
+	t.Parallel()
+	old, now := must(t, released), must(t, checkout)
 	file, err := run(".", old.program("otpd"), "config", "default")
 	require.NoError(t, err)
+	present, err := run(".", now.program("otpd"), "config", "default")
+	require.NoError(t, err)
+
+	was := settingInFile.FindAllString(string(file), -1)
+	require.Subset(t, was, []string{"listen:", "OTPD_LISTEN"})
+	gone := missing(was, settingInFile.FindAllString(string(present), -1))
+
+	for i, name := range gone {
+		file = regexp.MustCompile(`(?m)^`+name+`.*`).ReplaceAll(file, nil)
+		gone[i] = strings.TrimSuffix(name, ":")
+	}
+	requireListedBreaks(t, "setting", gone)
+
 	path := filepath.Join(t.TempDir(), "otpd.yaml")
 	require.NoError(t, os.WriteFile(path, file, 0o600))
 	_, err = run(".", now.program("otpd"), "config", "check", "--dev", "-c", path)
-	require.NoError(t, err, "the file that otpd config default of %s prints", r)
-
-	present, err := run(".", now.program("otpd"), "config", "default")
-	require.NoError(t, err)
-	variable := regexp.MustCompile(`\bOTPD_[A-Z_]+`)
-	was := variable.FindAllString(string(file), -1)
-	require.NotEmpty(t, was)
-	require.Empty(t, missing(was, variable.FindAllString(string(present), -1)), "environment variables")
+	require.NoError(t, err, "the file that the release's otpd config default prints")
 }
+
+var settingInFile = regexp.MustCompile(`(?m)^\w+:|\bOTPD_[A-Z_]+`)
 
 var routeInPage = regexp.MustCompile("(?m)^\\| `([A-Z]+ /[^`]*)` \\| (\\w+) \\|")
 
 // Each route of the admin API is still there, for the same role. The page is generated from the daemon's table.
 func TestAdminAPIHasWhatItHad(t *testing.T) {
-	routes := func(t *testing.T, src string) []string {
+	tier.Integration(t)
+	routes := func(src string) (all []string) {
 		page, err := os.ReadFile(filepath.Join(src, "docs/operations/admin-api.md"))
 		require.NoError(t, err)
-		all := routeInPage.FindAllString(string(page), -1)
+
+		for _, m := range routeInPage.FindAllStringSubmatch(string(page), -1) {
+			all = append(all, m[1]+" for "+m[2])
+		}
 		require.Greater(t, len(all), 40)
 		return all
 	}
-	tier.Integration(t)
-	for _, r := range releases[2:] { // the first two had no admin API
-		require.Empty(t, missing(routes(t, must(t, r.source)), routes(t, "../../..")), "routes of %s", r)
-	}
+	requireListedBreaks(t, "route", missing(routes(must(t, releasedTree)), routes("../../..")))
 }
 
 var pathInSource = regexp.MustCompile(`(?:HandleFunc|Handle|serve)\([^,]*"(?:[A-Z]* )?(/[^" ]*)"|"(/[^" ]*\.js)":`)
 
-// firstOf returns the first of the paths that a source tree has: files move between releases.
-func firstOf(t *testing.T, src string, paths ...string) string {
-	t.Helper()
-	for _, path := range paths {
-		if _, err := os.Stat(filepath.Join(src, path)); err == nil {
-			return filepath.Join(src, path)
-		}
-	}
-	require.Failf(t, "not found", "%s has none of %v", src, paths)
-	return ""
-}
-
 // paths lists the pages that the daemon of a source tree serves, on either port.
 func paths(t *testing.T, src string) (all []string) {
 	t.Helper()
-	require.NoError(t, filepath.WalkDir(firstOf(t, src, "internal/daemon", "cmd/otpd/internal/daemon"), func(path string, d fs.DirEntry, err error) error {
+	folder := filepath.Join(src, "internal/daemon")
+	require.NoError(t, filepath.WalkDir(folder, func(path string, _ fs.DirEntry, err error) error {
 		if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
 			return err
 		}
@@ -139,13 +135,10 @@ func paths(t *testing.T, src string) (all []string) {
 }
 
 // routes asks the daemon for each path, and lists those that it knows with the status. Requests that would change something have no
-// key, and are refused. The first release has no pages at the port for clients.
-func (w *world) routes(r *release, paths []string) (all []string) {
+// key, and are refused.
+func (w *world) routes(paths []string) (all []string) {
 	w.t.Helper()
 	ports := map[string]string{"admin": w.admin, "listen": w.addr}
-	if r.commit == firstRelease {
-		delete(ports, "listen")
-	}
 	for port, addr := range ports {
 		for _, path := range paths {
 			for _, method := range []string{http.MethodGet, http.MethodPut, http.MethodDelete} {
@@ -155,12 +148,12 @@ func (w *world) routes(r *release, paths []string) (all []string) {
 				require.NoError(w.t, err)
 				require.NoError(w.t, resp.Body.Close())
 				if resp.StatusCode != http.StatusNotFound && resp.StatusCode != http.StatusMethodNotAllowed {
-					all = append(all, fmt.Sprintf("%s: %s %s: %d", port, method, path, resp.StatusCode))
+					all = append(all, fmt.Sprintf("%s %s %s %d", port, method, path, resp.StatusCode))
 				}
 			}
 		}
 	}
-	require.Contains(w.t, all, "admin: GET /metrics: 200")
+	require.Contains(w.t, all, "admin GET /metrics 200")
 	return all
 }
 

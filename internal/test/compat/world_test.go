@@ -17,38 +17,51 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/internal/rig/testpg"
+	"github.com/otpd/otpd/internal/rig/tier"
 )
 
-// A world that a released daemon ran goes on with today's: its rows are there, whole; its AI, built anew, runs it; and its
-// players come back with the program that they have.
+// Players of the last release come back to today's daemon with the program that they have. The daemon and the game
+// have the metrics that they had.
 func TestWorldGoesOn(t *testing.T) {
+	tier.Integration(t)
 	t.Parallel()
-	eachRelease(t, func(t *testing.T, r *release) {
-		t.Parallel()
-		onEachDatabase(t, func(t *testing.T, args ...string) {
-			old, now := must(t, r.built), must(t, checkout)
-			data := t.TempDir()
-			before := open(t, old, data, args)
-			first := before.play(old, "flippy")
-			require.Contains(t, first, "paid 3 has 17\n")
-			rows := before.rows(old)
-			require.Contains(t, rows, `Secret="under the lid"`)
-			require.Contains(t, rows, `Avatar`)
-			measured := before.get("/metrics")
-			wasMeasured := before.close()
+	old, now := must(t, released), must(t, checkout)
 
-			after := open(t, now, data, args)
-			require.Equal(t, rows, after.rows(now), "what the database has")
-			require.Contains(t, after.play(old, "flippy"), "paid 3 has 13\n", "the account, and what it had")
-			require.Equal(t, first, after.play(old, "duke"), "a new player sees and hears the same")
-			require.Equal(t, first, after.play(now, "pete"), "and one whose program was built today")
-			require.Empty(t, missing(metrics(measured), metrics(after.get("/metrics"))), "metrics of the daemon, and their labels")
-			if r.commit == firstRelease {
-				_, err := run(".", old.program("game"), "rows", after.join)
-				require.ErrorContains(t, err, "this process is older than the otpd of its cluster", "the CHANGELOG asks for a new build")
-			}
-			require.Empty(t, missing(metrics(wasMeasured), metrics(after.close())), "metrics of AI processes, and their labels")
-		})
+	var was, is []string
+	for _, one := range []setup{onSQLite, onPostgres} {
+		data, args := t.TempDir(), one.args(t)
+		before := open(t, old, data, args)
+		first := before.play(old, "flippy")
+		require.Contains(t, first, "paid 3 has 17\n")
+		rows := before.rows(old)
+		was = slices.Concat(was, metrics(before.get("/metrics")), metrics(before.close()))
+
+		after := open(t, now, data, args)
+		require.Equal(t, rows, after.rows(now), "what the database has")
+		require.Contains(t, after.play(old, "flippy"), "paid 3 has 13\n", "the account, and what it had")
+		require.Equal(t, first, after.play(old, "duke"), "a new player sees and hears the same")
+		require.Equal(t, first, after.play(now, "pete"), "and one whose program was built today")
+		is = slices.Concat(is, metrics(after.get("/metrics")), metrics(after.close()))
+	}
+	requireListedBreaks(t, "metric", missing(was, is))
+}
+
+// After a rollback of the daemon alone, a game that was built today goes on.
+func TestNewGameRunsOnTheReleasedDaemon(t *testing.T) {
+	tier.Integration(t)
+	t.Parallel()
+	onEachDatabase(t, func(t *testing.T, args ...string) {
+		u := newUpgrade(t, args)
+		u.start(u.now)
+		u.game = start(t, u.now.program("game"), "ai", u.join)
+		u.game.says("the world stands\n")
+		first := u.play(u.now, "flippy")
+
+		u.settled(allObjects)
+		u.restart(u.old)
+		require.Contains(t, u.play(u.now, "flippy"), "paid 3 has 13\n")
+		require.Equal(t, first, u.play(u.old, "pete"))
+		require.Equal(t, 1, strings.Count(u.close(), "a new street\n"), "the street is in no database")
 	})
 }
 
@@ -61,37 +74,13 @@ func onEachDatabase(t *testing.T, test func(t *testing.T, args ...string)) {
 // allObjects are the street, its two chests and the lanes.
 const allObjects = 3 + 16
 
-// The world file of a release opens whole, and so does each file with any other number of shards.
-func TestWorldFileOpensWithAnyNumberOfShards(t *testing.T) {
-	t.Parallel()
-	eachSinceSecond(t, opensWithAnyNumberOfShards)
-}
-
-func opensWithAnyNumberOfShards(t *testing.T, r *release) {
-	old, now, data := must(t, r.built), must(t, checkout), t.TempDir()
-	w := open(t, old, data, nil)
-	want := w.objects()
-	require.Len(t, want, allObjects)
-	for _, shards := range []string{"1", "3", "17", "2"} {
-		w.daemon.end()
-		w.serve(now, data, []string{"--shards=" + shards})
-		w.daemon.until("all objects", func() bool { return len(w.objects()) >= allObjects })
-		require.ElementsMatch(t, want, w.objects(), "%s shards", shards)
-	}
-	require.Equal(t, 1, strings.Count(w.game.said(), "a new street\n"))
-	w.close()
-}
-
 // An operator replaces the daemon alone. The AI binary of a release keeps running, joins today's daemon, and gets its objects
 // back from the world file that the released daemon wrote.
 func TestReleasedAIOutlivesItsDaemon(t *testing.T) {
+	tier.Integration(t)
 	t.Parallel()
-	eachSinceSecond(t, outlivesItsDaemon)
-}
-
-func outlivesItsDaemon(t *testing.T, r *release) {
 	upgrade := func(t *testing.T, stop syscall.Signal, args ...string) {
-		old, now := must(t, r.built), must(t, checkout)
+		old, now := must(t, released), must(t, checkout)
 		data := t.TempDir()
 		w := open(t, old, data, args)
 		first := w.play(old, "flippy")
@@ -113,59 +102,52 @@ func outlivesItsDaemon(t *testing.T, r *release) {
 
 // Each page of a released daemon is still there, and answers with the same status.
 func TestRoutesAreStillThere(t *testing.T) {
+	tier.Integration(t)
 	t.Parallel()
-	eachRelease(t, func(t *testing.T, r *release) {
-		t.Parallel()
-		old := must(t, r.built)
-		all := paths(t, old.src)
-		was, is := open(t, old, t.TempDir(), nil).routes(r, all), open(t, must(t, checkout), t.TempDir(), nil).routes(r, all)
-		if r.commit != firstRelease {
-			require.Subset(t, was, []string{"admin: PUT /drain: 401", "listen: GET /otpd.js: 200"})
-		}
-		require.Empty(t, missing(was, is))
-	})
+	old := must(t, released)
+	all := paths(t, old.src)
+
+	was := open(t, old, t.TempDir(), nil).routes(all)
+	require.Subset(t, was, []string{"admin PUT /drain 401", "listen GET /otpd.js 200"})
+
+	is := open(t, must(t, checkout), t.TempDir(), nil).routes(all)
+	requireListedBreaks(t, "page", missing(was, is))
 }
 
 // A recording of a released daemon prints to its end, with a warning for each core. After a release this fails until
 // recordingFormat (wire/record.go) is raised.
 func TestReleasedRecordingsPrint(t *testing.T) {
+	tier.Integration(t)
 	t.Parallel()
-	eachRelease(t, func(t *testing.T, r *release) {
-		t.Parallel()
-		old, record := must(t, r.built), t.TempDir()
-		w := open(t, old, t.TempDir(), []string{"--record=" + record})
-		w.play(old, "flippy")
-		w.close()
-		out, err := run(".", must(t, checkout).program("otpd"), "replay", record)
-		require.NoError(t, err)
-		files, err := filepath.Glob(filepath.Join(record, "*.otprec"))
-		require.NoError(t, err)
-		text := string(out)
-		require.Equal(t, len(files), strings.Count(text, "cannot be replayed exactly"))
-		require.Equal(t, len(files), strings.Count(text, " frames out, hash "))
-		for _, line := range []string{`(?m)^< .*SessionOpened`, `(?m)^< .*SessionClosed`, `(?m)^< .*under the lid`} {
-			require.True(t, regexp.MustCompile(line).MatchString(text), line)
-		}
-		if r.commit != firstRelease {
-			for _, skipped := range regexp.MustCompile(`(?m)^! skipped: .*`).FindAllString(text, -1) {
-				// Freeze, Thaw and their answers only ever passed between the roles of daemons.
-				require.Regexp(t, `release: \[504[0-3] `, skipped, "today's daemon has to understand all that AIs and clients say")
-			}
-		}
-	})
+	old, record := must(t, released), t.TempDir()
+	w := open(t, old, t.TempDir(), []string{"--record=" + record})
+	w.play(old, "flippy")
+	w.close()
+
+	out, err := run(".", must(t, checkout).program("otpd"), "replay", record)
+	require.NoError(t, err)
+	files, err := filepath.Glob(filepath.Join(record, "*.otprec"))
+	require.NoError(t, err)
+
+	text := string(out)
+	require.Equal(t, len(files), strings.Count(text, "cannot be replayed exactly"))
+	require.Equal(t, len(files), strings.Count(text, " frames out, hash "))
+	for _, line := range []string{`(?m)^< .*SessionOpened`, `(?m)^< .*SessionClosed`, `(?m)^< .*under the lid`} {
+		require.True(t, regexp.MustCompile(line).MatchString(text), line)
+	}
+	require.Empty(t, linesWith("! skipped: ", text), "today's daemon has to understand all that the release says")
 }
 
 // Released clients and AI binaries skip the words of a schema that they do not know, and play beside classes that have them.
 func TestReleasedProgramsSkipNewerWords(t *testing.T) {
+	tier.Integration(t)
 	t.Parallel()
-	eachSinceSecond(t, func(t *testing.T, r *release) {
-		old, w := must(t, r.built), &world{t: t}
-		w.serve(must(t, checkout), t.TempDir(), []string{"--schema=testdata/newer.dc"})
-		w.game = start(t, old.program("game"), "ai", w.join)
-		w.game.says("the world stands\n")
-		require.Contains(t, w.play(old, "flippy"), "paid 3 has 17\n")
-		w.close()
-	})
+	old, w := must(t, released), &world{t: t}
+	w.serve(must(t, checkout), t.TempDir(), []string{"--schema=testdata/newer.dc"})
+	w.game = start(t, old.program("game"), "ai", w.join)
+	w.game.says("the world stands\n")
+	require.Contains(t, w.play(old, "flippy"), "paid 3 has 17\n")
+	w.close()
 }
 
 // process is a program that a test started. It does not outlive the test.
@@ -202,6 +184,12 @@ func (p *process) end() string {
 	require.NoError(p.t, p.Process.Signal(syscall.SIGTERM))
 	require.NoError(p.t, p.Wait())
 	return p.said()
+}
+
+func (p *process) kill() {
+	p.t.Helper()
+	require.NoError(p.t, p.Process.Kill())
+	require.Error(p.t, p.Wait())
 }
 
 func (p *process) said() string {
@@ -279,6 +267,28 @@ func (w *world) objects() (all []map[string]any) {
 	w.t.Helper()
 	require.NoError(w.t, json.Unmarshal([]byte(w.get("/truth")), &all))
 	return all
+}
+
+// objectsIn returns the objects of the page /truth by their ids.
+func objectsIn(t *testing.T, page string) map[string]map[string]any {
+	t.Helper()
+	all := map[string]map[string]any{}
+	for _, o := range parseJSON(t, page)[0].([]any) {
+		object := o.(map[string]any)
+		require.NotContains(t, all, object["id"])
+		all[object["id"].(string)] = object
+	}
+	return all
+}
+
+// requireSameObjects allows today's daemon to say more about an object than a release did.
+func requireSameObjects(t *testing.T, want, got map[string]map[string]any) {
+	t.Helper()
+	require.Len(t, got, len(want))
+	for id, object := range want {
+		require.Empty(t, lacking(id, object, got[id]))
+		require.Equal(t, object["fields"], got[id]["fields"], id)
+	}
 }
 
 // refusal runs a program that has to fail, and returns what it has said.

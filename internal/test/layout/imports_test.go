@@ -74,7 +74,7 @@ bench/...           : *                                 # the comparison with Co
 // usersCode narrows the rule of internal/test for the packages that stand for what users write.
 const usersCode = `
 internal/test/economy      : ai do
-internal/test/compat/...   : ai ai/jobs client server uberdog/... wire do fields
+internal/test/compat/...   : ai ai/boards ai/jobs client server uberdog/... wire do fields
 `
 
 // externalMap says which packages may import a module from outside: what is not named here is free.

@@ -17,36 +17,11 @@ func TestReleasedClients(t *testing.T) {
 	t.Parallel()
 	list, err := os.ReadFile(checkout + "internal/test/compat/released.txt")
 	require.NoError(t, err)
+	commit := strings.TrimSpace(string(list))
 
-	commits := strings.Fields(string(list))[2:] // the first two had no suite
-	for i, commit := range commits {
-		t.Run(commit[:8], func(t *testing.T) {
-			if i < len(commits)-2 { // players keep a client for longer than operators keep a daemon
-				tier.Long(t)
-			}
-			releasedClients(t, commit)
-		})
-	}
-}
-
-// expectOwnersValuesAtOnce corrects one expectation of a released scenario. Earlier daemons told an owner of a changed
-// broadcast value only when the object came back into view. The client must now report the same change before that.
-func expectOwnersValuesAtOnce(t *testing.T, scenario string) {
-	const (
-		late   = "expect chest Notes[iron]:2>3\nclient open square world/1\nexpect chest Items[apple]:3>4\n"
-		atOnce = "expect chest Items[apple]:3>4 Notes[iron]:2>3\nclient open square world/1\n"
-	)
-
-	text, err := os.ReadFile(scenario)
-	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(scenario, []byte(strings.Replace(string(text), late, atOnce, 1)), 0o600))
-}
-
-func releasedClients(t *testing.T, commit string) {
 	tree := t.TempDir() + "/"
 	output(t, "git", "-C", checkout, "archive", "--output", tree+"tree.tar", commit)
 	output(t, "tar", "-C", tree, "-xf", tree+"tree.tar")
-	expectOwnersValuesAtOnce(t, tree+"cmd/otpd/internal/conform/testdata/entries_return.txt")
 	pattern := "^(schema|view|write|entries)_"
 	if tier.All() {
 		pattern = ""

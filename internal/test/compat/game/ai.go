@@ -102,6 +102,7 @@ func (g *GateUD) OnEnter(ctx context.Context, name string) (do.ID, error) {
 		return id, err
 	}
 	a.world, a.Pos = g.world, Vec2{float32(x), float32(y)}
+	a.Account = who.Account
 	return id, errors.Join(a.Save(), repo.Session(who.Channel).AddObject(ctx, id))
 }
 
@@ -132,7 +133,7 @@ type world struct {
 }
 
 // serve joins a cluster and runs the world until ctx ends. Then it prints its metrics.
-func serve(ctx context.Context, url string) error {
+func serve(ctx context.Context, url, role string) error {
 	registry, err := classes()
 	if err != nil {
 		return err
@@ -148,7 +149,8 @@ func serve(ctx context.Context, url string) error {
 		return err
 	}
 	restore := func(ctx context.Context, _ *ai.Repository) error { return w.build(ctx) }
-	if w.repo, err = ai.Connect(ctx, ai.Config{URL: url, Registry: registry, Name: "game", Restore: restore}); err != nil {
+	config := ai.Config{URL: url, Registry: registry, Name: "game", Role: role, Restore: restore}
+	if w.repo, err = ai.Connect(ctx, config); err != nil {
 		return err
 	}
 	if err := w.services(); err != nil {
@@ -203,6 +205,10 @@ func (w *world) build(ctx context.Context) error {
 		}
 	}
 	for _, r := range rows {
+		if ai.Find[ChestAI](w.repo, r.ID) != nil { // it came with the role
+			continue
+		}
+
 		c, err := ai.Activate[ChestAI](ctx, w.repo, r.ID, ai.Place{At: do.Location{Parent: streetID(), Zone: 101}})
 		if err != nil {
 			return err

@@ -2,17 +2,18 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/ai/jobs"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/uberdog/auth"
-	"github.com/otpd/otpd/wire"
 )
 
 // Vec2 is a place on the street, in metres.
@@ -78,6 +79,8 @@ type Avatar struct {
 	Buy  do.Call[Order, Receipt] `do:"ownsend"`
 	Ask  do.Call[string, string] `do:"ownrecv,max=24"` // its player answers
 	Pay  do.Call[string, int64]  `do:"ownsend,max=24"` // a transaction over two avatars
+
+	Account do.ID `do:"required,db,index"` // puts the avatar into its player's export
 }
 
 // Order is what somebody wants to buy.
@@ -113,6 +116,8 @@ func classes() (*do.Registry, error) {
 
 // rows joins a cluster and prints everything that its database has.
 func rows(ctx context.Context, url string) error {
+	time.Local = time.UTC // the tests compare what another machine has printed
+
 	registry, err := classes()
 	if err != nil {
 		return err
@@ -133,35 +138,29 @@ func rows(ctx context.Context, url string) error {
 	return errors.Join(err, repo.Run(running), failed)
 }
 
-// print writes the rows of a class, without fields that change while nobody plays.
+// print writes the rows of a class, without zero values, and without fields that change while nobody plays.
 func print[T any](ctx context.Context, repo *ai.Repository, without ...string) error {
-	class := repo.Schema().Class(reflect.TypeFor[T]().Name())
-	for after := (do.ID{}); ; {
-		answer, err := repo.Request(ctx, do.Control(do.RoleDatabase), func(c uint32) wire.Body {
-			return &wire.DBList{Context: c, Class: class.Number(), After: after}
-		})
+	for row, err := range ai.List[T](ctx, repo) {
 		if err != nil {
 			return err
 		}
 
-		rows := answer.(*wire.DBFound).Objects
-		if len(rows) == 0 {
-			return nil
-		}
-
-		for _, row := range rows {
-			fmt.Print(class.Name(), " ", row.DO)
-			for _, f := range class.Fields() {
-				if v, ok := row.Fields.Get(f.Number); ok && !contains(without, f.Name) {
-					fmt.Print(" ", f.Name, "=", f.Type.Text(v))
-				}
+		object := reflect.ValueOf(row.Object).Elem()
+		fmt.Print(object.Type().Name(), " ", row.ID)
+		for i := range object.NumField() {
+			field, value := object.Type().Field(i), object.Field(i)
+			stored := slices.Contains(strings.Split(field.Tag.Get("do"), ","), "db")
+			if !stored || value.IsZero() || slices.Contains(without, field.Name) {
+				continue
 			}
-			fmt.Println()
-			after = row.DO
-		}
-	}
-}
 
-func contains(names []string, name string) bool {
-	return slices.Contains(names, name)
+			text, err := json.Marshal(value.Interface())
+			if err != nil {
+				return err
+			}
+			fmt.Printf(" %s=%s", field.Name, text)
+		}
+		fmt.Println()
+	}
+	return nil
 }

@@ -14,6 +14,9 @@ import (
 	"github.com/otpd/otpd/uberdog/auth/accounts"
 )
 
+// century is how long this game keeps what would expire: the tests open its stored worlds for years to come.
+const century = 100 * 365 * 24 * time.Hour
+
 type game struct{ repo *ai.Repository }
 
 func (g *game) classes(r *do.Registry) error {
@@ -35,6 +38,7 @@ func (g *game) start(repo *ai.Repository) error {
 	_, err := accounts.Serve(repo, accounts.Config{
 		Params:        accounts.Cheap(),
 		AddressBurst:  -1,
+		TokenLife:     century,
 		Authenticator: accounts.AuthenticatorFunc(trustTicket),
 		Logins:        &accounts.LoginsConfig{Linking: true, ResetCodes: true},
 	})
@@ -65,7 +69,6 @@ func (g *game) restore(ctx context.Context, repo *ai.Repository) error {
 
 // addJobs adds the same jobs at each start, which changes nothing after the first.
 func (g *game) addJobs(ctx context.Context) error {
-	const century = 100 * 365 * 24 * time.Hour
 	past := time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)
 
 	for name, due := range map[string]time.Time{"welcome": past, "curse": past, "auction": past.Add(century)} {
@@ -87,7 +90,7 @@ type Parcel struct {
 // work starts a worker for the jobs of some names. It runs one at a time, since two deliveries to one purse would
 // conflict, and one would be repeated.
 func (g *game) work(names ...string) error {
-	worker, err := jobs.NewWorker(g.repo, jobs.Config{Concurrency: 1, Poll: 100 * time.Millisecond})
+	worker, err := jobs.NewWorker(g.repo, jobs.Config{Concurrency: 1, Poll: 100 * time.Millisecond, Keep: century})
 	if err != nil {
 		return err
 	}
