@@ -19,7 +19,9 @@ import (
 	"github.com/otpd/otpd/do/dc"
 	"github.com/otpd/otpd/internal/rig/tier"
 	"github.com/otpd/otpd/internal/test/browser"
+	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/uberdog"
+	"github.com/otpd/otpd/wire"
 )
 
 // Stall is an UberDOG after its first call was removed.
@@ -168,9 +170,9 @@ func TestBrowserWithAnotherSchema(t *testing.T) {
 	require.Equal(t, "3", text(page, "String(logins)"))
 }
 
-// The daemon refuses the fingerprint of a schema that migrate up --replace has replaced, even if the client's own
-// comparison finds nothing: it remembers earlier schemas in its database.
-func TestBrowserWithASupersededFingerprint(t *testing.T) {
+// A client that cannot read longer types is refused after migrate up --replace, even if its own comparison finds
+// nothing: the daemon remembers earlier schemas in its database.
+func TestSupersededFingerprintIsRefusedAfterAMigration(t *testing.T) {
 	tier.Integration(t)
 	t.Parallel()
 	data := filepath.Join(t.TempDir(), "data")
@@ -180,10 +182,30 @@ func TestBrowserWithASupersededFingerprint(t *testing.T) {
 	require.NoError(t, migrateUpCmd{place: place{Data: data, Schema: next}, Replace: true}.Run(io.Discard, io.Discard))
 	s = serve(t, data, "--schema="+next)
 
-	schema := fmt.Sprintf("{ ...%s, hash: '%x' }",
-		schemaJSON(t, stallClasses(t, Stall{}, Peddler{})), firstStall(t).Schema().Fingerprint())
-	got := text(schemaPage(t), fmt.Sprintf("sell(present, 'http://%s', %s)", s.addr, schema))
-	require.Regexp(t, `^125 .*class Stall: field 0 is Look`, got)
+	conn, err := transport.DialWebSocket(t.Context(), "ws://"+s.addr, nil)
+	require.NoError(t, err)
+
+	old := firstStall(t).Schema().Fingerprint()
+	hellos := wire.AppendFrame(nil, &wire.ClientHello{Schema: old[:]})
+	_, err = conn.Write(wire.AppendFrame(hellos, &wire.ClientHello{Schema: old[:], Early: true}))
+	require.NoError(t, err)
+
+	var received []byte
+	var answers []wire.Frame // the daemon's schema, and its verdict
+	for buffer := make([]byte, 4096); len(answers) < 2; {
+		n, err := conn.Read(buffer)
+		require.NoError(t, err)
+		received = append(received, buffer[:n]...)
+
+		for f, n, cut := wire.NextFrame(received); cut == nil; f, n, cut = wire.NextFrame(received) {
+			received, answers = received[n:], append(answers, f)
+		}
+	}
+
+	eject, ok := answers[1].(*wire.ClientEject)
+	require.True(t, ok, "%#v", answers[1])
+	require.Equal(t, wire.ReasonSchema, eject.Reason)
+	require.Contains(t, eject.Text, "class Stall: field 0 is Look")
 }
 
 // Nothing that a page gives to a set, a move, an interest or an answer ends its session.
