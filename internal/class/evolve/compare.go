@@ -25,10 +25,10 @@ func (c Compat) String() string {
 	return [...]string{"incompatible", "compatible", "same"}[min(c, Same)]
 }
 
-// Compare compares two schemas, as in a handshake. Classes are matched by name. The own fields of one side must start with those
-// of the other. A removed field counts as equal to the one that it replaces, and a field as equal to one with other limits.
-// Everything else is incompatible, and firstDifference describes the first such difference in the order of old. For compatible
-// schemas it is the first of Differences.
+// Compare compares two schemas, as in a handshake. Classes are matched by name. The own fields of one side must start
+// with those of the other. A removed field counts as equal to the one that it replaces, and a field as equal to one
+// with other limits. Everything else is incompatible, and firstDifference describes the first such difference in the
+// order of old. For compatible schemas it is the first of Differences.
 func Compare(old, new *do.Schema) (c Compat, firstDifference string) {
 	if old.Fingerprint() == new.Fingerprint() {
 		return Same, ""
@@ -48,8 +48,8 @@ const clients = fields.ClSend | fields.OwnSend
 // addableWords are the keywords that a field of a running game can get.
 const addableWords = fields.Words(fields.Index|fields.Awake|fields.Watched) | fields.Ledger | fields.Chat
 
-// joined returns the field that allows everything that a or b allows. Both have the same number. ok is false if they differ in
-// more than limits: those of the type, of the reply, the rate and the times.
+// joined returns the field that allows everything that a or b allows. Both have the same number. ok is false if they
+// differ in more than limits: those of the type, of the reply, the rate and the times.
 func joined(a, b *decl.Field) (f decl.Field, ok bool) {
 	f = *a
 	otherWords := (a.AllWords()^b.AllWords())&^addableWords != 0
@@ -107,7 +107,8 @@ func dropsPattern(j, a, b *fields.Type) bool {
 			return true
 		}
 	}
-	return j.Pattern() == "" && a.Pattern() != "" && b.Pattern() != "" || dropsPattern(j.Elem(), a.Elem(), b.Elem()) || dropsPattern(j.Key(), a.Key(), b.Key())
+	dropped := j.Pattern() == "" && a.Pattern() != "" && b.Pattern() != ""
+	return dropped || dropsPattern(j.Elem(), a.Elem(), b.Elem()) || dropsPattern(j.Key(), a.Key(), b.Key())
 }
 
 // uberdog finds a binding by id.
@@ -119,8 +120,9 @@ func uberdog(s *do.Schema, id do.ID) (do.Binding, bool) {
 	return s.UberDOGs()[i], true
 }
 
-// Merge returns the schema of a cluster after another schema was added to it. The cluster's classes and fields keep their order
-// and numbers, and new ones are appended. The looser limits count, and a field that is secret in either is secret.
+// Merge returns the schema of a cluster after another schema was added to it. The cluster's classes and fields keep
+// their order and numbers, and new ones are appended. The looser limits count, and a field that is secret in either is
+// secret.
 //
 // The offered schema says which fields are in use. One that it has replaced by Gone stays, as a retired one (see
 // Retired), unless another field needs its name or keyword. One that it declares is in use again. An error wraps
@@ -216,8 +218,8 @@ const tighterLimit = ": a tighter limit; "
 // that.
 func (d Difference) Tighter() bool { return d.Compatible && strings.Contains(d.Text, tighterLimit) }
 
-// Differences returns all differences that Compare looks for, in the order of old, followed by additions in new. The schemas are
-// compatible if all of these are, and equal if there are none.
+// Differences returns all differences that Compare looks for, in the order of old, followed by additions in new. The
+// schemas are compatible if all of these are, and equal if there are none.
 func Differences(old, new *do.Schema) []Difference {
 	var d differences
 	last := -1
@@ -314,7 +316,8 @@ func (d *differences) field(a *do.Class, i int, old, new *decl.Field) {
 	*d = append(*d, x)
 }
 
-// enforcement says who enforces the tighter limit of a field. The cluster keeps the looser one, for stored values and older programs.
+// enforcement says who enforces the tighter limit of a field. The cluster keeps the looser one, for stored values and
+// older programs.
 func enforcement(old, new *decl.Field) string {
 	const byAI = "the new release's AI refuses what clients send beyond it"
 	k := new.Keywords

@@ -250,7 +250,9 @@ func (c *dbCmd) commit(ctx context.Context, w *dbWorld, rate int) (s sample, err
 		}
 	}
 	took := last.Sub(intended(skip)).Seconds()
-	s.values = map[string]float64{"operations_per_s": float64(h.Count()) / took, "server_cores": (ownUsage().cpu - before.cpu) / took}
+	s.values = map[string]float64{
+		"operations_per_s": float64(h.Count()) / took, "server_cores": (ownUsage().cpu - before.cpu) / took,
+	}
 	quantiles(&h, s.values)
 	return s, nil
 }

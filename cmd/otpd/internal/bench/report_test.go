@@ -71,7 +71,9 @@ func TestReportsAreSavedAndCompared(t *testing.T) {
 	require.Contains(t, other.Compare(read), "no row of the same name")
 	require.Contains(t, other.Compare(read), "the machines differ")
 
-	for name, text := range map[string]string{"no JSON": "{", "another JSON": `{"a":1}`, "a row of nothing": `{"bench":"route","rows":[null]}`} {
+	for name, text := range map[string]string{
+		"no JSON": "{", "another JSON": `{"a":1}`, "a row of nothing": `{"bench":"route","rows":[null]}`,
+	} {
 		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 		_, err := ReadReport(path)
 		require.ErrorIs(t, err, ErrConfig, name)

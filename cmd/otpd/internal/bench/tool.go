@@ -23,15 +23,18 @@ type tool struct {
 }
 
 func newTool(d *messagedirector.Director) *tool {
-	t := &tool{part: d.Join("bench"), me: do.AI(do.NewID(0, time.Now().UnixMilli(), rand.Uint64())), answers: make(chan wire.Body, 4096), left: make(chan struct{})}
+	t := &tool{
+		part: d.Join("bench"), me: do.AI(do.NewID(0, time.Now().UnixMilli(), rand.Uint64())),
+		answers: make(chan wire.Body, 4096), left: make(chan struct{}),
+	}
 	t.send(do.Control(do.RoleDirector), &wire.AddChannels{Channels: []do.Channel{t.me}})
 	t.flush()
 	go t.receive()
 	return t
 }
 
-// receive empties the inbox until the tool leaves: as an AI it hears of each object that it makes, and nobody has credit
-// while those messages pile up.
+// receive empties the inbox until the tool leaves: as an AI it hears of each object that it makes, and nobody has
+// credit while those messages pile up.
 func (t *tool) receive() {
 	var batch []wire.Message
 	for {
