@@ -37,8 +37,8 @@ const (
 
 var errBehind = errors.New("the agent does not read")
 
-// connection carries a session's frames over a transport.Conn, on goroutines of its own, so that the loop never waits for the network. It
-// knows nothing of the session beyond the functions that it is made with.
+// connection carries a session's frames over a transport.Conn, on goroutines of its own, so that the loop never waits
+// for the network. It knows nothing of the session beyond the functions that it is made with.
 type connection struct {
 	// Set by newConnection, then read-only.
 	conn    transport.Conn
@@ -64,7 +64,9 @@ type connection struct {
 var _ repository.Line = (*connection)(nil)
 
 // newConnection starts the goroutines of a connection. They end with it, or by Close.
-func newConnection(conn transport.Conn, loop *repository.Loop, receive func(b []byte, datagram bool, at int64), lost func(err error)) *connection {
+func newConnection(
+	conn transport.Conn, loop *repository.Loop, receive func(b []byte, datagram bool, at int64), lost func(err error),
+) *connection {
 	c := &connection{conn: conn, loop: loop, receive: receive, lost: lost, wake: make(chan struct{}, 1), written: make(chan struct{}), read: make(chan struct{})}
 	ctx, cancel := context.WithCancel(context.Background())
 	c.cancel = cancel

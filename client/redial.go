@@ -195,7 +195,9 @@ func expendable(open []*attempt) int {
 }
 
 // dialAgain dials the addresses in turn until a connection is made, or ctx ends: then it is nil. second is about when the second attempt begins.
-func dialAgain(ctx context.Context, dial dialFunc, addresses *atomic.Pointer[[]string], second time.Duration) (transport.Conn, string) {
+func dialAgain(
+	ctx context.Context, dial dialFunc, addresses *atomic.Pointer[[]string], second time.Duration,
+) (transport.Conn, string) {
 	type result struct {
 		*attempt
 		conn transport.Conn

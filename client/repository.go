@@ -189,7 +189,8 @@ func passing(err error, others bool) bool {
 	if eject, ok := errors.AsType[*EjectError](err); ok {
 		return eject.Reason == wire.ReasonNotReady || others && eject.Reason == wire.ReasonFull
 	}
-	return errors.Is(err, transport.ErrRefused) || others && (errors.Is(err, context.DeadlineExceeded) || errors.Is(err, CodeLinkLost))
+	return errors.Is(err, transport.ErrRefused) ||
+		(others && (errors.Is(err, context.DeadlineExceeded) || errors.Is(err, CodeLinkLost)))
 }
 
 // dial makes one attempt. If there are several addresses, the agent that it reaches has only so long for its welcome.
@@ -219,7 +220,9 @@ func dial(ctx context.Context, addr string, cfg Config, patience time.Duration) 
 		if untyped != nil {
 			to, trust = untyped.Secure(to)
 		}
-		return by(ctx, to, transport.DialConfig{TLS: trust, NoDatagrams: cfg.NoDatagrams, Tickets: kept.(*transport.Tickets)})
+		return by(ctx, to, transport.DialConfig{
+			TLS: trust, NoDatagrams: cfg.NoDatagrams, Tickets: kept.(*transport.Tickets),
+		})
 	}
 	conn, at, err := dialAny(ctx, again, all)
 	if err != nil {
@@ -257,7 +260,9 @@ func Open(ctx context.Context, conn Conn, cfg Config) (*Repository, error) {
 }
 
 // open connects over a connection, which dial can replace, or in the world of a host.
-func open(ctx context.Context, conn transport.Conn, dial dialFunc, host repository.Host, cfg Config) (*Repository, error) {
+func open(
+	ctx context.Context, conn transport.Conn, dial dialFunc, host repository.Host, cfg Config,
+) (*Repository, error) {
 	if cfg.Registry == nil {
 		if conn != nil {
 			_ = conn.Close(0, "")
@@ -385,7 +390,8 @@ func (r *Repository) receive(b []byte, datagram bool, at int64) {
 func (r *Repository) lost(err error, line int) {
 	now := r.loop.Now()
 	// This client always begins with a hello or a return. If the agent has had neither, the network is at fault.
-	if closed, ok := errors.AsType[*transport.ClosedError](err); ok && closed.Remote && closed.Reason != 0 && closed.Reason != wire.ReasonNoHello {
+	if closed, ok := errors.AsType[*transport.ClosedError](err); ok && closed.Remote && closed.Reason != 0 &&
+		closed.Reason != wire.ReasonNoHello {
 		err = &clientcore.EjectError{Reason: closed.Reason, Text: closed.Text}
 	}
 	r.loop.Post(func() {

@@ -105,7 +105,9 @@ func TestClientComesBackWhenTheServerHasForgottenIt(t *testing.T) {
 	// To the client, a server that knows no connection at all is one that has forgotten its own. Nobody can come back there.
 	cert, err := transport.DevCertificate(time.Now(), "127.0.0.1")
 	require.NoError(t, err)
-	forgetful, err := transport.Listen(transport.ListenConfig{Addr: "127.0.0.1:0", TLS: transport.Serving(cert), ResetKey: make([]byte, transport.ResetKeyLen)})
+	forgetful, err := transport.Listen(transport.ListenConfig{
+		Addr: "127.0.0.1:0", TLS: transport.Serving(cert), ResetKey: make([]byte, transport.ResetKeyLen),
+	})
 	require.NoError(t, err)
 	defer forgetful.Close()
 	path.Lead(forgetful.Addr().String())

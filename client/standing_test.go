@@ -93,14 +93,18 @@ func TestQuestionFindsOutThatTheAgentDied(t *testing.T) {
 	cert, err := transport.DevCertificate(time.Now(), "127.0.0.1")
 	require.NoError(t, err)
 	serve := func() transport.Listener {
-		l, err := transport.Listen(transport.ListenConfig{Addr: "127.0.0.1:0", TLS: transport.Serving(cert), ResetKey: make([]byte, transport.ResetKeyLen)})
+		l, err := transport.Listen(transport.ListenConfig{
+			Addr: "127.0.0.1:0", TLS: transport.Serving(cert), ResetKey: make([]byte, transport.ResetKeyLen),
+		})
 		require.NoError(t, err)
 		t.Cleanup(func() { _ = l.Close() })
 		return l
 	}
 	first := serve()
 	path := linktest.NewRelay(t, first.Addr(), 0)
-	conn, err := transport.Dial(t.Context(), path.Addr(), transport.DialConfig{TLS: transport.Pinned(transport.Pin(cert))})
+	conn, err := transport.Dial(t.Context(), path.Addr(), transport.DialConfig{
+		TLS: transport.Pinned(transport.Pin(cert)),
+	})
 	require.NoError(t, err)
 	defer conn.Close(0, "")
 	_, err = conn.Write(wire.AppendFrame(nil, &wire.ClientHeartbeat{}))

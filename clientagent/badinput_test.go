@@ -57,7 +57,9 @@ func newWorld(t *testing.T, change func(*AgentConfig)) *world {
 	if cfg.Listener == nil {
 		w.cert, err = transport.DevCertificate(time.Now(), "127.0.0.1")
 		require.NoError(t, err)
-		cfg.Listener, err = transport.Listen(transport.ListenConfig{Addr: "127.0.0.1:0", TLS: transport.Serving(w.cert), Web: &transport.WebConfig{Plain: true}})
+		cfg.Listener, err = transport.Listen(transport.ListenConfig{
+			Addr: "127.0.0.1:0", TLS: transport.Serving(w.cert), Web: &transport.WebConfig{Plain: true},
+		})
 		require.NoError(t, err)
 	}
 	w.agent, err = NewAgent(cfg)

@@ -78,7 +78,8 @@ func (c *Conn) Read(p []byte) (int, error) {
 		return 0, err
 	}
 	n, err := c.below.Read(p)
-	if closed, ok := errors.AsType[*transport.ClosedError](err); ok && closed.Remote && closed.Reason == 0 && c.Carrier() == "websocket" {
+	if closed, ok := errors.AsType[*transport.ClosedError](err); ok && closed.Remote && closed.Reason == 0 &&
+		c.Carrier() == "websocket" {
 		err = io.EOF // its close frame comes behind all data
 	}
 	return n, c.explain(err, &c.readErr)

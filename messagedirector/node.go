@@ -81,7 +81,7 @@ type Node struct {
 	syncs     uint64                           // the last BusSync
 	leaving   []*transit                       // what is about to move to another node
 	failovers []failover                       // shards that wait for a standby's promotion
-	swaps     map[*Member]*wire.BusSync        // shards that are about to be swapped, and what peers are told afterwards
+	swaps     map[*Member]*wire.BusSync        // shards that are about to be swapped, and the news of that
 	deaths    uint64                           // how many nodes were declared dead
 	expels    uint64                           // how many nodes were too far behind
 	vitals    registry.Vitals                  // of this node

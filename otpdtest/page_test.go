@@ -90,7 +90,7 @@ func TestLampStaysForTheNextAI(t *testing.T) {
 func TestLamp(t *testing.T) {
 	registry, err := classes()
 	require.NoError(t, err)
-	w := otpdtest.New(t, registry, otpdtest.FailOnAdviceOf("0.7.0"))
+	w := otpdtest.New(t, registry, otpdtest.FailOnAdviceOf("0.8.0"))
 	w.AI("game", build)
 	flippy := w.Client("flippy", w.LetIn, look)
 	w.Client("duke", w.LetIn, look)

@@ -240,7 +240,7 @@ type BusSync struct {
 	Number   uint64
 	Answer   bool
 	Leaves   []do.Partition // the sender hosts these no more
-	Channels []do.Channel   // sessions that leave. Each node keeps what is sent to them until their next host subscribes
+	Channels []do.Channel   // sessions that leave. Nodes keep their messages until the next host subscribes
 	Next     do.ID          // if set, the node whose standby gets Leaves. There is no answer
 }
 

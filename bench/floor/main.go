@@ -23,7 +23,8 @@ func main() {
 		log.Fatal(err)
 	}
 	cfg := floor.Config{
-		Listen: transport.ListenConfig{Addr: *listen, TLS: transport.Serving(pair), Web: &transport.WebConfig{}}, Tick: time.Second / world.TickRate, Creatures: *creatures,
+		Listen: transport.ListenConfig{Addr: *listen, TLS: transport.Serving(pair), Web: &transport.WebConfig{}},
+		Tick:   time.Second / world.TickRate, Creatures: *creatures,
 		State: func(b []byte, serial uint16, k int, ack uint32) []byte {
 			return world.State{X: float32(serial), Y: float32(k), Ack: ack}.Append(b)
 		},

@@ -23,7 +23,10 @@ import (
 func TestMetricsCountUnknownOutcomes(t *testing.T) {
 	t.Parallel()
 	s := serve(t, t.TempDir())
-	require.InDelta(t, time.Now().Add(transport.DevLifetime).Unix(), s.metric("otpd_certificate_expiry_timestamp_seconds"), time.Hour.Seconds())
+	require.InDelta(
+		t, time.Now().Add(transport.DevLifetime).Unix(), s.metric("otpd_certificate_expiry_timestamp_seconds"),
+		time.Hour.Seconds(),
+	)
 	game := start(t, nil, hello(t), "ai", s.join)
 	stand([]*server{s}, s, "Flippy")
 	const unknown = `otpd_calls_unknown_total{agent="1"}`

@@ -97,7 +97,10 @@ func (n *nginx) serve(upstreams map[string]string) {
 // from returns the HTTP client of a player at an address of loopback.
 func (n *nginx) from(ip string) *http.Client {
 	dialer := &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(ip)}}
-	return &http.Client{Transport: &http.Transport{DialContext: dialer.DialContext, TLSClientConfig: transport.Pinned(transport.Pin(n.cert)), DisableKeepAlives: true}}
+	return &http.Client{Transport: &http.Transport{
+		DialContext: dialer.DialContext, TLSClientConfig: transport.Pinned(transport.Pin(n.cert)),
+		DisableKeepAlives: true,
+	}}
 }
 
 // agent returns the URL to which /agent below a path leads.

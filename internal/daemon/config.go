@@ -215,9 +215,10 @@ func (c *Config) Validate() error {
 
 // OnlyLocal reports whether the settings can only be meant for development: nothing says how another machine could use this daemon.
 func (c *Config) OnlyLocal() bool {
-	return !c.trusted() && !c.Cluster && c.DB == "" && c.Proxies == "" && !slices.ContainsFunc(c.endpoints(0), func(e transport.Endpoint) bool {
-		return e.Host != "localhost" && !net.ParseIP(e.Host).IsLoopback()
-	})
+	return !c.trusted() && !c.Cluster && c.DB == "" && c.Proxies == "" &&
+		!slices.ContainsFunc(c.endpoints(0), func(e transport.Endpoint) bool {
+			return e.Host != "localhost" && !net.ParseIP(e.Host).IsLoopback()
+		})
 }
 
 // lacksCertificate reports whether neither the daemon nor a proxy has a certificate that is meant for players.

@@ -110,7 +110,9 @@ func TestAWholeWorldInOneProcess(t *testing.T) {
 	}))
 
 	enter := func(name string) (*client.Repository, do.ID) {
-		c, err := client.Dial(ctx, d.Addrs()[0].String(), client.Config{Registry: registry(t), TLS: transport.Pinned(d.Pin())})
+		c, err := client.Dial(ctx, d.Addrs()[0].String(), client.Config{
+			Registry: registry(t), TLS: transport.Pinned(d.Pin()),
+		})
 		require.NoError(t, err)
 		cctx, stop := context.WithCancel(ctx)
 		done := make(chan error, 1)

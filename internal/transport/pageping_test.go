@@ -37,7 +37,8 @@ func TestRestingPageIsPingedAfterItsRest(t *testing.T) {
 	require.GreaterOrEqual(t, answered.Sub(began), rest+restSlack)
 }
 
-// A page that sends nothing shows by its pongs that it is there. A client that is no page has to send its own heartbeats.
+// A page that sends nothing shows by its pongs that it is there. A client that is no page has to send its own
+// heartbeats.
 func TestQuietPageIsPinged(t *testing.T) {
 	program := acceptPage(t, nil)
 	PingPage(program, time.Millisecond, func() {})

@@ -392,8 +392,8 @@ func TestTransactionInDoubtIsResolved(t *testing.T) {
 	}
 }
 
-// After a lost link, States say by themselves what an AI runs. After their last page, the AI asks for what they have not
-// mentioned.
+// After a lost link, States say by themselves what an AI runs. After their last page, the AI asks for what they have
+// not mentioned.
 func TestOnlyMissingObjectsAreAskedFor(t *testing.T) {
 	x := newAITest(t)
 	var all []*coretest.AvatarAI

@@ -28,7 +28,10 @@ func TestBothWays(t *testing.T) {
 	require.Len(t, n.sockets, 2)
 	defer func() { require.NoError(t, n.Close()) }()
 	came, ended := make(chan []byte, 1000), make(chan error, 1)
-	c, err := n.Dial(t.Context(), addr, transport.Pinned(pin), func(p []byte, datagram bool) { came <- append([]byte(nil), p...) }, func(err error) { ended <- err })
+	c, err := n.Dial(
+		t.Context(), addr, transport.Pinned(pin), func(p []byte, datagram bool) { came <- append([]byte(nil), p...) },
+		func(err error) { ended <- err },
+	)
 	require.NoError(t, err)
 	_, err = c.Write([]byte("hello"))
 	require.NoError(t, err)

@@ -26,7 +26,8 @@ import (
 // lifetime is that of an authority: it ends with its cluster, not by a date that nobody remembers.
 const lifetime = 100 * 365 * 24 * time.Hour
 
-// Clocks differ, also by time zones, so a certificate is valid before it is made. Browsers count that time, too: see transport.DevLifetime.
+// Clocks differ, also by time zones, so a certificate is valid before it is made. Browsers count that time, too: see
+// transport.DevLifetime.
 const (
 	early     = 12 * time.Hour
 	veryEarly = 365 * 24 * time.Hour // of an authority, and what lives as long

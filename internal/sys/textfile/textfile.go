@@ -1,5 +1,5 @@
-// Package textfile reads text files as people save them: with a byte-order mark, in UTF-16, or with the line ends of another
-// system. It is for all files that people may write or copy by hand.
+// Package textfile reads text files as people save them: with a byte-order mark, in UTF-16, or with the line ends of
+// another system. It is for all files that people may write or copy by hand.
 package textfile
 
 import (
@@ -14,8 +14,8 @@ import (
 
 // Read returns the text of a file in UTF-8, with lines that end with \n. It refuses what userfile.Read refuses.
 //
-// Letters of a legacy code page are not converted, because no file says which code page it has. They do no harm in comments.
-// Elsewhere the caller has to refuse them, and can explain that with IsLegacy.
+// Letters of a legacy code page are not converted, because no file says which code page it has. They do no harm in
+// comments. Elsewhere the caller has to refuse them, and can explain that with IsLegacy.
 func Read(path string, kind userfile.Kind) ([]byte, error) {
 	raw, err := userfile.Read(path, kind)
 	if err != nil {

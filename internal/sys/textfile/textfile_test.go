@@ -27,7 +27,9 @@ func TestReadAsPeopleSaveIt(t *testing.T) {
 		require.Equal(t, clean, string(text), name)
 		require.False(t, IsLegacy(text), name)
 	}
-	for saved, want := range map[string]string{"": "", "\xef\xbb\xbf": "", "\xff\xfe": "", "\xff\xfea\x00b": "a\uFFFD", "a": "a", "\r": "\n"} {
+	for saved, want := range map[string]string{
+		"": "", "\xef\xbb\xbf": "", "\xff\xfe": "", "\xff\xfea\x00b": "a\uFFFD", "a": "a", "\r": "\n",
+	} {
 		text, err := readSaved(t, saved)
 		require.NoError(t, err)
 		require.Equal(t, want, string(text), "%q", saved)

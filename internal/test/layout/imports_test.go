@@ -330,7 +330,9 @@ func TestMapRefusesWhatItShould(t *testing.T) {
 		broken := append(brokenImports(rules, packages), brokenNever(parseRules(t, never), packages)...)
 		require.Equal(t, c.ok, len(broken) == 0, "%s imports %s: %v", c.path, c.to, broken)
 	}
-	over := map[string]*pkg{"client": {inside: []string{"internal/x"}}, "internal/x": {inside: []string{"messagedirector"}}}
+	over := map[string]*pkg{
+		"client": {inside: []string{"internal/x"}}, "internal/x": {inside: []string{"messagedirector"}},
+	}
 	require.Len(t, brokenNever(parseRules(t, never), over), 1)
 	outside := map[string]*pkg{"fields": {outside: []string{"github.com/google/uuid"}}, "ai": {outside: []string{"github.com/nats-io/nats.go"}}}
 	require.Len(t, brokenExternals(parseRules(t, externalMap), parseRules(t, allowedOutside), outside), 2)

@@ -403,8 +403,8 @@ func (n *network) retire(p *participant) {
 	n.runWill(p)
 }
 
-// What the directors of a cluster do for the sessions of a dead agent (messagedirector/orphans.go): each will goes to its first
-// living heir, and orders that the agent has not received wait for that heir.
+// What the directors of a cluster do for the sessions of a dead agent (messagedirector/orphans.go): each will goes to
+// its first living heir, and orders that the agent has not received wait for that heir.
 
 // lease is how long a silent process counts as alive.
 const lease = 3 * second

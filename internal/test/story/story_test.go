@@ -62,7 +62,8 @@ func daemons(t *testing.T, count int) (all []*messagedirector.Director) {
 		require.NoError(t, err)
 		n, err := d.Serve(t.Context(), messagedirector.BusConfig{
 			StartServer: natsserver.Start,
-			NodeConfig:  messagedirector.NodeConfig{Name: fmt.Sprint("daemon ", i+1)}, Token: "token", Arbiter: firstLeads(i == 0), Routes: routes,
+			NodeConfig:  messagedirector.NodeConfig{Name: fmt.Sprint("daemon ", i+1)},
+			Token:       "token", Arbiter: firstLeads(i == 0), Routes: routes,
 		})
 		require.NoError(t, err)
 		t.Cleanup(func() { require.NoError(t, n.Close(context.Background())) })

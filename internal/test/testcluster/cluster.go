@@ -80,7 +80,10 @@ func (c *Cluster) serveClients() {
 	cert, err := transport.DevCertificate(time.Now(), "127.0.0.1")
 	require.NoError(c.t, err)
 	c.Pin = transport.Pin(cert)
-	l, err := transport.Listen(transport.ListenConfig{Addr: "127.0.0.1:0", TLS: transport.Serving(cert), ResetKey: make([]byte, transport.ResetKeyLen), Web: &transport.WebConfig{}})
+	l, err := transport.Listen(transport.ListenConfig{
+		Addr: "127.0.0.1:0", TLS: transport.Serving(cert), ResetKey: make([]byte, transport.ResetKeyLen),
+		Web: &transport.WebConfig{},
+	})
 	require.NoError(c.t, err)
 	c.Addr = l.Addr().String()
 	agent, err := clientagent.NewAgent(clientagent.AgentConfig{

@@ -758,6 +758,7 @@ export type PoolMember = {
 export type Process = {
   id: string
   name: string
+  level?: number
   build?: string
   schema?: string
   newest?: boolean
