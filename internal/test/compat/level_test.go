@@ -160,7 +160,9 @@ func TestSingleDaemonGoesBackUntilTheUpgradeIsFinished(t *testing.T) {
 		said, err = u.finish(u.now)
 		require.NoError(t, err)
 		require.Contains(t, said, fmt.Sprint(" is now at level ", nextLevel))
-		require.NotContains(t, u.otpd(u.now, "status"), "upgrade")
+		const rebuild = "before the next upgrade, rebuild these AI programs with this release: game"
+		require.Contains(t, said, rebuild)
+		require.Equal(t, []string{"upgrade: " + rebuild}, linesWith("upgrade", u.otpd(u.now, "status")))
 		require.Contains(t, u.play(u.old, "flippy"), "paid 3 has 9\n")
 		u.restart(u.now)
 
