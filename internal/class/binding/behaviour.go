@@ -130,7 +130,7 @@ func (b *Behaviour) TakesContext(n fields.Number) bool {
 }
 
 // Handle calls the On method of a field, if there is one. arg is the old value of a state field as returned by Apply,
-// the entryArgument of an event or the request of a call, one input of an Input, and nil for a molecular field. reply
+// the argument of an event or the request of a call, one input of an Input, and nil for a molecular field. reply
 // is the answer to a call. The error is that of the method. It wraps ErrNoField for a call without a method, and
 // another error if arg is no value of the field.
 func (b *Behaviour) Handle(ctx context.Context, in *Instance, n fields.Number, arg []byte) (reply []byte, err error) {
