@@ -174,7 +174,7 @@ func (sc *schemas) fingerprintFor(f *wire.ClientHello) []byte {
 		return ours[:]
 	}
 	if sc.skipping == nil {
-		sc.skipping = evolve.SkippingFingerprints(sc.current)
+		sc.skipping = append([][32]byte{}, evolve.SkippingFingerprints(sc.current)...) // not nil, even if empty
 	}
 
 	isTheirs := func(sum [32]byte) bool { return string(f.Schema) == string(sum[:]) }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -49,4 +50,17 @@ func TestFieldThatWasRemovedIsRefused(t *testing.T) {
 
 	never := fields.MapOf(fields.Pair{Number: fields.Number(63), Value: fields.AppendInt(nil, 1)})
 	require.Error(t, step(&wire.SessionFrames{Session: ids[1], Bytes: wire.AppendFrame(nil, &wire.ClientSet{Context: 7, Ref: ref, Fields: never})}))
+}
+
+// A client skips a keyword that came after its release. It is welcomed with the fingerprint that it has computed.
+func TestClientThatSkipsAKeywordKeepsItsFingerprint(t *testing.T) {
+	l := newLobby(t, Config{}, "chat.dc")
+	ours, theirs := l.schema.Fingerprint(), evolve.SkippingFingerprints(l.schema)[0]
+	require.NotEqual(t, ours, theirs)
+
+	for reads, want := range map[wire.Reads][32]byte{0: theirs, wire.ReadsSchemaJSON: ours} {
+		id, _ := l.connect(&wire.ClientHello{Schema: theirs[:], Reads: reads})
+		answer := l.say(id, &wire.ClientHello{Schema: theirs[:], Reads: reads, Early: true})
+		require.Equal(t, want[:], answer[0].(*wire.ClientWelcome).Schema)
+	}
 }

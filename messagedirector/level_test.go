@@ -86,6 +86,11 @@ func TestNodesGreetWithTheirLevels(t *testing.T) {
 	require.Equal(t, wire.Spoken(), levelsOf(daemon.hello()))
 	require.Zero(t, game.hello().Daemon)
 	require.Equal(t, wire.Spoken(), levelsOf(game.hello()))
+
+	require.Eventually(t, func() bool {
+		peers := d.Stats().Peers
+		return len(peers) == 1 && peers[0].Speaks == wire.NewestLevel
+	}, time.Minute, time.Millisecond)
 }
 
 // Up to 0.7.0, a process accepts the peers that announce a protocol from 1 to 3, and ends otherwise.
@@ -100,6 +105,7 @@ func TestProcessFromBeforeLevelsIsMadeToEnd(t *testing.T) {
 		return protocol
 	}
 
-	require.Equal(t, helloProtocol, announcedTo(registry.Record{SharesTime: true}))
+	levelsSince := uint64(wire.NewestLevel) - 6
+	require.Equal(t, 2+levelsSince, announcedTo(registry.Record{SharesTime: true}), "0.7.0 has to refuse level 8")
 	require.Greater(t, announcedTo(registry.Record{}), uint64(3))
 }

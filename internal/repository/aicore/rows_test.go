@@ -31,6 +31,18 @@ func TestFlushWaitsUntilTheShardsAreKnown(t *testing.T) {
 	require.NoError(t, *result)
 }
 
+func TestCommittedHandlerRunsOnceTheShardsAreKnown(t *testing.T) {
+	x, ran := newAITest(t), false
+	x.do(func(ctx context.Context) error {
+		_, err := x.a.RunForCommit(ctx, func(context.Context) error { ran = true; return nil })
+		return err
+	})
+	require.False(t, ran)
+
+	x.step(shardOf(0, 1, 2, 3))
+	require.True(t, ran)
+}
+
 func TestRowsDoNotWaitUntilTheShardsAreKnown(t *testing.T) {
 	x := newAITest(t)
 	x.do(func(context.Context) error {
