@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -63,6 +64,23 @@ func TestConnectDoesNotWaitForWhatIsWrong(t *testing.T) {
 	}
 	_, err = Connect(t.Context(), Config{Registry: registry(t), URL: "file:" + filepath.Join(t.TempDir(), "x"), Wait: 150 * time.Millisecond, Log: quiet})
 	require.ErrorIs(t, err, os.ErrNotExist)
+}
+
+func TestConnectNamesAWrongJoinFile(t *testing.T) {
+	folder := t.TempDir()
+	notes := filepath.Join(folder, "notes.txt")
+	require.NoError(t, os.WriteFile(notes, []byte("buy milk"), 0o600))
+
+	for _, path := range []string{folder, notes} {
+		_, err := Connect(t.Context(), Config{Registry: registry(t), URL: "file:" + path, Wait: time.Hour})
+		require.ErrorContains(t, err, path)
+	}
+}
+
+func TestConnectDoesNotWaitForAnotherRelease(t *testing.T) {
+	l := &link{url: "file:join.url"}
+	require.False(t, l.mayPass(fmt.Errorf("join: %w", messagedirector.ErrProtocol)))
+	require.True(t, l.mayPass(os.ErrNotExist))
 }
 
 // ThingAI fails in the beginning.

@@ -101,6 +101,9 @@ func (l *link) open(ctx context.Context, r *Repository, cfg *Config) (err error)
 			l.ctx, l.cancel = context.WithCancel(context.Background())
 			return nil
 		}
+		if errors.Is(err, messagedirector.ErrURL) && strings.HasPrefix(l.url, "file:") {
+			return fmt.Errorf("%s: %w", l.url, err)
+		}
 		if !l.mayPass(err) || time.Since(began)+pause > cfg.Wait {
 			return err
 		}
@@ -115,14 +118,14 @@ func (l *link) open(ctx context.Context, r *Repository, cfg *Config) (err error)
 	}
 }
 
-// mayPass distinguishes a daemon that is not there yet from a wrong address. A file may still have the credential of an
-// earlier daemon.
+// mayPass distinguishes a daemon that is not there yet from a wrong address or release.
+// A file may still have the credential of an earlier daemon.
 func (l *link) mayPass(err error) bool {
 	if errors.Is(err, messagedirector.ErrCredential) {
 		return strings.HasPrefix(l.url, "file:")
 	}
 	return !errors.Is(err, errAddress) && !errors.Is(err, messagedirector.ErrURL) &&
-		!errors.Is(err, userfile.ErrWrongFile)
+		!errors.Is(err, userfile.ErrWrongFile) && !errors.Is(err, messagedirector.ErrProtocol)
 }
 
 // watch abandons the node if it has no connection and the cluster has a new address, and follows a change of the token. It is called on the loop.

@@ -15,7 +15,7 @@ func (f *Field) Patchable() bool {
 	return f.Type.HasEntries() && f.Stored() && !f.Keywords.Has(fields.Latest)
 }
 
-// Patchable reports whether the class has a field that is.
+// Patchable reports whether the class has a field that is patchable.
 func (c *Class) Patchable() bool { return c.patchable }
 
 // EntryChange is an entry of a map, slice or array that was added, changed or removed. For a field Items, a behaviour's method

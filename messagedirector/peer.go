@@ -77,7 +77,7 @@ type PeerStats struct {
 	Lost  uint64     // how often something had to be sent again
 
 	Program wire.Program // see NodeConfig
-	Speaks  wire.Level   // the newest level that it reads; 0 until it has said hello
+	Speaks  wire.Level   // the newest level that it reads; 0 until its hello is accepted
 }
 
 func (p *peer) stats() PeerStats {

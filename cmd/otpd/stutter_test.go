@@ -25,6 +25,7 @@ func TestStatusNamesWhatStalls(t *testing.T) {
 	var text strings.Builder
 	require.NoError(t, commands.PrintStatus(&text, &s))
 	require.Contains(t, text.String(), `beta is a slow standby: shard 0 has waited for it for 8.2 s of the last 30 s
+AI processes: none has joined
 beta 10.0.0.2:7199 stutters: its process has paused 15 times, for 12.0 s of the last 30 s
 tavern is stuck: its game's loop has been blocked for 42 s, and its log says where
 `)

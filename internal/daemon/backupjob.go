@@ -3,6 +3,7 @@ package daemon
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path"
@@ -56,6 +57,7 @@ func BackupJob(cfg Config, configFile string) (job backup.Job, skipped error) {
 
 	for _, file := range append([]string{configFile, cfg.Cert, cfg.Key}, strings.Split(cfg.Schema, ",")...) {
 		if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() { // a pipe would hang
+			skipped = errors.Join(skipped, fmt.Errorf("%s is no regular file", file))
 			continue
 		}
 

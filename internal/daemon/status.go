@@ -15,6 +15,7 @@ import (
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository/aicore"
+	"github.com/otpd/otpd/internal/sys/version"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
 )
@@ -186,12 +187,10 @@ func (d *Daemon) own() DaemonStatus {
 	return s
 }
 
-// release is the version of this program.
+// release names the release of otpd in this program, and the program's build.
 func release() string {
-	if info, ok := debug.ReadBuildInfo(); ok {
-		return info.Main.Version
-	}
-	return "(devel)"
+	info, _ := debug.ReadBuildInfo() // nil if there is none
+	return version.Describe(info)
 }
 
 // status asks all daemons how they are.
@@ -274,7 +273,8 @@ type AIRole struct {
 // one that has a role subscribes the role's channel, so nobody has to be asked.
 func (d *Daemon) processes() ([]Process, []AIRole) {
 	joined, byRole := []Process{}, map[string][]Process{}
-	peers := d.director.Stats().Peers
+	refused := func(p messagedirector.PeerStats) bool { return p.Speaks == 0 } // or it has not said hello yet
+	peers := slices.DeleteFunc(d.director.Stats().Peers, refused)
 	self, describe := d.describer(peers)
 	var daemons []messagedirector.DaemonInfo
 	if d.node != nil {

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"math"
 	"os"
 	"strconv"
@@ -46,8 +47,20 @@ type wrongFileError struct{ error }
 func (wrongFileError) Is(target error) bool { return target == ErrWrongFile }
 
 // Read returns the contents of a file. It reads only the beginning of a file that is too large or no text. A pipe or a
-// device has no size, so it is read up to the limit.
+// device has no size, so it is read up to the limit. A pipe has the same contents each time.
 func Read(path string, kind Kind) ([]byte, error) {
+	info, err := os.Stat(path)
+	switch {
+	case err != nil: // read reports it
+	case info.IsDir():
+		return nil, wrongFileError{fmt.Errorf("%s cannot be %s: it is a directory", path, kind.Name)}
+	case info.Mode()&fs.ModeNamedPipe != 0:
+		return pipes.read(info, func() ([]byte, error) { return read(path, kind) })
+	}
+	return read(path, kind)
+}
+
+func read(path string, kind Kind) ([]byte, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, err
