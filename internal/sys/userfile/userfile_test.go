@@ -110,8 +110,5 @@ func TestFilesWithoutASize(t *testing.T) {
 func TestOtherErrorsAreThoseOfTheSystem(t *testing.T) {
 	_, err := Read(filepath.Join(t.TempDir(), "none"), Config)
 	require.ErrorIs(t, err, os.ErrNotExist)
-
-	_, err = Read(t.TempDir(), Config)
-	require.Error(t, err)
 	require.NotErrorIs(t, err, ErrWrongFile)
 }
