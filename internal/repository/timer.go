@@ -12,10 +12,13 @@ import (
 )
 
 // agendaEntry is embedded under a name that games cannot see, since they get Timers.
+//
+//lint:ignore U1000 package agenda uses it, by a promoted method
 type agendaEntry = agenda.Entry
 
 // Timer is something that happens later on the loop.
 type Timer struct {
+	//lint:ignore U1000 package agenda uses it, by a promoted method
 	agendaEntry // its time is unix nanoseconds of the repository's clock
 	every       int64
 	keepsPhase  bool // after a delay it fires at its former times again
