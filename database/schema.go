@@ -59,8 +59,8 @@ func (s *State) schemaSet(m *wire.Message, b *wire.SchemaSet, out *wire.Outbox) 
 	if !s.known || s.away {
 		return s.fail(&o.request, s.unready(), "", out)
 	}
-	if a, known := s.settled[string(b.Text)]; known {
-		s.accept(&o.request, a, out)
+	if s.settled[string(b.Text)] {
+		s.tellSchema(&o.request, out)
 		return nil
 	}
 
@@ -79,12 +79,11 @@ func (s *State) schemaSet(m *wire.Message, b *wire.SchemaSet, out *wire.Outbox) 
 	case text != "":
 		return s.fail(&o.request, wire.CodeSchema, text+whatToDo(s.schema, o.schema), out)
 	case merged == s.schema && s.version > 0:
-		a := s.acceptanceOf(o.schema)
-		s.accept(&o.request, a, out)
+		s.tellSchema(&o.request, out)
 		if evolve.MarkTightened(s.schema, o.schema) != s.schema {
 			s.offers = append(s.offers, offer{request: o.request, schema: o.schema, standby: true, answered: true})
 		} else {
-			s.settle(b.Text, a)
+			s.settle(b.Text)
 		}
 	case s.now < s.locked.until:
 		return s.fail(&o.request, wire.CodeNotReady, s.locked.reason, out)
@@ -131,65 +130,26 @@ func merge(have, offered *do.Schema) (merged *do.Schema, text string) {
 	return merged, ""
 }
 
-// maxPrograms limits State.programs, because the State does not learn when a program ends.
-const maxPrograms = 256
-
-// acceptance is the answer to an offer that is part of the cluster's schema.
-type acceptance struct {
-	text    []byte     // the cluster's schema, as the program has to see it
-	program *do.Schema // the offered schema, if that needs a text of its own; else nil
-}
-
-func (s *State) acceptanceOf(offered *do.Schema) acceptance {
-	a := acceptance{text: evolve.TextFor(s.schema, offered)}
-	if !bytes.Equal(a.text, evolve.TextFor(s.schema, nil)) {
-		a.program = offered
-	}
-	return a
-}
-
 // maxSettled limits State.settled. A release of a program has two texts: with its role, and while it waits for it.
 const maxSettled = 128
 
-// settle remembers the answer to a text that changes nothing. Each role of each daemon makes the same offer.
-func (s *State) settle(text []byte, a acceptance) {
+// settle remembers that a text changes nothing. Each role of each daemon makes the same offer.
+func (s *State) settle(text []byte) {
 	if s.settled == nil || len(s.settled) >= maxSettled {
-		s.settled = map[string]acceptance{}
+		s.settled = map[string]bool{}
 	}
-	s.settled[string(text)] = a
-}
-
-// accept answers an offer that is part of the cluster's schema. It remembers a program that needs a text of its own, since that may ask
-// again. The others never will need one: how the cluster's schema shows an index does not change.
-func (s *State) accept(r *request, a acceptance, out *wire.Outbox) {
-	delete(s.programs, r.From)
-	if a.program != nil {
-		if s.programs == nil || len(s.programs) >= maxPrograms {
-			s.programs = map[do.Channel]*do.Schema{}
-		}
-		s.programs[r.From] = a.program
-	}
-
-	record := &wire.SchemaRecord{Context: r.Context, Version: s.version, Partitions: s.cfg.Partitions, Text: a.text}
-	out.SendTo(r.From, service, record)
+	s.settled[string(text)] = true
 }
 
 // tellSchema answers with the schema record.
 func (s *State) tellSchema(r *request, out *wire.Outbox) {
 	record := s.record()
 	record.Context = r.Context
-	if s.schema != nil {
-		record.Text = evolve.TextFor(s.schema, s.programs[r.From])
-	}
 	out.SendTo(r.From, service, record)
 }
 
 func (s *State) record() *wire.SchemaRecord {
-	record := &wire.SchemaRecord{Version: s.version, Partitions: s.cfg.Partitions}
-	if s.schema != nil {
-		record.Text = evolve.TextFor(s.schema, nil)
-	}
-	return record
+	return &wire.SchemaRecord{Version: s.version, Partitions: s.cfg.Partitions, Text: s.text}
 }
 
 // readSchema has the backend read the schema record, unless it is doing that already. This is also how the State finds out that
@@ -238,7 +198,7 @@ func (s *State) endOffer(code wire.Code, text string, out *wire.Outbox) {
 		return
 	}
 	if text == "" {
-		s.accept(&o.request, s.acceptanceOf(o.schema), out)
+		s.tellSchema(&o.request, out)
 		return
 	}
 	_ = s.fail(&o.request, code, text, out)
@@ -313,6 +273,7 @@ func (s *State) learn(b *wire.DBSchemaIs, out *wire.Outbox) error {
 			return fmt.Errorf("database: learn version %d: %w: %w", b.Version, errSchemaText, err)
 		}
 		s.schema, s.version = schema, b.Version
+		s.text = evolve.Unguarded(schema)
 		s.settled = nil
 	}
 	s.known, s.away = true, false

@@ -87,20 +87,6 @@ func TestServerFillsOldRowsByItself(t *testing.T) {
 	}, 20*time.Second, 5*time.Millisecond)
 }
 
-// An AI of the third release compares the keyword index, also when it asks for the schema again.
-func TestEachProgramSeesAnIndexAsItHasDeclaredIt(t *testing.T) {
-	const without, with = "dclass Hero {\n  int32 Level db;\n};\n", "dclass Hero {\n  int32 Level db; //! index\n};\n"
-	const added = "dclass Hero {\n  int32 Level db /*3 addedindex */;\n};\n"
-	s := serve(t, "sqlite:"+filepath.Join(t.TempDir(), "otpd.db"))
-	defer s.end()
-	for _, c := range [][2]string{{without, without}, {with, with}, {without, added}} {
-		for _, request := range []wire.Body{&wire.SchemaSet{Context: 1, Text: []byte(c[0])}, &wire.SchemaGet{Context: 2}} {
-			s.ask(request)
-			require.Equal(t, c[1], string(s.next().(*wire.SchemaRecord).Text))
-		}
-	}
-}
-
 // served is a Server with a database, and a client of it.
 type served struct {
 	t       *testing.T

@@ -21,6 +21,7 @@ type State struct {
 	known   bool
 	version uint32
 	schema  *do.Schema // nil if there is none yet
+	text    []byte     // of schema, as programs are told it
 
 	queue queue
 	lane  lane
@@ -34,17 +35,16 @@ type State struct {
 	work        []Work // made and not taken yet
 	log         *txLog // for the workers
 	batches     map[uint32]*batch
-	reading     uint32                    // number of the work that reads the schema record, or 0
-	late        bool                      // the record was changed since that began: the result may be old
-	writing     uint32                    // number of the work that changes it, or 0
-	offers      []offer                   // schemas to merge; the first may be under way
-	programs    map[do.Channel]*do.Schema // the schemas of those that need a text of their own: see accept
-	settled     map[string]acceptance     // by the text of an offer that leaves the present schema as it is
-	locked      lockedTables              // why offers are refused for now
-	replacement *Replacement              // see Config.Replace
-	away        bool                      // the backend failed, and nothing has succeeded since
-	reason      string                    // why it is away
-	refusal     refusal                   // whether the database takes writes
+	reading     uint32          // number of the work that reads the schema record, or 0
+	late        bool            // the record was changed since that began: the result may be old
+	writing     uint32          // number of the work that changes it, or 0
+	offers      []offer         // schemas to merge; the first may be under way
+	settled     map[string]bool // the texts of offers that leave the present schema as it is
+	locked      lockedTables    // why offers are refused for now
+	replacement *Replacement    // see Config.Replace
+	away        bool            // the backend failed, and nothing has succeeded since
+	reason      string          // why it is away
+	refusal     refusal         // whether the database takes writes
 
 	counters Counters
 

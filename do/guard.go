@@ -18,7 +18,7 @@ import (
 //
 // The last line is the guard. No program parses it without knowing the keywords. It is in every text that can reach a
 // daemon or its tools: in a game's offer, in a file, and in the database. A daemon leaves it out only when it tells
-// others the schema that it enforces: see evolve.TextFor.
+// others the schema that it enforces: see evolve.Unguarded.
 //
 // A word of do.Object is guarded in the same way, and stands before the brace of its class.
 

@@ -20,8 +20,8 @@ func indexedHero(t *testing.T, body string) *do.Schema {
 	return s
 }
 
-// asReleased returns a text as the third release reads it.
-func asReleased(text []byte) string {
+// withoutAdded returns a text without the indexes that stand in comments.
+func withoutAdded(text []byte) string {
 	return regexp.MustCompile(` /\*3 .*? \*/`).ReplaceAllString(string(text), "")
 }
 
@@ -31,7 +31,7 @@ func TestAnIndexIsAddedAndDroppedWithoutAStop(t *testing.T) {
 		first, second := releases[0], releases[1]
 		cluster, err := evolve.Merge(first, second)
 		require.NoError(t, err)
-		require.Equal(t, string(first.Text()), asReleased(cluster.Text()), "the programs of the first release see no change")
+		require.Equal(t, string(first.Text()), withoutAdded(cluster.Text()))
 		firstJSON, err := dc.BrowserSchema(first)
 		require.NoError(t, err)
 		clusterJSON, err := dc.BrowserSchema(cluster)
@@ -43,12 +43,11 @@ func TestAnIndexIsAddedAndDroppedWithoutAStop(t *testing.T) {
 			again, err := evolve.Merge(cluster, program)
 			require.NoError(t, err)
 			require.Same(t, cluster, again)
-			text := evolve.TextFor(cluster, program)
-			require.Equal(t, string(program.Text()), asReleased(text))
-			read, err := do.ParseSchema(text)
-			require.NoError(t, err)
-			require.True(t, read.Class("Hero").FieldByName("Level").Keywords.Has(fields.Index), "either release can query")
 		}
+
+		read, err := do.ParseSchema(evolve.Unguarded(cluster))
+		require.NoError(t, err)
+		require.True(t, read.Class("Hero").FieldByName("Level").Keywords.Has(fields.Index), "either release can query")
 	}
 }
 
@@ -58,7 +57,7 @@ func TestAClusterKeepsEachIndexOverTwoFields(t *testing.T) {
 		indexedHero(t, `int32 Level db /*3 thenby="Gold" */; //! index`+rest))
 	require.NoError(t, err)
 	require.Equal(t, []string{"XP", "Gold"}, persist.Indexes(cluster.Class("Hero").FieldByName("Level")).ThenBy)
-	require.Equal(t, string(indexedHero(t, "int32 Level db; //! index"+rest).Text()), asReleased(cluster.Text()))
+	require.Equal(t, string(indexedHero(t, "int32 Level db; //! index"+rest).Text()), withoutAdded(cluster.Text()))
 	_, err = evolve.Merge(cluster, indexedHero(t, "int32 Level db; //! index\n//! gone;"))
 	require.NoError(t, err)
 }

@@ -33,7 +33,7 @@ func TestAWordOfAClassIsGuarded(t *testing.T) {
 	require.NoError(t, err)
 
 	// A client of a release without the word skips it.
-	skipped, err := do.ParseSchema([]byte(strings.ReplaceAll(string(evolve.TextFor(s, nil)), "onmap", "unheard")))
+	skipped, err := do.ParseSchema([]byte(strings.ReplaceAll(string(evolve.Unguarded(s)), "onmap", "unheard")))
 	require.NoError(t, err)
 	require.Contains(t, evolve.SkippingFingerprints(s), skipped.Fingerprint())
 }

@@ -38,7 +38,7 @@ func TestSaveWithoutLatestIsGuarded(t *testing.T) {
 
 	// A client of a release without the word skips it.
 	skipped, err := do.ParseSchema(
-		[]byte(strings.ReplaceAll(string(evolve.TextFor(s, nil)), "save_without_latest", "unheard")))
+		[]byte(strings.ReplaceAll(string(evolve.Unguarded(s)), "save_without_latest", "unheard")))
 	require.NoError(t, err)
 	require.Contains(t, evolve.SkippingFingerprints(s), skipped.Fingerprint())
 }

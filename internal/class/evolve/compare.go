@@ -294,16 +294,9 @@ func (d *differences) class(a, b *do.Class) {
 // field compares two different fields with the same index in class a.
 func (d *differences) field(a *do.Class, i int, old, new *decl.Field) {
 	both, ok := joined(old, new)
-	x := Difference{
-		Compatible: ok,
-		Text: fmt.Sprintf(
-			"class %s: field %d is %s in the old schema and %s in the new",
-			a,
-			i,
-			private.FieldLine(old),
-			private.FieldLine(new),
-		),
-	}
+	text := fmt.Sprintf("class %s: field %d is %s in the old schema and %s in the new",
+		a, i, private.FieldLine(old), private.FieldLine(new))
+	x := Difference{Compatible: ok, Text: text}
 	switch {
 	case ok && (!new.Type.Includes(old.Type) || !new.Reply.Includes(old.Reply) || new.Rate != both.Rate):
 		x.Text += tighterLimit + enforcement(old, new)

@@ -29,15 +29,6 @@ func NewSchema(classes []decl.Class, uberdogs []do.Binding) (*do.Schema, error) 
 	return private.NewSchema(classes, uberdogs, 0)
 }
 
-// rebuilt makes a schema of declarations that another schema has accepted.
-func rebuilt(classes []decl.Class, uberdogs []do.Binding, step int) *do.Schema {
-	s, err := private.NewSchema(classes, uberdogs, step)
-	if err != nil {
-		panic(err)
-	}
-	return s
-}
-
 // Own returns a class's own declarations in the order of their numbers, including removed ones. The caller must not
 // change the slice.
 func Own(c *do.Class) []decl.Field { return private.Own(c) }
@@ -57,7 +48,12 @@ func WithStep(s *do.Schema, step int) *do.Schema {
 	if step == s.Step() {
 		return s
 	}
-	return rebuilt(mapped(s.Classes(), Declaration), s.UberDOGs(), step)
+
+	stepped, err := private.NewSchema(mapped(s.Classes(), Declaration), s.UberDOGs(), step)
+	if err != nil {
+		panic(err) // s was made of the same declarations
+	}
+	return stepped
 }
 
 // Enforced returns s as servers apply it: its retired fields keep their values, but clients can neither see nor set
