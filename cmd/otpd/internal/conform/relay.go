@@ -122,6 +122,8 @@ func (n *network) write(to net.Conn, b []byte, toServer, first bool) (err error)
 func (n *network) divert(f relay.Fault, toServer bool, packet []byte, send func()) (taken bool) {
 	if toServer {
 		n.rests.hear(time.Now())
+	} else {
+		n.rests.tell(time.Now())
 	}
 
 	if toServer && !n.alive(packet, f.Closed) || f.Closed || n.blocked || n.silent {

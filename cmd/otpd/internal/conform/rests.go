@@ -8,20 +8,32 @@ import (
 )
 
 const (
-	// leastRest is the rest that a daemon grants, less what the client's acknowledgement of the pong may take.
+	// leastRest is the rest that a daemon grants, less what a heartbeat may be late.
 	leastRest = 3800 * time.Millisecond
 	// oneExchange is how long a client may go on sending after a heartbeat without ending its rest.
 	oneExchange = 200 * time.Millisecond
+	// acknowledgedWithin is how long QUIC's acknowledgement may take on a busy machine. No heartbeat is due so soon.
+	acknowledgedWithin = time.Second
 )
 
 // rests counts how many times in a row a client has rested.
 type rests struct {
 	spoke time.Time
+	told  time.Time // when a UDP packet went to the client that it has not acknowledged
 	count int
 }
 
-// hear notes that the client has sent something.
+// tell notes that a UDP packet goes to the client.
+func (r *rests) tell(now time.Time) { r.told = now }
+
+// hear notes that the client has sent something. A rest counts from the heartbeat, and not from the acknowledgement of
+// its pong, which comes later the busier the machine is.
 func (r *rests) hear(now time.Time) {
+	if now.Sub(r.told) < acknowledgedWithin {
+		r.told = time.Time{}
+		return
+	}
+
 	switch pause := now.Sub(r.spoke); {
 	case r.spoke.IsZero():
 	case pause >= leastRest:
