@@ -225,7 +225,7 @@ func (h health) Collect(ch chan<- prometheus.Metric) {
 	h.collectStarts(ch)
 	h.collectBackups(ch)
 
-	processes, roles := d.processes()
+	processes, roles := d.processes(d.director.Stats().Peers)
 	gauge("processes", "AI processes and tools that have joined by the bus.", len(processes), nil)
 	for _, r := range roles {
 		role := prometheus.Labels{"role": strings.ToValidUTF8(r.Role, "?")}

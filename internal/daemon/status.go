@@ -130,7 +130,7 @@ func (d *Daemon) daemonsStatus(ctx context.Context) Status {
 // privateStatus is Status with the errors of the game.
 func (d *Daemon) privateStatus(ctx context.Context) Status {
 	s := d.daemonsStatus(ctx)
-	s.Processes, s.AIRoles = d.processes()
+	s.Processes, s.AIRoles = d.processes(d.director.Stats().Peers)
 	s.dropFailedStandbys()
 	s.Pools = d.pools(ctx, &s)
 	s.Stalling = slices.DeleteFunc(d.stalling(), func(s Stalling) bool { return s.Pauses == 0 && s.Blocked == 0 })
@@ -271,10 +271,10 @@ type AIRole struct {
 
 // processes returns what has joined and is no daemon, and the roles of all AIs. Each AI process has a link to every daemon, and the
 // one that has a role subscribes the role's channel, so nobody has to be asked.
-func (d *Daemon) processes() ([]Process, []AIRole) {
+func (d *Daemon) processes(peers []messagedirector.PeerStats) ([]Process, []AIRole) {
 	joined, byRole := []Process{}, map[string][]Process{}
 	refused := func(p messagedirector.PeerStats) bool { return p.Speaks == 0 } // or it has not said hello yet
-	peers := slices.DeleteFunc(d.director.Stats().Peers, refused)
+	peers = slices.DeleteFunc(peers, refused)
 	self, describe := d.describer(peers)
 	var daemons []messagedirector.DaemonInfo
 	if d.node != nil {

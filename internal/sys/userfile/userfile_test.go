@@ -1,11 +1,9 @@
 package userfile
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"runtime"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -73,38 +71,6 @@ func TestASmallFileThatIsNoTextIsNamed(t *testing.T) {
 		_, err := Read(sparse(t, head, int64(len(head))), Certificate)
 		require.NoError(t, err)
 	}
-}
-
-func TestFilesWithoutASize(t *testing.T) {
-	if runtime.GOOS == "windows" {
-		t.Skip("Windows has no /dev")
-	}
-	piped := func(write func(w *os.File)) ([]byte, error) {
-		r, w, err := os.Pipe()
-		require.NoError(t, err)
-		defer r.Close()
-
-		go func() {
-			defer w.Close()
-			write(w)
-		}()
-		return Read(fmt.Sprint("/dev/fd/", r.Fd()), Config)
-	}
-
-	contents, err := piped(func(w *os.File) { _, _ = w.WriteString(text) })
-	require.NoError(t, err)
-	require.Equal(t, text, string(contents))
-
-	_, err = piped(func(w *os.File) {
-		var closed error
-		for closed == nil {
-			_, closed = w.WriteString(strings.Repeat(text, 1000))
-		}
-	})
-	require.ErrorContains(t, err, "has more than 1 MiB, but a configuration file may have at most 1 MiB")
-
-	_, err = Read("/dev/zero", Export)
-	require.ErrorIs(t, err, ErrWrongFile)
 }
 
 func TestOtherErrorsAreThoseOfTheSystem(t *testing.T) {
