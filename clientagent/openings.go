@@ -27,6 +27,7 @@ type opening struct {
 	rules *zoneRules // of the parent, if it has had to wait for holds
 
 	parked      bool // a review sends the question: see undecided
+	overtaken   bool // an entry came after the opening had become undecided again, so it has to ask once more
 	reviewAgain bool // its session may see more than when the first entries came
 
 	answered  bool // the parent exists, since its State has answered
@@ -199,9 +200,25 @@ func (ld *openings) entries(b *wire.ZoneEntries) {
 
 // checkLoaded ends an opening if the list is complete and all objects on it are accounted for.
 func (ld *openings) checkLoaded(o *opening) {
-	if o.last && o.checklist.left == 0 {
+	switch {
+	case !o.last || o.checklist.left > 0:
+	case o.overtaken:
+		ld.repeat(o)
+	default:
 		ld.loaded(o, 0, "")
 	}
+}
+
+// repeat asks the question of an opening again, after it has got all its answers.
+func (ld *openings) repeat(o *opening) {
+	o.overtaken, o.reviewAgain, o.last = false, false, false
+	o.checklist = openingChecklist{}
+	for _, w := range o.watches {
+		if o.loads(w) {
+			w.incomplete = false // the new entries tell
+		}
+	}
+	ld.ask(o)
 }
 
 // loadEntry shows an entry to the session that has asked for it. An entry of a zone that has closed is dropped (rule
@@ -215,6 +232,8 @@ func (ld *openings) loadEntry(o *opening, e *wire.Entry) {
 	if w == nil || !o.loads(w) || !ld.views.mayShow(e) {
 		return
 	}
+	o.overtaken = o.overtaken || ld.undecided(o)
+
 	known := ld.objects.byID[e.DO]
 	fresh := known == nil
 	if known != nil {
