@@ -127,7 +127,7 @@ func (a *process) changeFriends(v *avatarAI) {
 
 // watches reports whether a circle of the session names an object.
 func (t truth) watches(session do.Channel, id do.ID) bool {
-	if !t.w.befriended[tie{session, id}] {
+	if t.anonymous || !t.w.befriended[tie{session, id}] {
 		return false
 	}
 	for _, o := range t.objects { // only whether there is one counts

@@ -220,6 +220,9 @@ func hiddenIn(class *do.Class, values fields.Map) (hidden bool) {
 
 // has reports whether a session has a right in the end.
 func (t truth) has(session do.Channel, kind string, to any) bool {
+	if t.anonymous && kind != "Party" {
+		return false
+	}
 	return slices.ContainsFunc(t.ids, func(id do.ID) bool {
 		o := t.objects[id]
 		return o.Owner == session && slices.Contains(rightsIn(id, o.Class, o.Fields), right(kind, to))

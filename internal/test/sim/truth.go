@@ -25,6 +25,8 @@ type truth struct {
 	w       *world
 	objects map[do.ID]stateserver.Scanned
 	ids     []do.ID // ascending
+
+	anonymous bool // the client that is judged has not logged in, so its watch fields show it nothing
 }
 
 func (w *world) scan() truth {
@@ -253,7 +255,8 @@ func (t truth) judgeClient(c *player) {
 	for _, handle := range slices.Sorted(maps.Keys(c.conn.view.led)) {
 		t.coverAsked(c, covered, c.conn.view.led[handle])
 	}
-	if c.client.SessionState() == wire.StateEstablished {
+	t.anonymous = c.client.SessionState() != wire.StateEstablished
+	if !t.anonymous {
 		v := &c.conn.view
 		for _, handle := range slices.Sorted(maps.Keys(v.open)) {
 			t.coverAsked(c, covered, v.adds[v.open[handle]])
