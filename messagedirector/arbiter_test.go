@@ -2,7 +2,6 @@ package messagedirector
 
 import (
 	"context"
-	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -104,30 +103,22 @@ func cuttable(t testing.TB, lease time.Duration, count int) (all []*Node, cut fu
 	}
 	return all, func(n *Node) {
 		n.arbiter.(*wayTo).cut.Store(true)
-		for _, each := range all {
-			if each != n {
-				reload(t, each, "of the others", "")
-			}
-		}
-		// A new password does not close a route that is still in its handshake, nor one that both ends believe they have opened. Turning
-		// compression on or off closes every route that has finished its handshake.
-		modes := []string{server.CompressionS2Fast, server.CompressionOff}
-		for round, begun := 0, time.Now(); round == 0 || n.serves.(reloadable).NumRoutes() > 0; round++ {
-			require.Less(t, time.Since(begun), time.Minute, "a route outlives the cut")
-			reload(t, n, "of nobody else", modes[round%2])
-			time.Sleep(10 * time.Millisecond) // routes close in the background
-		}
+		isolate(t, n.serves.(reloadable))
 	}
 }
 
-// reload changes the password and the compression of a daemon's routes.
-func reload(t testing.TB, n *Node, password, compression string) {
-	options := n.serves.(reloadable).Options()
-	options.Cluster.Password, options.Cluster.Compression.Mode = password, compression
-	for _, u := range options.Routes {
-		u.User = url.UserPassword(options.Cluster.Username, password)
+// isolate closes the routes of a server for good. Under another cluster's name, it refuses new ones in both directions,
+// and turning compression on or off closes every route that has finished its handshake. A new password would not do:
+// NATS has a data race where it closes a busy route whose password is no longer right.
+func isolate(t testing.TB, s reloadable) {
+	modes := []string{server.CompressionS2Fast, server.CompressionOff}
+	for round, begun := 0, time.Now(); round == 0 || s.NumRoutes() > 0; round++ {
+		require.Less(t, time.Since(begun), time.Minute, "a route outlives the cut")
+		options := s.Options()
+		options.Cluster.Name, options.Cluster.Compression.Mode = "alone", modes[round%2]
+		require.NoError(t, s.ReloadOptions(options))
+		time.Sleep(10 * time.Millisecond) // routes close in the background
 	}
-	require.NoError(t, n.serves.(reloadable).ReloadOptions(options))
 }
 
 // kill takes a daemon away from all others, as the death of its process does.
