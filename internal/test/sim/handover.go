@@ -83,13 +83,18 @@ func (h *handover) send(next *agent, channels []do.Channel, done func()) {
 	t := w.net.departFrom(h.old.participant, channels)
 	h.when(func() bool { return w.net.departed(t) }, func() {
 		h.trouble(next)
+		trips := map[*conn]*trip{} // the step ends those whose clients wait to be let in
+		for _, n := range h.old.conns {
+			trips[n] = n.written.trip
+		}
+
 		h.old.step(wire.Message{Body: &wire.SendSessions{}})
 		for _, c := range channels {
 			if n := h.old.conns[c.ID]; n != nil && h.invited {
 				n.away = true
 				n.written.trip = &trip{began: began, from: h.old, to: next}
 			} else if n != nil {
-				n.written.departs(began)
+				n.written.departs(began, trips[n])
 			}
 		}
 		h.when(w.net.sync(h.old.participant), func() {
@@ -215,11 +220,12 @@ func (c *conn) arriveAt(a *agent) {
 }
 
 // departs forgets the events that a session need not hear, because they are sent or repeated after it has begun to move.
-func (v *written) departs(began int64) {
+// cutShort is the handover that the session was still in, or nil.
+func (v *written) departs(began int64, cutShort *trip) {
 	v.c.away = true
 	v.oldNews = v.c.w.count.News
-	if v.trip != nil { // its handover is cut short
-		began = v.trip.began - arriving
+	if cutShort != nil {
+		began = cutShort.began - arriving
 	}
 	v.forgetDue(began)
 }
