@@ -43,9 +43,11 @@ func (t *session) expectLogin() {
 	}
 }
 
-// mayBeEarly reports whether the client is excused for frames that need the login which it does not have.
+// mayBeEarly reports whether the client is excused for frames that need the login which it does not have. A session
+// that has just come from another agent is: its image does not say whether it was excused there.
 func (t *session) mayBeEarly() bool {
-	return t.state == wire.StateAnonymous && (t.early.expected || t.early.excusedUntil > t.env.now)
+	excused := max(t.early.excusedUntil, t.excusedUntil) > t.env.now
+	return t.state == wire.StateAnonymous && (t.early.expected || excused)
 }
 
 // requestRef reports whether f is a request that may need a login. If f is about an object, ref points into f.
