@@ -60,7 +60,8 @@ func (h *handover) move(drained bool) {
 	h.old.step(wire.Message{Body: &wire.MoveSessions{To: do.ControlOf(do.RoleClientAgent, next.id), Addr: addr(next.place), Most: 1 + w.rand.Uint32N(5)}})
 	channels := h.old.state.Departing()
 	switch {
-	case len(channels) == 0 && drained && w.hasHeirs() && h.old.state.Stats().Sessions > 0 && w.now < h.until: // it was refused, or they have just come
+	case len(channels) == 0 && drained && w.hasHeirs() && h.old.state.Stats().Sessions > 0 && w.now < h.until:
+		// It was refused, or they have just come.
 		again := w.now + 100*ms
 		h.when(func() bool { return w.now >= again }, func() { h.move(true) })
 		return
