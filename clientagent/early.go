@@ -43,8 +43,8 @@ func (t *session) expectLogin() {
 	}
 }
 
-// mayBeEarly reports whether the client is excused for frames that need the login which it does not have. A session
-// that has just come from another agent is: its image does not say whether it was excused there.
+// mayBeEarly reports whether the client is excused for frames that need the login which it does not have. That
+// includes every session that has just come from another agent, because an image does not carry its excuses.
 func (t *session) mayBeEarly() bool {
 	excused := max(t.early.excusedUntil, t.excusedUntil) > t.env.now
 	return t.state == wire.StateAnonymous && (t.early.expected || excused)
