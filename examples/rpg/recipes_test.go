@@ -26,7 +26,7 @@ func TestCharacters(t *testing.T) {
 		refused(bert, &bert.realm.Create, "aRIA", "that name is taken")
 		require.Equal(t, 1, twice(anna, &anna.realm.Create, "Cleo", "Dora"), "three heroes at most")
 		require.Len(t, call(anna, &anna.realm.Heroes, none{}), 3)
-		refused(bert, &bert.realm.Play, aria, "not your hero")
+		refused(bert, &bert.realm.Play, aria, "belongs to another account")
 		require.ErrorIs(t, w.game.repo.DoWait(t.Context(), func(ctx context.Context) error { return w.game.accounts.Play(ctx, ai.Place{ID: aria}) }), ai.CodeDenied)
 		require.Equal(t, 2, twice(anna, &anna.realm.Play, brea, aria))
 		require.Len(t, ai.FindAll[HeroAI](w.game.repo), 1, "one hero at a time")

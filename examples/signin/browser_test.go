@@ -94,6 +94,14 @@ func TestAGuestSignsInWithOpenIDConnect(t *testing.T) {
 	p.Click("#actions", "Play that one")
 	p.Shows("#name", first)
 
+	t.Log("a player whose token is refused is asked")
+	p.Eval(`localStorage.token = localStorage.token.slice(0, -8) + 'AAAAAAAA'`, nil)
+	p = b.Open(address)
+	p.Shows("#status", "the token is invalid")
+	p.Click("#actions", "Start as a guest")
+	require.NotEqual(t, first, guest())
+	p = b.Open(address) // the refusal is in the console of the last page
+
 	t.Log("a third one takes the login, and unlinks it")
 	third := newDevice()
 	p.Click("#actions", "Sign in")

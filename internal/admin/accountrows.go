@@ -95,7 +95,7 @@ func accountOf(class *do.Class, row *wire.DBObject, now time.Time) Account {
 		}
 	}
 	for _, t := range column[[]auth.StoredToken](class, row, "Tokens") {
-		if t.Expires.After(now) {
+		if accountrow.TokenWorks(a.Key, t.Sum, t.Expires, now) {
 			a.Devices = append(a.Devices, api.Device{Name: t.Device, Expires: t.Expires})
 		}
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/operator/api"
+	"github.com/otpd/otpd/internal/stored/accountrow"
 )
 
 type accountCmd struct {
@@ -128,7 +129,11 @@ func (c *accountShowCmd) Run() error {
 			p.Row("login", loginText(l))
 		}
 		for _, d := range a.Devices {
-			p.Row("token", fmt.Sprintf("%q until %s", d.Name, d.Expires.Local().Format(time.DateTime)))
+			end := d.Expires.Local().Format(time.DateTime)
+			if accountrow.IsGuest(a.Name) {
+				end = "the guest signs up"
+			}
+			p.Row("token", fmt.Sprintf("%q until %s", d.Name, end))
 		}
 	})
 }

@@ -35,7 +35,7 @@ type Account struct {
 	Roles   []string  `do:"db,max=32"` // see RoleModerator; a game may add its own. One more entry has the end and reason of a ban
 
 	Holder  do.ID         `do:"db"`         // the session that is logged in, zero for none
-	Tokens  []StoredToken `do:"db,max=32"`  // for Resume, oldest first
+	Tokens  []StoredToken `do:"db,max=32"`  // for Resume and Guest
 	Outside string        `do:"db,max=255"` // the name to show where Name is a key; for accounts of tickets with the issuer
 }
 
@@ -79,8 +79,8 @@ type Auth struct {
 	Resume do.Call[Resumption, Identity] `do:"clsend,rate=5"`
 	// Enter is Login by a ticket of another system. The first login makes the account.
 	Enter do.Call[Ticket, Identity] `do:"clsend,rate=5"`
-	// SetRoles replaces the roles of an account. Admins may, and processes of the cluster. A ban is the role banned, so roles without
-	// it lift a ban, which is logged as a warning.
+	// SetRoles replaces the roles of an account. Admins may, and processes of the cluster. An account that is
+	// banned keeps the role banned: only Unban lifts a ban.
 	SetRoles do.Call[RoleChange, Identity] `do:"clsend,rate=5"`
 	// Kick ends the sessions of an account, with reason 154. Moderators may, and processes of the cluster.
 	Kick do.Call[KickRequest, Identity] `do:"clsend,rate=5"`
@@ -93,9 +93,9 @@ type Auth struct {
 	// SignIn logs in. By default an account has one session: a login ends the older one, with reason 100.
 	SignIn do.Call[Login, Identity] `do:"clsend,rate=5"`
 
-	// Guest logs in without a name or a password. With a valid token it logs in to that token's account, and with any other
-	// secret, such as "", it makes a new guest account. The client keeps the token of the answer for its next login.
-	// A token that has expired or was revoked also gets a new guest, even if its account has a name: call Resume first to prevent that.
+	// Guest logs in without a name or a password. With a token it logs in to that token's account. It makes a new guest
+	// account for the secret "", and for a token whose account is gone. Any other secret is refused with Denied. The
+	// client keeps the token of the answer for its next login.
 	Guest do.Call[Resumption, GuestLogin] `do:"clsend,rate=5"`
 
 	// Notice is a message from an operator to one player or to all: see otpd say.
@@ -190,7 +190,7 @@ type TokenRequest struct {
 // Token logs in without a password. Keep it as secret as a password.
 type Token struct {
 	Secret  string
-	Expires time.Time
+	Expires time.Time // a guest's token works beyond it, for as long as the account is a guest
 }
 
 // Resumption is the argument of Resume and Guest.

@@ -49,8 +49,7 @@ public sealed class Player
     {
         try
         {
-            // Guest alone would answer an expired token with a new, empty account.
-            if (token != "") await Client.Auth.Resume.Call(new(token));
+            token = (await Client.Auth.Guest.Call(new(token))).Token.Secret;
         }
         catch (Exception e) when (e is ServerException { Code: Code.Denied } or ArgumentException)
         {
@@ -58,7 +57,6 @@ public sealed class Player
             throw;
         }
 
-        token = (await Client.Auth.Guest.Call(new(token))).Token.Secret;
         saveToken(token);
         await Client.Follow(await Client.Own<Avatar>());
     }

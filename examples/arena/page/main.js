@@ -28,8 +28,12 @@ const world = await connect(new URL('.', location.href).href, null, {
     await session.follow(await session.own('Fighter'), 1) // with 1, a passenger also sees what is around the ferry
   },
   connected: up => show(up ? '' : 'Reconnecting…'),
-}).catch((/** @type {Error} */ error) => {
+}).catch((/** @type {Error & { code?: number }} */ error) => {
   show(error.message)
+  if (error.code === 11 && confirm(`${error.message}\nStart as a new guest?`)) { // 11: denied
+    localStorage.removeItem(token)
+    location.reload()
+  }
   throw error
 })
 world.closed.then(error => show(`${error.message} Reload to play on.`))

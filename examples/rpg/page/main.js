@@ -19,6 +19,10 @@ const world = await connect(new URL('.', location).href, null, {
   connected: up => notice(up ? '' : 'Reconnecting…', Infinity),
 }).catch(error => {
   notice(error.message, Infinity)
+  if (error.code === 11 && confirm(`${error.message}\nStart as a new guest?`)) { // 11: denied
+    localStorage.removeItem(token)
+    location.reload()
+  }
   throw error
 })
 world.closed.then(error => notice(`${error.message} Reload to play on.`, Infinity))

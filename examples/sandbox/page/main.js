@@ -38,8 +38,12 @@ const world = await connect(new URL('.', location.href).href, null, {
     await session.follow(await session.own('Player'))
   },
   connected: up => notice(up ? '' : 'Reconnecting…', Infinity),
-}).catch((/** @type {Error} */ error) => {
+}).catch((/** @type {Error & { code?: number }} */ error) => {
   notice(error.message, Infinity)
+  if (error.code === 11 && confirm(`${error.message}\nStart as a new guest?`)) { // 11: denied
+    localStorage.removeItem(token)
+    location.reload()
+  }
   throw error
 })
 world.closed.then(error => notice(`${error.message} Reload to play on.`, Infinity))

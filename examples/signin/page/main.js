@@ -4,7 +4,7 @@ import { ServerError, connect } from './otpd.js'
 /** @typedef {{Issuer: string, Text: string}} Ticket */
 
 const server = new URL('.', location.href).href
-const codeUnique = 12
+const codeDenied = 11, codeUnique = 12
 
 /** @param {string} id */
 const element = id => /** @type {HTMLElement} */ (document.getElementById(id))
@@ -26,8 +26,18 @@ const world = await connect(server, null, {
     localStorage.token = Token.Secret
     sessionStorage.account = Identity.Name // a reloaded page continues its session, without a login
   },
+}).catch(error => {
+  if (error instanceof ServerError && error.code === codeDenied) show(error.message, { 'Start as a guest': startAsGuest })
+  else fail(error)
+  throw error
 })
 element('name').textContent = sessionStorage.account
+
+/** As a guest, the player can sign in, and switch back to the old account. */
+async function startAsGuest() {
+  localStorage.removeItem('token')
+  location.reload()
+}
 
 async function showLogins() {
   const [login] = (await world.Logins.List({})).External

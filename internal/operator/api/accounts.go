@@ -46,7 +46,7 @@ type Account struct {
 // Device is the public part of a login token.
 type Device struct {
 	Name    string    `json:"name"`
-	Expires time.Time `json:"expires"`
+	Expires time.Time `json:"expires"` // a guest's token works beyond it
 }
 
 // Ban keeps an account from logging in.

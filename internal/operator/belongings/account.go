@@ -2,6 +2,7 @@ package belongings
 
 import (
 	"cmp"
+	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -14,8 +15,6 @@ import (
 	"github.com/otpd/otpd/internal/stored/accountrow"
 	"github.com/otpd/otpd/wire"
 )
-
-const guestPrefix = "guest#"
 
 // unknownPassword is a hash of only zeros, for which nobody knows a password. Unlike an account without a hash, one
 // with it can get a reset code.
@@ -50,11 +49,13 @@ func summary(account *Row, now time.Time) api.Account {
 	}
 
 	type token struct {
+		Sum     string // 0x, and hexadecimal digits
 		Device  string
 		Expires time.Time
 	}
 	for _, t := range decoded[[]token](account, "Tokens") {
-		if t.Expires.After(now) {
+		sum, _ := hex.DecodeString(strings.TrimPrefix(t.Sum, "0x"))
+		if accountrow.TokenWorks(account.Text("Name"), sum, t.Expires, now) {
 			a.Devices = append(a.Devices, api.Device{Name: t.Device, Expires: t.Expires})
 		}
 	}
@@ -220,7 +221,7 @@ func (p *planner) withoutStaffRoles(roles []string, _ *accountrow.Ban) (kept []s
 func (p *planner) planLogins(next, saved *Row, deleted bool) *Row {
 	const advice = "otpd account reset or otpd account password"
 	_, hasSecrets := p.source.Account.Values[saved.Class.FieldByName("Hash")]
-	isGuest := func(account *Row) bool { return strings.HasPrefix(account.Text("Name"), guestPrefix) }
+	isGuest := func(account *Row) bool { return accountrow.IsGuest(account.Text("Name")) }
 
 	switch {
 	case p.KeepLogins && !deleted:

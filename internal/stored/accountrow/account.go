@@ -131,3 +131,15 @@ func (b Ban) Message() string {
 	}
 	return text
 }
+
+// GuestPrefix begins the name of every guest.
+const GuestPrefix = "guest#"
+
+// IsGuest reports whether the account with a key is a guest.
+func IsGuest(key string) bool { return strings.HasPrefix(key, GuestPrefix) }
+
+// TokenWorks reports whether an entry of the column Tokens is valid, in the account with a key. A guest's token has no
+// end. Entries with a sum of another length are no tokens.
+func TokenWorks(key string, sum []byte, expires, now time.Time) bool {
+	return expires.After(now) || (IsGuest(key) && len(sum) == sha256.Size)
+}

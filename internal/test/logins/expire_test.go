@@ -176,3 +176,21 @@ func TestNobodyJoinsAGroupThatIsDeletedAsEmpty(t *testing.T) {
 	}
 	require.NotContains(t, []int{0, rounds}, joined)
 }
+
+func TestALinkedGuestKeepsItsTokenAndCountsItsExternalLogins(t *testing.T) {
+	cfg := linking()
+	cfg.TokenLife, cfg.ExpireGuests = 30*time.Second, 10*time.Second
+	w := newWorld(t, cfg)
+	guest := w.guest()
+	require.NoError(t, guest.link("ann", ""))
+	w.Disconnect(guest.name)
+	w.Advance(45 * time.Second)
+
+	p := w.enter("ann")
+	w.Advance(time.Second)
+	require.NoError(t, p.unlink("ann"))
+	w.Disconnect(p.name)
+
+	w.Advance(time.Minute) // the search comes a minute after the start
+	require.NoError(t, w.resume(guest.token))
+}

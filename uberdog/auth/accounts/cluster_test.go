@@ -434,7 +434,7 @@ func TestGuestBecomesAnAccount(t *testing.T) {
 	first := asGuest(c.player(), "")
 	require.Regexp(t, `^guest#\w{6}$`, first.Identity.Name)
 	require.True(t, first.Identity.IsGuest())
-	require.NotEqual(t, first.Identity.Account, asGuest(c.player(), "no token").Identity.Account)
+	require.NotEqual(t, first.Identity.Account, asGuest(c.player(), "").Identity.Account)
 
 	p := c.player()
 	require.Equal(t, first.Identity, asGuest(p, first.Token.Secret).Identity)

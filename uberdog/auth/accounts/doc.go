@@ -25,8 +25,8 @@
 //
 // # Guests
 //
-// With Config.Guests, the call Guest makes an account that has only a token. Each login renews that token. SignUp in the guest's
-// session gives the same account a name and a password.
+// With Config.Guests, the call Guest makes an account that has only a token. A guest's tokens do not expire.
+// SignUp in the guest's session gives the same account a name and a password, and its tokens end TokenLife later.
 //
 // # One session per account
 //

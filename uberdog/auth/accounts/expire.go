@@ -32,11 +32,12 @@ func lastExpiry(a *account) time.Time {
 	return last
 }
 
-// postponeExpiry makes Config.ExpireGuests count from now, for a guest who loses a way in and has no valid token. It
-// leaves a token without a sum, which has just expired.
+// postponeExpiry makes Config.ExpireGuests count from now at the earliest, for a guest who loses a way in. It leaves
+// a token without a sum, which has just expired.
 func (s *service) postponeExpiry(a *account) {
-	if a.identity().IsGuest() && !lastExpiry(a).After(s.now()) {
-		a.tokens = []auth.StoredToken{{Expires: s.stamp()}}
+	if a.isGuest() && !lastExpiry(a).After(s.now()) {
+		s.dropExpired(a)
+		a.tokens = append(a.tokens, auth.StoredToken{Expires: s.stamp()})
 	}
 }
 
@@ -115,7 +116,7 @@ func (u *AuthUD) expireGuest(ctx context.Context, a *account) error {
 	return err
 }
 
-// keepsGuest reports whether a guest without a valid token has a reason to stay.
+// keepsGuest reports whether a guest that looks abandoned has a reason to stay.
 func (u *AuthUD) keepsGuest(ctx context.Context, a *account) (bool, error) {
 	linked, err := u.ownerOfLogin(ctx, "Account", fields.AppendBin(nil, a.id[:]))
 	if err != nil || !linked.IsZero() {

@@ -220,7 +220,7 @@ func (u *loginsUD) OnUnlink(ctx context.Context, r auth.UnlinkRequest) (auth.Log
 	}
 
 	err = u.unlink(ctx, a, Subject{Issuer: r.Issuer, Name: r.Subject}, func(last bool) error {
-		hasGuestToken := a.identity().IsGuest() && lastExpiry(a).After(u.accounts.now())
+		hasGuestToken := a.isGuest() && lastUsedToken(a) != presentedToken{}
 		if last && !hasGuestToken {
 			return refused(wire.CodeDenied, "this is the account's last login: add another one first")
 		}

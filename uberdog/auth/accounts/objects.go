@@ -15,7 +15,8 @@ import (
 )
 
 // Objects returns the stored objects that are active while an account is logged in, and their places. It runs as a handler
-// of the login: it may wait, and create the rows of a new account. Its error refuses the login.
+// of the login: it may wait, and create the rows of a new account. Its error refuses the login. So does an object
+// whose field Account has another account.
 //
 //	func(ctx context.Context, who auth.Identity) ([]ai.Place, error) {
 //		id, err := avatarOf(ctx, repo, who.Account)
@@ -50,6 +51,10 @@ func checkPlace(p ai.Place) error {
 	default:
 		return nil
 	}
+	return wrongPlace(fault)
+}
+
+func wrongPlace(fault string) error {
 	return fmt.Errorf("%w: %s (%w)", ErrObjects, fault, refused(wire.CodeHandler, "the game has a bug, which its log describes"))
 }
 
@@ -78,14 +83,21 @@ func (s *service) activateObjects(ctx context.Context, a *account, session do.Ch
 		return nil, fmt.Errorf("accounts: objects of %s: %w", a.name, err)
 	}
 	for i, p := range places {
-		if err := checkPlace(p); err != nil {
+		err := checkPlace(p)
+		if err == nil {
+			err = s.checkAccount(ctx, p.ID, a.id)
+		}
+		if errors.Is(err, errAnothers) {
+			err = wrongPlace("the field Account of " + p.ID.String() + " has another account")
+		}
+		if err != nil {
 			return nil, fmt.Errorf("accounts: objects of %s: place %d from Config.Objects: %w", a.name, i, err)
 		}
 	}
 	end := s.now().Add(s.cfg.ObjectsTime)
 	for i, p := range places {
 		p.Owner = session
-		if err := s.activateObject(ctx, session, p, end); err != nil {
+		if err := s.activateObject(ctx, a.id, p, end); err != nil {
 			s.unloadObjects(ctx, session, places[:i])
 			return nil, fmt.Errorf("accounts: object %s of %s: %w", p.ID, a.name, err)
 		}
@@ -96,14 +108,19 @@ func (s *service) activateObjects(ctx context.Context, a *account, session do.Ch
 
 // activateObject activates one object and makes it end with the session. This process may die after any step, so the session's agent
 // is told first what to clean up.
-func (s *service) activateObject(ctx context.Context, session do.Channel, p ai.Place, end time.Time) error {
+func (s *service) activateObject(ctx context.Context, account do.ID, p ai.Place, end time.Time) error {
+	session := p.Owner
 	if err := s.sessions.deleteIfOwnedAtEnd(ctx, session, p.ID); err != nil {
 		return err
 	}
 	if err := s.acquire(ctx, session, p, end); err != nil {
 		return err
 	}
-	err := s.sessions.deleteWithSession(ctx, session, p.ID)
+
+	err := s.checkAccount(ctx, p.ID, account) // it may have been sold since the first check
+	if err == nil {
+		err = s.sessions.deleteWithSession(ctx, session, p.ID)
+	}
 	if err != nil {
 		s.unloadObjects(ctx, session, []ai.Place{p})
 	}
@@ -290,14 +307,17 @@ func (s *clusterSessions) unload(ctx context.Context, session do.Channel, id do.
 const characterKey = "otpd.character"
 
 // Play does for one stored object what [Config].Objects does at a login, for a game whose players first choose a character. It is called in
-// the handler of a player's call, after the game has checked that the character is that player's. p has its id and location, and no AI or
+// the handler of a player's call. p has the character's id and location, and no AI or
 // owner. This process becomes its AI, or with NoAI that of its map. The caller's session becomes its owner, and it ends with that session.
 //
 // A session plays one character at a time: the one of an earlier Play leaves the world first, as at a logout. If that is the same one, nothing
 // happens. If an earlier session still has the character, Play waits for it to go, up to Config.ObjectsTime or the call's deadline.
 // If that session has ended and left it behind, Play removes it first.
 //
-// A caller without an account is refused with the code Denied. Play waits for logins of the account, so Config.Objects cannot call it.
+// A caller without an account is refused with the code Denied. So is an object whose field Account is neither zero nor
+// the caller's account. Play does not check the object's class.
+//
+// Play waits for logins of the account, so Config.Objects cannot call it.
 func (u *AuthUD) Play(ctx context.Context, p ai.Place) error {
 	who := u.caller(ctx)
 	if who.Channel.Kind != do.KindSession || who.Account.IsZero() {
@@ -309,7 +329,7 @@ func (u *AuthUD) Play(ctx context.Context, p ai.Place) error {
 	}
 	if err == nil {
 		defer u.locks.unlock(who.Account)
-		err = u.play(ctx, p)
+		err = u.play(ctx, who.Account, p)
 	}
 	if err != nil {
 		err = fmt.Errorf("accounts: play %s: %w", p.ID, err)
@@ -318,7 +338,11 @@ func (u *AuthUD) Play(ctx context.Context, p ai.Place) error {
 	return err
 }
 
-func (u *AuthUD) play(ctx context.Context, p ai.Place) error {
+func (u *AuthUD) play(ctx context.Context, account do.ID, p ai.Place) error {
+	if err := u.checkAccount(ctx, p.ID, account); err != nil {
+		return err
+	}
+
 	session := u.repo.Session(p.Owner)
 	old, err := u.character(ctx, session)
 	if err != nil {
@@ -339,7 +363,7 @@ func (u *AuthUD) play(ctx context.Context, p ai.Place) error {
 	if err := session.Set(ctx, characterKey, p.ID.String()); err != nil {
 		return err
 	}
-	if err := u.activateObject(ctx, p.Owner, p, u.now().Add(u.cfg.ObjectsTime)); err != nil {
+	if err := u.activateObject(ctx, account, p, u.now().Add(u.cfg.ObjectsTime)); err != nil {
 		return err
 	}
 	u.counts.activated.Add(1)

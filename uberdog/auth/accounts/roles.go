@@ -9,7 +9,6 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/stored/accountrow"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
@@ -77,7 +76,7 @@ func findByName(ctx context.Context, byKey func(context.Context, string) (*accou
 	return a, nil
 }
 
-// OnSetRoles replaces the roles of an account.
+// OnSetRoles replaces the roles of an account, but keeps its ban.
 func (s *service) OnSetRoles(ctx context.Context, c auth.RoleChange) (auth.Identity, error) {
 	by, err := s.requireRole(ctx, auth.RoleAdmin)
 	if err != nil {
@@ -87,21 +86,20 @@ func (s *service) OnSetRoles(ctx context.Context, c auth.RoleChange) (auth.Ident
 	if err != nil {
 		return auth.Identity{}, err
 	}
-	roles, wasBanned := distinct(c.Roles), false
+
 	err = s.update(ctx, a, func() error {
-		wasBanned = a.identity().Has(auth.RoleBanned)
-		a.roles = roles
+		roles := slices.Clone(c.Roles)
+		if a.identity().Has(auth.RoleBanned) {
+			roles = append(roles, auth.RoleBanned)
+		}
+		a.roles = distinct(roles)
 		return nil
 	})
 	if err != nil {
 		return auth.Identity{}, fmt.Errorf("accounts: set roles of %s: %w", a.id, err)
 	}
-	s.log.Info("accounts: roles", "do", a.id, "name", a.displayName(), "roles", roles, "by", by.Name)
-	if wasBanned && !a.identity().Has(auth.RoleBanned) {
-		const text = "SetRoles has lifted a ban: to keep one, pass the role banned with the others"
-		repository.LogAdvice(s.log, "accounts", repository.Advice{Text: text},
-			"do", a.id, "name", a.displayName(), "by", by.Name)
-	}
+
+	s.log.Info("accounts: roles", "do", a.id, "name", a.displayName(), "roles", a.roles, "by", by.Name)
 	return a.identity(), nil
 }
 

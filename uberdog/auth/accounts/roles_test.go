@@ -1,8 +1,6 @@
 package accounts
 
 import (
-	"log/slog"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -12,23 +10,30 @@ import (
 	"github.com/otpd/otpd/uberdog/auth"
 )
 
-func TestSetRolesSaysThatItLiftsABan(t *testing.T) {
-	var log strings.Builder
-	w := newWorld(t, withGuests, func(c *Config) {
-		c.Log = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	})
+func TestOnlyUnbanLiftsABan(t *testing.T) {
+	w := newWorld(t, withGuests)
 	name := w.guest(1, "").Identity.Name
 	w.who = uberdog.Caller{Channel: do.AI(do.WellKnown(1))}
-	set := func(roles ...string) auth.Identity {
+	set := func(roles ...string) []string {
 		who, err := w.OnSetRoles(t.Context(), auth.RoleChange{Name: name, Roles: roles})
 		require.NoError(t, err)
-		return who
+		return who.Roles
 	}
-	set("vip")
-	_, err := w.OnBan(t.Context(), auth.BanRequest{Name: name})
+
+	_, err := w.OnBan(t.Context(), auth.BanRequest{Name: name, Reason: "selling gold"})
 	require.NoError(t, err)
-	set("vip", auth.RoleBanned)
-	require.Empty(t, log.String())
-	require.False(t, set("vip").Has(auth.RoleBanned))
-	require.Contains(t, log.String(), "SetRoles has lifted a ban")
+	require.Equal(t, []string{auth.RoleBanned, "vip"}, set("vip"))
+	require.Equal(t, []string{auth.RoleBanned}, set())
+	require.Equal(t, "selling gold", w.rows.list[0].ban.Reason)
+
+	_, err = w.OnUnban(t.Context(), name)
+	require.NoError(t, err)
+	require.Equal(t, []string{"vip"}, set("vip"))
+
+	w.rows.before = func() { // another process bans at the same moment
+		w.rows.before = nil
+		w.rows.list[0].roles = []string{auth.RoleBanned}
+		w.rows.list[0].row++
+	}
+	require.Equal(t, []string{auth.RoleBanned, "tester"}, set("tester"))
 }

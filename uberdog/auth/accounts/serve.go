@@ -51,13 +51,13 @@ type Config struct {
 	// Belongings says what is exported and deleted with an account. nil: the rows whose field Account has its id.
 	Belongings Belongings
 
-	TokenLife time.Duration // how long a token is valid; 0: 30 days; below 0: no tokens
+	TokenLife time.Duration // how long a token is valid, except a guest's; 0: 30 days; below 0: no tokens
 
 	// Guests lets players log in without a name or a password, by the call Guest. It needs tokens.
 	Guests bool
 
-	// ExpireGuests deletes a guest and its belongings when its last token has been expired for so long. Guests with an
-	// external login, a role or a session stay. 0: all stay. So they do below a second, with a warning.
+	// ExpireGuests deletes a guest and its belongings when TokenLife and this time have passed since its last login.
+	// Guests with an external login, a role or a session stay. 0: all stay. So they do below a second, with a warning.
 	ExpireGuests time.Duration
 	// KeepGuest can save a guest from that, such as one who has paid. It runs as a handler. After an error the guest
 	// stays, too.

@@ -85,6 +85,8 @@ type sessionControl interface {
 	unload(ctx context.Context, session do.Channel, id do.ID) error
 	// deleteIfOwnedAtEnd makes the session's agent delete an object when the session ends, if the session owns it then.
 	deleteIfOwnedAtEnd(ctx context.Context, session do.Channel, id do.ID) error
+	// accountOf returns the value of an object's field Account, whether or not it is active. It is zero without one.
+	accountOf(ctx context.Context, id do.ID) (do.ID, error)
 	// tenureOf says who has an object that a session wants. deleteOrphan deletes it from memory if it still has that owner.
 	tenureOf(ctx context.Context, session do.Channel, id do.ID) (tenure, error)
 	deleteOrphan(ctx context.Context, owner do.Channel, id do.ID) error

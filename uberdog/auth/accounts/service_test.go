@@ -132,6 +132,8 @@ func (w *world) deleteIfOwnedAtEnd(context.Context, do.Channel, do.ID) error { r
 // The objects that live here belong to sessions that do, too. Package otpdtest has the tests of those that were left behind.
 func (w *world) tenureOf(context.Context, do.Channel, do.ID) (tenure, error) { return tenure{}, nil }
 
+func (w *world) accountOf(context.Context, do.ID) (do.ID, error) { return do.ID{}, nil }
+
 func (w *world) deleteOrphan(context.Context, do.Channel, do.ID) error { return errors.ErrUnsupported }
 
 func (w *world) alive(_ context.Context, session do.Channel, _ do.ID) bool { return !w.dead[session] }

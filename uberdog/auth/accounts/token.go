@@ -21,7 +21,7 @@ import (
 // each token can be revoked.
 const tokenSecret = 32
 
-// maxTokens is the most tokens that an account has; a new one replaces the oldest.
+// maxTokens is the most tokens that an account has: see makeRoomForToken.
 const maxTokens = 8
 
 func wrongToken() error { return refused(wire.CodeDenied, "the token is invalid or has expired") }
@@ -62,7 +62,8 @@ func formatToken(account do.ID, secret []byte) string {
 	return base64.RawURLEncoding.EncodeToString(append(account[:], secret...))
 }
 
-// makeRoomForToken drops the oldest tokens. Reset codes do not count, since anybody can ask for one.
+// makeRoomForToken drops the oldest tokens. A guest loses those that it has not used for the longest time instead, and
+// those of the call Guest last. Reset codes do not count, since anybody can ask for one.
 func makeRoomForToken(a *account) {
 	var codes, tokens []auth.StoredToken
 	for _, t := range a.tokens {
@@ -71,6 +72,18 @@ func makeRoomForToken(a *account) {
 		} else {
 			tokens = append(tokens, t)
 		}
+	}
+
+	if a.isGuest() {
+		slices.SortStableFunc(tokens, func(x, y auth.StoredToken) int {
+			switch {
+			case (x.Device == guestDevice) == (y.Device == guestDevice):
+				return x.Expires.Compare(y.Expires)
+			case x.Device == guestDevice:
+				return 1
+			}
+			return -1
+		})
 	}
 
 	a.tokens = append(codes, tokens[max(0, len(tokens)-maxTokens+1):]...)
@@ -97,7 +110,9 @@ func (s *service) OnRevoke(ctx context.Context, r auth.Revocation) (auth.Identit
 
 func (s *service) dropExpired(a *account) {
 	now := s.now()
-	a.tokens = slices.DeleteFunc(slices.Clone(a.tokens), func(t auth.StoredToken) bool { return !t.Expires.After(now) })
+	a.tokens = slices.DeleteFunc(slices.Clone(a.tokens), func(t auth.StoredToken) bool {
+		return !accountrow.TokenWorks(a.name, t.Sum, t.Expires, now)
+	})
 }
 
 // OnResume logs a session in by a token.
@@ -113,16 +128,28 @@ func (s *service) OnResume(ctx context.Context, r auth.Resumption) (auth.Identit
 		return auth.Identity{}, err
 	}
 	defer end()
+
 	a, err := s.accountOfToken(ctx, token)
 	if err != nil {
 		return auth.Identity{}, err
 	}
-	if a == nil {
+	return s.admitByToken(ctx, a, token, from)
+}
+
+// admitByToken logs in to the account that a token names, if the token is valid. a is nil if there is no such account.
+func (s *service) admitByToken(
+	ctx context.Context, a *account, token presentedToken, from loginAttempt,
+) (auth.Identity, error) {
+	if a == nil || s.findToken(a, token) == nil {
 		s.counts.denied.Add(1)
 		return auth.Identity{}, wrongToken()
 	}
 	s.addresses.GiveBack(from.network)
 	s.counts.resumed.Add(1)
+
+	if err := s.noteGuestLogin(ctx, a, token); err != nil {
+		return auth.Identity{}, err
+	}
 	from.proof = s.tokenProof(token)
 	return s.admit(ctx, a, from)
 }
@@ -152,7 +179,7 @@ func (s *service) findToken(a *account, token presentedToken) *auth.StoredToken 
 	return nil
 }
 
-// accountOfToken returns the account that a token logs in to, or nil if it is not valid.
+// accountOfToken returns the account that a token names, or nil if there is none. The token need not be valid.
 func (s *service) accountOfToken(ctx context.Context, token presentedToken) (*account, error) {
 	if token.account.IsZero() {
 		return nil, nil
@@ -163,165 +190,8 @@ func (s *service) accountOfToken(ctx context.Context, token presentedToken) (*ac
 		return nil, nil
 	case err != nil:
 		return nil, fmt.Errorf("accounts: resume %s: %w", token.account, err)
-	case s.findToken(a, token) == nil:
-		return nil, nil
 	}
 	return a, nil
-}
-
-// guestDevice is the device of the tokens that Guest makes.
-const guestDevice = "guest"
-
-// OnGuest logs in by a token, or as a new guest if the token is not valid.
-func (s *service) OnGuest(ctx context.Context, r auth.Resumption) (auth.GuestLogin, error) {
-	if !s.cfg.Guests {
-		return auth.GuestLogin{}, refused(wire.CodeDenied, "this game has no guest login")
-	}
-	token := parseToken(r.Secret)
-	if a, err := s.accountSoFar(ctx); err != nil {
-		return auth.GuestLogin{}, err
-	} else if a != nil && (a.identity().IsGuest() || s.findToken(a, token) != nil) {
-		if _, err := s.admitAgain(ctx, a); err != nil {
-			return auth.GuestLogin{}, err
-		}
-		return s.guestLogin(ctx, a, r.Secret)
-	}
-	from, end, err := s.beginLogin(ctx)
-	if err != nil {
-		return auth.GuestLogin{}, err
-	}
-	defer end()
-	a, err := s.accountOfToken(ctx, token)
-	if err != nil {
-		return auth.GuestLogin{}, err
-	}
-
-	var login auth.GuestLogin
-	if a != nil {
-		s.addresses.GiveBack(from.network)
-		s.counts.resumed.Add(1)
-		if login, err = s.guestLogin(ctx, a, r.Secret); err != nil {
-			return auth.GuestLogin{}, err
-		}
-	} else if err := s.countNewGuest(from, token); err != nil {
-		return auth.GuestLogin{}, err
-	} else if a, login.Token, err = s.createGuest(ctx, from.session); err != nil {
-		return auth.GuestLogin{}, fmt.Errorf("accounts: create a guest: %w", err)
-	}
-
-	from.proof = s.tokenProof(parseToken(login.Token.Secret))
-	if login.Identity, err = s.admit(ctx, a, from); err != nil {
-		return auth.GuestLogin{}, err
-	}
-	return login, nil
-}
-
-// countNewGuest moves an attempt from the limit of failed logins to that of new guests, so that guests cannot keep
-// the other players of their address out. A wrong token that gets no guest remains a failed login.
-func (s *service) countNewGuest(from loginAttempt, token presentedToken) error {
-	wait := s.newGuests.Take(from.network, s.now())
-	if wait == 0 || token.account.IsZero() {
-		s.addresses.GiveBack(from.network)
-	}
-
-	if wait > 0 {
-		s.counts.limitedAddress.Add(1)
-		return auth.Busy(wire.CodeRate, "too many attempts from this address to create a guest", wait)
-	}
-	return nil
-}
-
-// createGuest makes a guest account, or returns the one that an interrupted login of the session has made. To find
-// that, the name is a digest of the session's id. If another account has the name, it gets one character longer.
-// A new row has its token from the start, which saves a write.
-func (s *service) createGuest(ctx context.Context, session do.Channel) (*account, auth.Token, error) {
-	secret, err := s.hasher.bytes(tokenSecret)
-	if err != nil {
-		return nil, auth.Token{}, err
-	}
-	sum := sha256.Sum256(secret)
-	stored := auth.StoredToken{Sum: sum[:], Expires: s.stamp().Add(s.cfg.TokenLife), Device: guestDevice}
-
-	digest := accountrow.Digest(string(session.ID[:]))
-	for length := 6; ; length++ {
-		a := &account{name: auth.GuestPrefix + digest[:length], created: s.stamp(), maker: session.ID}
-		a.tokens = []auth.StoredToken{stored}
-		err := s.store.create(ctx, a)
-		if err == nil {
-			s.counts.registered.Add(1)
-			return a, auth.Token{Secret: formatToken(a.id, secret), Expires: stored.Expires}, nil
-		}
-		if !errors.Is(err, wire.CodeUnique) || length == 12 {
-			return nil, auth.Token{}, err
-		}
-
-		a, err = s.store.byName(ctx, a.name)
-		if err != nil && !errors.Is(err, wire.CodeNoObject) {
-			return nil, auth.Token{}, err
-		}
-		if err == nil && a.maker == session.ID {
-			token, err := s.issueToken(ctx, a, guestDevice)
-			return a, token, err
-		}
-	}
-}
-
-// guestLogin returns the token for the client's next login: the one that it has sent, or a new one if that is not the account's.
-// Only a guest's token is renewed. Otherwise anybody could keep a token alive beyond TokenLife.
-func (s *service) guestLogin(ctx context.Context, a *account, secret string) (auth.GuestLogin, error) {
-	token := parseToken(secret)
-	stored := s.findToken(a, token)
-	if stored == nil {
-		issued, err := s.issueToken(ctx, a, guestDevice)
-		return auth.GuestLogin{Identity: a.identity(), Token: issued}, err
-	}
-	if a.identity().IsGuest() {
-		err := s.update(ctx, a, func() error {
-			if stored = s.findToken(a, token); stored == nil {
-				return wrongToken()
-			}
-			// After a start with a clock that is behind, an earlier end could be over once the clock is corrected.
-			if end := s.stamp().Add(s.cfg.TokenLife); end.After(stored.Expires) {
-				stored.Expires = end
-			}
-			return nil
-		})
-		if err != nil {
-			return auth.GuestLogin{}, fmt.Errorf("accounts: renew the token of %s: %w", a.id, err)
-		}
-	}
-	return auth.GuestLogin{Identity: a.identity(), Token: auth.Token{Secret: secret, Expires: stored.Expires}}, nil
-}
-
-// signUpGuest gives a name and a password to an account that has neither: see canSignUp.
-func (s *service) signUpGuest(ctx context.Context, a *account, c auth.Credentials) (auth.Identity, error) {
-	session := s.caller(ctx).Channel
-	if _, err := s.countAddress(ctx, session); err != nil {
-		return auth.Identity{}, err
-	}
-	named, err := s.newAccount(ctx, session, c)
-	if err != nil {
-		return auth.Identity{}, err
-	}
-	if s.logins != nil { // the old name may be the only record of a login
-		if err := s.logins.rows.recordFirst(ctx, a); err != nil {
-			return auth.Identity{}, fmt.Errorf("accounts: sign up %s: %w", a.id, err)
-		}
-	}
-	err = s.update(ctx, a, func() error {
-		if !s.canSignUp(a) {
-			return refused(wire.CodeConflict, "this guest has just signed up")
-		}
-		a.name, a.label, a.hash = named.name, named.label, named.hash
-		return nil
-	})
-	switch {
-	case errors.Is(err, wire.CodeUnique):
-		return auth.Identity{}, nameTaken()
-	case err != nil:
-		return auth.Identity{}, fmt.Errorf("accounts: sign up guest %s: %w", a.id, err)
-	}
-	return a.identity(), nil
 }
 
 // Authenticator identifies a client without a password: by a platform's session ticket, a signed token, or a studio's own
@@ -383,6 +253,10 @@ func (s *service) OnEnter(ctx context.Context, t auth.Ticket) (auth.Identity, er
 		return auth.Identity{}, fmt.Errorf("accounts: enter as %q of %q: %w", who.Name, who.Issuer, err)
 	}
 	s.addresses.GiveBack(from.network)
+
+	if err := s.noteGuestLogin(ctx, a, lastUsedToken(a)); err != nil {
+		return auth.Identity{}, err
+	}
 	from.proof = s.ticketProof(who)
 	return s.admit(ctx, a, from)
 }

@@ -11,15 +11,11 @@ const key = 'mygame' + (new URLSearchParams(location.search).get('player') ?? ''
 const denied = 11 // the code of a ServerError
 
 /**
- * Runs at the start of each session. Guest alone would answer an expired token with a new, empty account. So Resume
- * comes first, and the player decides what happens if that is refused.
+ * Runs at the start of each session. If the token is refused, the player decides what happens next.
  * @param {World} world
  */
 export async function logIn(world) {
-  const Secret = loadToken()
-  if (Secret) await world.Auth.Resume({ Secret })
-
-  const { Token } = await world.Auth.Guest({ Secret }) // renews a guest's token
+  const { Token } = await world.Auth.Guest({ Secret: loadToken() })
   saveToken(Token.Secret)
 }
 

@@ -111,13 +111,7 @@ func _try_to_connect() -> void:
 
 ## Runs at the start of each session: also after the server has restarted.
 func _login() -> OtpdError:
-	var secret := profile.load_token()
-	if secret: # guest() alone would answer an expired token with a new, empty account
-		var resumed := await auth.resume(secret)
-		if resumed.error:
-			return resumed.error
-
-	var guest := await auth.guest(secret) # renews a guest's token
+	var guest := await auth.guest(profile.load_token())
 	if guest.error:
 		return guest.error
 	profile.save_token(guest.value.token.secret)
