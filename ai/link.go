@@ -121,7 +121,7 @@ func (l *link) open(ctx context.Context, r *Repository, cfg *Config) (err error)
 // mayPass distinguishes a daemon that is not there yet from a wrong address or release.
 // A file may still have the credential of an earlier daemon.
 func (l *link) mayPass(err error) bool {
-	if errors.Is(err, messagedirector.ErrCredential) {
+	if errors.Is(err, messagedirector.ErrCredential) || errors.Is(err, messagedirector.ErrNoPin) {
 		return strings.HasPrefix(l.url, "file:")
 	}
 	return !errors.Is(err, errAddress) && !errors.Is(err, messagedirector.ErrURL) &&

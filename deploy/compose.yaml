@@ -1,9 +1,10 @@
 # Two daemons that share a world, with their database, on one machine:
 #
+#     (umask 077; printf 'TOKEN=%s\nPASSWORD=%s\n' $(openssl rand -hex 32) $(openssl rand -hex 32) >>deploy/.env) # once
 #     docker compose -f deploy/compose.yaml up --build
 #     docker compose -f deploy/compose.yaml exec one otpd status
 #
-# TOKEN and PASSWORD are secrets. HOST is where players reach this machine.
+# TOKEN and PASSWORD are secrets, which Compose reads from deploy/.env. HOST is where players reach this machine.
 x-daemon: &daemon
   build: {context: .., dockerfile: deploy/Dockerfile} # without an image name: two services must not build the same tag
   restart: unless-stopped
@@ -15,8 +16,8 @@ x-daemon: &daemon
 
 x-settings: &settings
   OTPD_CLUSTER: "true"
-  OTPD_DB: postgres://postgres:${PASSWORD:-secret}@postgres/postgres
-  OTPD_BUS_TOKEN: ${TOKEN:-secret}
+  OTPD_DB: postgres://postgres:${PASSWORD:?set it in deploy/.env}@postgres/postgres
+  OTPD_BUS_TOKEN: ${TOKEN:?set it in deploy/.env}
   OTPD_MIGRATE: auto
   OTPD_PLAIN_FROM: 172.16.0.0/12,192.168.0.0/16 # Docker's networks: a browser on this machine comes from their gateway, without TLS
 
@@ -24,7 +25,7 @@ services:
   postgres:
     image: postgres:17
     restart: unless-stopped
-    environment: {POSTGRES_PASSWORD: "${PASSWORD:-secret}"}
+    environment: {POSTGRES_PASSWORD: "${PASSWORD:?set it in deploy/.env}"}
     volumes: [world:/var/lib/postgresql/data]
 
   one:

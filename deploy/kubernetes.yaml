@@ -4,17 +4,12 @@
 #     play.example.com          the address of the service play
 #     otpd-0.play.example.com   the address of the service otpd-0, and so on
 #
-# Replace example.com and the secrets, then:
+# Replace example.com, then:
 #
+#     kubectl create secret generic otpd --from-literal=OTPD_BUS_TOKEN=$(openssl rand -hex 32) \
+#         --from-literal=OTPD_DB=postgres://otpd:PASSWORD@postgres/otpd
 #     kubectl create secret tls otpd-cert --cert=cert.pem --key=key.pem
 #     kubectl apply --server-side -f kubernetes.yaml
-apiVersion: v1
-kind: Secret
-metadata: {name: otpd}
-stringData:
-  OTPD_DB: postgres://otpd:secret@postgres/otpd
-  OTPD_BUS_TOKEN: a-long-random-word
----
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: otpd}

@@ -1,8 +1,8 @@
 # /etc/otpd/otpd.yaml: one daemon of a cluster. `otpd config default` prints all settings.
 # It has a password and a token, so only root and the daemon may read it: chmod 640, chgrp otpd.
 cluster: true
-db: postgres://otpd:secret@10.0.0.9/otpd
-bus_token: a-long-random-word
+db: postgres://otpd:PASSWORD@10.0.0.9/otpd
+bus_token: "" # the same on all daemons. Make one with: openssl rand -hex 32
 bus: 10.0.0.1:7199 # this machine, as the other daemons see it
 listen: :7198
 public: play1.example.com:7198

@@ -156,10 +156,10 @@ var ErrCredential = errors.New("the credential in the URL is refused")
 // ErrURL says that a join URL is malformed.
 var ErrURL = errors.New("the URL must look like nats://TOKEN@127.0.0.1:4222, or tls://TOKEN@10.0.0.1:4222/PIN; several with commas between them")
 
-var (
-	errStranger = errors.New("the daemon at this address belongs to another cluster: use the current join URL")
-	errNoPin    = errors.New("the bus is encrypted, and the URL has no pin: use the whole join URL")
-)
+// ErrNoPin says that a join URL is for a bus without encryption, and the daemon's is encrypted.
+var ErrNoPin = errors.New("the bus is encrypted, and the URL has no pin: use the whole URL from the daemon's join.url")
+
+var errStranger = errors.New("the daemon at this address belongs to another cluster: use the current join URL")
 
 // joinURL returns the URL with which processes join. With a certificate, it ends with the pin of the authority that has issued it.
 func joinURL(host, token string, cert *tls.Certificate) string {
@@ -211,7 +211,7 @@ func whatToDo(err error) error {
 	case errors.Is(err, authority.ErrPin):
 		return errStranger
 	case errors.As(err, new(*tls.CertificateVerificationError)):
-		return fmt.Errorf("%w: %w", errNoPin, err)
+		return fmt.Errorf("%w: %w", ErrNoPin, err)
 	}
 	return err
 }

@@ -31,13 +31,16 @@ type street struct {
 	*process
 	t          *testing.T
 	url, admin string
+	data       string
 	info       daemon.ClientInfo
 }
 
 func newStreet(t *testing.T, args ...string) *street {
-	p := start(t, nil, otpd(t), append([]string{"demo", "--data=" + t.TempDir()}, args...)...)
+	data := t.TempDir()
+	p := start(t, nil, otpd(t), append([]string{"demo", "--data=" + data}, args...)...)
 	p.says("walk there yourself")
 	s := &street{process: p, t: t, url: pageAt.FindStringSubmatch(p.out.String())[1], admin: adminAt.FindStringSubmatch(p.out.String())[1]}
+	s.data = data
 	require.NoError(t, json.Unmarshal([]byte(s.get(s.url+"/client.json")), &s.info))
 	return s
 }
@@ -118,7 +121,7 @@ func (s *street) showsTheTruth(page *browser.Page) {
 		Seen  int
 	}
 	require.Eventually(s.t, func() bool {
-		page.Eval(compareJS+"("+s.get("http://"+s.admin+"/truth")+")", &result)
+		page.Eval(compareJS+"("+string(s.truthAt(s.admin, s.data))+")", &result)
 		return len(result.Wrong) == 0 && result.Seen > 5
 	}, patience, patience/1000, "%v", &result)
 }

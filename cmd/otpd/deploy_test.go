@@ -54,7 +54,11 @@ func TestDeployedByCompose(t *testing.T) {
 		}
 	}
 	variable := regexp.MustCompile(`\$\{\w+:-([^}]*)\}`) // with its default
-	require.NoError(t, yaml.Unmarshal(variable.ReplaceAll(deployed(t, "compose.yaml"), []byte("$1")), &file))
+	secret := regexp.MustCompile(`\$\{(TOKEN|PASSWORD):\?[^}]*\}`)
+	text := secret.ReplaceAll(deployed(t, "compose.yaml"), []byte("given"))
+	require.NotRegexp(t, `\$\{(TOKEN|PASSWORD)`, string(text), "a secret must have no default")
+
+	require.NoError(t, yaml.Unmarshal(variable.ReplaceAll(text, []byte("$1")), &file))
 	for _, name := range []string{"one", "two"} {
 		t.Run(name, func(t *testing.T) {
 			c := accepts(t, file.Services[name].Environment)
@@ -69,9 +73,8 @@ const leaves = commands.EndTime / 3
 func TestDeployedByKubernetes(t *testing.T) {
 	type variable struct{ Name, Value string }
 	type object struct {
-		Data       map[string]string
-		StringData map[string]string `yaml:"stringData"`
-		Spec       struct {
+		Data map[string]string
+		Spec struct {
 			Template struct {
 				Spec struct {
 					Grace      float64 `yaml:"terminationGracePeriodSeconds"`
@@ -80,7 +83,8 @@ func TestDeployedByKubernetes(t *testing.T) {
 			}
 		}
 	}
-	env := map[string]string{}
+	require.NotContains(t, string(deployed(t, "kubernetes.yaml")), "OTPD_BUS_TOKEN:", "the operator makes the secret")
+	env := map[string]string{"OTPD_DB": "postgres://postgres/otpd", "OTPD_BUS_TOKEN": "given"}
 	var grace float64
 	for in := yaml.NewDecoder(bytes.NewReader(deployed(t, "kubernetes.yaml"))); ; {
 		var o object
@@ -89,9 +93,7 @@ func TestDeployedByKubernetes(t *testing.T) {
 		} else if err != nil {
 			require.NoError(t, err)
 		}
-		for _, some := range []map[string]string{o.Data, o.StringData} {
-			maps.Copy(env, some)
-		}
+		maps.Copy(env, o.Data)
 		for _, c := range o.Spec.Template.Spec.Containers {
 			grace = o.Spec.Template.Spec.Grace
 			for _, v := range c.Env {
@@ -105,7 +107,12 @@ func TestDeployedByKubernetes(t *testing.T) {
 func TestDeployedBySystemd(t *testing.T) {
 	tier.Integration(t)
 	unit := string(deployed(t, "otpd.service"))
-	c := accepts(t, nil, "--config="+filepath.Join("..", "..", "deploy", "otpd.yaml"))
+	config := "--config=" + filepath.Join("..", "..", "deploy", "otpd.yaml")
+	unchanged := start(t, nil, otpd(t), "config", "check", config)
+	require.NotZero(t, unchanged.wait())
+	require.Contains(t, unchanged.errs.String(), "a cluster needs bus_token")
+
+	c := accepts(t, nil, config, "--bus-token=given")
 	require.Contains(t, unit, "\nTimeoutStopSec="+strings.TrimSuffix((c.Drain+leaves).String(), "s")+"\n")
 	require.Contains(t, unit, "otpd run --config=/etc/otpd/otpd.yaml\n")
 

@@ -65,8 +65,15 @@ func (s *server) tls() transport.DialConfig {
 
 // truth returns all objects in the States.
 func (s *server) truth() (all []daemon.Object) {
-	require.NoError(s.t, json.Unmarshal([]byte(s.get("http://"+s.admin+"/truth")), &all))
+	require.NoError(s.t, json.Unmarshal(s.truthAt(s.admin, s.data), &all))
 	return all
+}
+
+// truthAt returns the page /truth of the daemon with an admin address and a data directory.
+func (p *process) truthAt(admin, data string) []byte {
+	text, err := daemon.Fetch(p.t.Context(), "http://"+admin+"/truth", p.file(data, daemon.AdminKeyFile))
+	require.NoError(p.t, err, "%s", &p.errs)
+	return text
 }
 
 // metric returns the value of a series, or 0 if it does not exist.

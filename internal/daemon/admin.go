@@ -55,14 +55,7 @@ func startAdmin(d *Daemon, addr string) (*admin, error) {
 	mux.HandleFunc("GET /status", d.serveStatus)
 	mux.HandleFunc("PUT /partitions", d.serveMove)
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
-	mux.HandleFunc("GET /truth", d.private(func(w http.ResponseWriter, r *http.Request) {
-		truth, err := d.Truth(r.Context())
-		if err != nil {
-			http.Error(w, err.Error(), http.StatusServiceUnavailable)
-			return
-		}
-		WriteJSON(w, truth)
-	}))
+	mux.HandleFunc("GET /truth", d.serveTruth)
 	mux.HandleFunc("GET /stats", func(w http.ResponseWriter, _ *http.Request) { WriteJSON(w, d.Stats()) })
 	mux.HandleFunc("GET /debug/pprof/", d.private(pprof.Index))
 	mux.HandleFunc("GET /debug/pprof/profile", d.private(pprof.Profile))
@@ -101,12 +94,16 @@ func WriteJSON(w http.ResponseWriter, v any) {
 	_ = json.NewEncoder(w).Encode(v)
 }
 
-// Fetch asks a server of this program, and returns the answer.
-func Fetch(ctx context.Context, method, url string) ([]byte, error) {
-	r, err := http.NewRequestWithContext(ctx, method, url, nil)
+// Fetch reads a page of a server of this program. key is the content of AdminKeyFile, or empty.
+func Fetch(ctx context.Context, url, key string) ([]byte, error) {
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return nil, err
 	}
+	if key != "" {
+		r.Header.Set("Authorization", "Bearer "+key)
+	}
+
 	answer, err := http.DefaultClient.Do(r)
 	if err != nil {
 		return nil, err
@@ -155,7 +152,21 @@ func (d *Daemon) serveStatus(w http.ResponseWriter, r *http.Request) {
 	WriteJSON(w, d.Status(r.Context()))
 }
 
-// private guards a route that shows objects or profiles: it needs the key, unless the request is local.
+// serveTruth is /truth. It has the private fields, so other users of this machine need the key, too.
+func (d *Daemon) serveTruth(w http.ResponseWriter, r *http.Request) {
+	if !d.mayCommand(w, r) {
+		return
+	}
+
+	truth, err := d.Truth(r.Context())
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		return
+	}
+	WriteJSON(w, truth)
+}
+
+// private guards a route that shows profiles: it needs the key, unless the request is local.
 func (d *Daemon) private(serve http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if isLocal(r) || d.mayCommand(w, r) {

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestPrivateRoutesNeedTheKeyUnlessTheRequestIsLocal(t *testing.T) {
+func TestPrivateRoutesNeedTheKey(t *testing.T) {
 	d := &Daemon{adminKey: "the-key"}
 	a, err := startAdmin(d, "127.0.0.1:0")
 	require.NoError(t, err)
@@ -31,9 +31,11 @@ func TestPrivateRoutesNeedTheKeyUnlessTheRequestIsLocal(t *testing.T) {
 		require.Equal(t, http.StatusUnauthorized, status(path, there, "otpd.example", "Authorization", "Bearer another"), path)
 	}
 	for _, path := range []string{"/truth", "/debug/pprof/"} {
-		require.Equal(t, http.StatusOK, status(path, here, "localhost:7180"), path)
-		require.Equal(t, http.StatusOK, status(path, "[::1]:4000", "[::1]:7180"), path)
 		require.Equal(t, http.StatusOK, status(path, there, "otpd.example", "Authorization", "Bearer the-key"), path)
+	}
+	for path, want := range map[string]int{"/truth": http.StatusUnauthorized, "/debug/pprof/": http.StatusOK} {
+		require.Equal(t, want, status(path, here, "localhost:7180"), path)
+		require.Equal(t, want, status(path, "[::1]:4000", "[::1]:7180"), path)
 	}
 	require.Equal(t, http.StatusOK, status("/healthz", there, "otpd.example"))
 

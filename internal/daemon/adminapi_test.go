@@ -192,7 +192,7 @@ func TestAnyDaemonAnswersForTheCluster(t *testing.T) {
 	operators[0].must("DELETE", "/operators/operator1", nil, nil)
 	status, _ := operators[1].try("GET", "/me", nil, nil)
 	require.Equal(t, http.StatusUnauthorized, status)
-	_, err := Fetch(t.Context(), "GET", "http://"+operators[0].at.AdminAddr()+"/metrics")
+	_, err := Fetch(t.Context(), "http://"+operators[0].at.AdminAddr()+"/metrics", "")
 	require.NoError(t, err, "each participant of an operator has a name of its own")
 }
 

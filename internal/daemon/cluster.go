@@ -23,6 +23,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon/placement"
 	"github.com/otpd/otpd/internal/rules/knowledge"
+	"github.com/otpd/otpd/internal/sys/authority"
 	"github.com/otpd/otpd/internal/sys/sleep"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/messagedirector/natsserver"
@@ -371,13 +372,20 @@ func (d *Daemon) startBus(ctx context.Context, more messagedirector.BusConfig) e
 	more.StartServer = natsserver.Start
 	more.Name, more.Host, more.Port, more.Role = cmp.Or(more.Name, d.cfg.NodeName, "otpd"), host, port, d.game.roles()
 	more.Program = d.game.release
-	if more.Certificate == nil && !local(host) {
-		d.log.Warn("the bus is not encrypted, and listens beyond this machine: keep it in a private network. Daemons of a cluster encrypt it", "bus", d.cfg.Bus)
-	}
 	more.Token = crand.Text()
 	if tokens := d.cfg.tokens(); len(tokens) > 0 {
 		more.Token, more.OtherTokens = tokens[0], tokens[1:]
 	}
+
+	// A single daemon has no authority. With a fixed token, its join URL has to stay the same at each start.
+	if more.Certificate == nil && !local(host) {
+		cert, err := authority.Derived(more.Token, d.worldID[:])
+		if err != nil {
+			return fmt.Errorf("bus: %w", err)
+		}
+		more.Certificate = &cert
+	}
+
 	if d.node, err = d.director.Serve(ctx, more); err != nil {
 		return fmt.Errorf("bus: %w", err)
 	}

@@ -461,7 +461,7 @@ func watchSums(w *watched) {
 	require.Contains(w.t, sums[2].Error, "Pebble.Name lacks the keyword db")
 	var metrics []byte
 	for _, d := range w.daemons {
-		text, err := Fetch(w.t.Context(), "GET", "http://"+d.AdminAddr()+"/metrics")
+		text, err := Fetch(w.t.Context(), "http://"+d.AdminAddr()+"/metrics", "")
 		require.NoError(w.t, err)
 		metrics = append(metrics, text...)
 	}

@@ -225,10 +225,15 @@ func Open(text, secret string) (*Authority, error) {
 	return a, nil
 }
 
-// locked returns the cipher for a secret, which people may have chosen: so it takes as much work as a password (OWASP's minimum for
-// argon2id).
+// stretch returns 32 bytes for a secret, which people may have chosen: so it takes as much work as a password (OWASP's
+// minimum for argon2id).
+func stretch(secret string, salt []byte) []byte {
+	return argon2.IDKey([]byte(secret), salt, 2, 19456, 1, 32)
+}
+
+// locked returns the cipher for a secret.
 func locked(secret string, salt []byte) (cipher.AEAD, error) {
-	block, err := aes.NewCipher(argon2.IDKey([]byte(secret), salt, 2, 19456, 1, 32))
+	block, err := aes.NewCipher(stretch(secret, salt))
 	if err != nil {
 		return nil, err
 	}

@@ -220,6 +220,7 @@ type world struct {
 	t                      *testing.T
 	daemon, game           *process
 	addr, pin, join, admin string
+	key                    string // of the admin port
 }
 
 // open starts the daemon of a side, and the AI that was built there.
@@ -260,6 +261,7 @@ func (w *world) serveBy(data, program string, args ...string) {
 		return first
 	}
 	w.addr, w.pin, w.admin, w.join = file("client.addr"), file("client.pin"), file("admin.addr"), "file:"+filepath.Join(data, "join.url")
+	w.key = file("admin.key")
 }
 
 // objects returns what the daemon has in memory.
@@ -319,7 +321,11 @@ func (w *world) rows(s side) string { return w.tells(s, "rows", w.join) }
 // get is a page of the admin port.
 func (w *world) get(path string) string {
 	w.t.Helper()
-	resp, err := http.Get("http://" + w.admin + path)
+	req, err := http.NewRequest(http.MethodGet, "http://"+w.admin+path, nil)
+	require.NoError(w.t, err)
+	req.Header.Set("Authorization", "Bearer "+w.key)
+
+	resp, err := http.DefaultClient.Do(req)
 	require.NoError(w.t, err)
 	defer resp.Body.Close()
 	text, err := io.ReadAll(resp.Body)

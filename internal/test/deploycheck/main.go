@@ -27,7 +27,7 @@ func main() {
 
 // compose does what `docker compose config` does.
 func compose(path string) error {
-	options, err := cli.NewProjectOptions([]string{path})
+	options, err := cli.NewProjectOptions([]string{path}, cli.WithEnv([]string{"TOKEN=given", "PASSWORD=given"}))
 	if err != nil {
 		return err
 	}

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -305,11 +304,15 @@ func (w *world) stats(ctx context.Context) (all daemon.Stats, err error) {
 
 // get reads a page of the admin port.
 func (s *server) get(ctx context.Context, path string, into any) error {
-	return get(ctx, "http://"+s.admin+path, into)
+	key, err := s.text(daemon.AdminKeyFile)
+	if err != nil {
+		return err
+	}
+	return get(ctx, "http://"+s.admin+path, key, into)
 }
 
-func get(ctx context.Context, url string, into any) error {
-	text, err := daemon.Fetch(ctx, http.MethodGet, url)
+func get(ctx context.Context, url, key string, into any) error {
+	text, err := daemon.Fetch(ctx, url, key)
 	if err != nil {
 		return err
 	}
@@ -319,7 +322,7 @@ func get(ctx context.Context, url string, into any) error {
 // way asks a daemon for the agent with the fewest players.
 func (w *world) way(ctx context.Context) (to daemon.ClientInfo) {
 	for _, addr := range w.addrs() {
-		if get(ctx, "http://"+addr+"/agent", &to) == nil {
+		if get(ctx, "http://"+addr+"/agent", "", &to) == nil {
 			break
 		}
 	}
