@@ -336,7 +336,7 @@ func TestGoneObjectCannotPayForALetter(t *testing.T) {
 			_, err := p.ann.OnSend(Parcel{p.bob.ID(), 10})
 			return err
 		}
-		p.Expect("it is gone")
+		p.Expect("Make these changes in OnBeforeLeave")
 		p.do(func(context.Context) error { return p.ann.Delete() })
 		p.Advance(time.Second)
 		p.stores(100, 100, 0)

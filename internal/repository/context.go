@@ -11,6 +11,7 @@ type lifetime struct {
 	parent   context.Context       // of the caller of Do; nil for handlers that the loop runs by itself
 	deadline int64                 // of the last handler of an object, unix nanoseconds; 0 for all others
 	lastSets *lastSets             // of such a handler's object, until it begins; nil: none
+	last     lastChanges           // of such a handler
 	limit    atomic.Pointer[limit] // nil until another goroutine has asked for Done in this run
 	timeouts []timeout             // of the contexts that the handler has derived, at most maxTimeouts
 }

@@ -82,7 +82,8 @@
 //
 //	link.go          Save, Commit, Move, Delete, events and calls
 //	op.go            ops, and how changed fields become ops
-//	rows.go          inserted and removed rows, and objects that are gone
+//	rows.go          inserted and removed rows
+//	lasthandler.go   what may still change on an object that is gone
 //	copies.go        copies, which a handler must not change
 //	failedcalls.go   a transaction that goes on after a call has failed
 //	storedobjects.go a Create that lacks its row, and a Delete that leaves it

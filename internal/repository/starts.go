@@ -366,6 +366,7 @@ func (a *Handler) noteSettled(stores bool, err error) {
 		return
 	}
 
+	a.NoteStored(a.last.sending)
 	a.afterWait = max(a.afterWait, runsUnpaid)
 	if stores {
 		a.afterWait = runsAnyway

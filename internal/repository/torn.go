@@ -1,11 +1,6 @@
 package repository
 
-import (
-	"fmt"
-	"slices"
-
-	"github.com/otpd/otpd/do"
-)
+import "slices"
 
 // This side refuses some changes before it sends them: a value beyond its limits, or a field that an undecided
 // transaction sets. It then takes back that change alone, and the game may not stop at the error. It may be the error
@@ -46,36 +41,8 @@ func (a *Handler) undoUnless(gather func() error) error {
 	return err
 }
 
-// adviseSplit warns of a last handler that changes the row of its object together with other rows.
-func (a *Handler) adviseSplit() {
-	own := a.Object
-	if !a.s.Config.Dev || own == nil || !own.Gone || !own.ChangedAfterEnd(own.InDatabase) {
-		return
-	}
-
-	split := slices.ContainsFunc(a.ops, func(p Op) bool { return p.CreatesOrErases() || p.setsRow() })
-	for o := range a.involved() {
-		split = split || (o != own && o.changesRow())
-	}
-
-	if split {
-		a.s.Advise(fmt.Sprintf("%s of %s has changed db fields of its object, which has left memory, together with "+
-			"other stored objects. These are separate writes, so a crash can keep one without the other: use Transact",
-			a.handlerName(), own.Class))
-	}
-}
-
 // setsRow reports whether the op changes a db field.
 func (p *Op) setsRow() bool {
 	stored := func(old OldValue) bool { return p.Object.InDatabase(old.Field.Number) }
 	return slices.ContainsFunc(p.Old, stored)
-}
-
-// changesRow reports whether a db field of the object has an unsaved change.
-func (o *Object) changesRow() (changed bool) {
-	if o.Instance != nil {
-		o.Instance.EachChanged(func(f *do.Field, _ []byte, _ error) { changed = changed || o.InDatabase(f.Number) })
-	}
-
-	return changed
 }

@@ -125,10 +125,21 @@ func (a *Handler) gatherToSend() error {
 	if err := a.gatherAll(); err != nil {
 		return err
 	}
+	lastWrites, err := a.takeLastWrites()
+	if err != nil {
+		return err
+	}
 	if err := a.checkOps(); err != nil {
 		return err
 	}
-	return a.followPositions()
+	if err := a.followPositions(); err != nil {
+		return err
+	}
+
+	for _, p := range lastWrites {
+		p.Send()
+	}
+	return nil
 }
 
 // checkOps completes and checks the gathered ops of a transaction.

@@ -30,7 +30,7 @@ func (x *lastWrites) Begin(o *repository.Object) {
 		w.row, w.unconfirmed = o.RowVersion, o.Unconfirmed && o.RowVersion == 0
 	}
 	o.Instance.Attach(o.ID, nil, lastLink{x, o})
-	x.a.Scheduler.Enqueue(repository.Runnable{Step: func() { x.Collect(o) }})
+	x.a.Scheduler.Enqueue(repository.Runnable{Step: func() { x.Take(o)() }})
 	if len(o.Pending) > 0 {
 		x.awaitSaved(w, o)
 	}
@@ -89,10 +89,11 @@ func (x *lastWrites) End(o *repository.Object) {
 	}
 }
 
-// Collect queues the unsaved changes of the object's db fields. Values that their type refuses are reported and left out.
-func (x *lastWrites) Collect(o *repository.Object) {
+// Take marks the changes of the object's db fields as saved, and returns the function that queues them. Values that
+// their type refuses are reported and left out.
+func (x *lastWrites) Take(o *repository.Object) (queue func()) {
 	if !o.ChangedAfterEnd(o.InDatabase) {
-		return
+		return func() {}
 	}
 	var set []fields.Pair
 	o.Instance.EachChanged(func(f *do.Field, value []byte, err error) {
@@ -106,8 +107,10 @@ func (x *lastWrites) Collect(o *repository.Object) {
 	})
 	removed := slices.DeleteFunc(o.Instance.Removed(nil), func(n fields.Number) bool { return !o.InDatabase(n) })
 	o.Instance.MarkSaved()
-	if len(set)+len(removed) > 0 {
-		x.write(o, fields.MapOf(set...), removed)
+	return func() {
+		if len(set)+len(removed) > 0 {
+			x.write(o, fields.MapOf(set...), removed)
+		}
 	}
 }
 
@@ -132,7 +135,7 @@ func (l lastLink) Save(*do.Object) error {
 		return bad
 	}
 	if a, err := l.x.a.Scheduler.Handler(); err != nil || a.Object != l.o {
-		l.x.Collect(l.o)
+		l.x.Take(l.o)()
 	}
 	return nil
 }

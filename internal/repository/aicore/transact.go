@@ -88,6 +88,11 @@ func (ts *transactions) Transact(ctx context.Context, fn func() error, objects [
 	}
 
 	for {
+		if err := h.MayStore("called Transact"); err != nil {
+			ts.decided(t, false)
+			return err
+		}
+
 		began := a.Now()
 		h.AwaitsTransaction = true
 		err = h.Attempt(func() error { return ts.decide(ctx, t) })

@@ -167,7 +167,7 @@ func (h *heroAI) OnGenerate(ctx context.Context) error {
 }
 
 func (h *heroAI) OnDisable(ctx context.Context) error {
-	return h.b.hook(ctx, HeroDisable, scope{me: h.holder(), last: true, handedOver: h.hasChangedMaps()})
+	return h.b.hook(ctx, HeroDisable, scope{me: h.holder(), last: true})
 }
 
 func (h *heroAI) OnAct(ctx context.Context, n int32) ([]string, error) {

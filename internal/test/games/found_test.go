@@ -135,6 +135,13 @@ var found = map[string]Game{
 		Tick{Plain: true, Period: 2, Do: Instant{Give{From: Me, To: First}}},
 		Tick{Plain: true, Period: 3, Do: Instant{Post{From: Me}}},
 	}},
+	"OnDisable builds a chest from a hero that a crash has taken": {Lag: [2]Millis{8, 0}, DatabaseLag: 8, Steps: []Step{
+		Leave{Disable: true, Do: Instant{Build{From: Me, At: Here}}},
+		Leave{Player: 1},
+		Crash{},
+		Leave{},
+		Rest{},
+	}},
 	"OnDisable commits its own object by Repository.Commit": {Steps: []Step{
 		Call{},
 		On{Event: HeroDisable, Do: Script{Give{From: Me, To: Me}, Sleep{}}},

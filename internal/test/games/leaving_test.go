@@ -87,12 +87,3 @@ func (h *handler) adopt(hook *handler) {
 		}
 	}
 }
-
-// hasChangedMaps reports whether a hero's OnDisable is sure to follow a change of map, and not a logout.
-func (h *heroAI) hasChangedMaps() bool {
-	p := h.b.p
-	s := p.t.sessions[slices.Index(p.t.heroes[:], h.ID())]
-	playing := s != nil && s.repo.Err() == nil && s.repo.Session().Channel() == h.Owner()
-
-	return playing && h.Location().Parent == realmID(1-p.realm)
-}

@@ -54,11 +54,10 @@ func (t *table) order(what string, script Script) *order {
 type scope struct {
 	me   *holder     // its own object; nil: none
 	cell do.Location // where one without an object works
-	last bool        // its object has left memory, so only Transact can change that together with others
+	// last says that its object has left memory. A script may change that like any other: otpd then has to refuse
+	// what a crash could split.
+	last bool
 
-	// handedOver says that its object has left for the other map. A script may change that like any other: otpd then
-	// has to refuse all of its changes.
-	handedOver bool
 	// nested says that the script is only a part of its transaction, as in Atomic.
 	nested bool
 	// receives says that the script is the method of a message.
@@ -230,7 +229,7 @@ func (t *table) idOf(who Who) do.ID {
 // find returns a holder that is in this process, or nil.
 func (h *handler) find(who Who) *holder {
 	found := h.search(who)
-	if found == nil || slices.Contains(h.deleted, found.ID()) || (who == Me && h.last && !h.handedOver) {
+	if found == nil || slices.Contains(h.deleted, found.ID()) {
 		return nil
 	}
 

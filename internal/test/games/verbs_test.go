@@ -68,11 +68,6 @@ type Give struct {
 
 func (v Give) run(h *handler) error {
 	from, to := h.find(v.From), h.find(v.To)
-	if h.last && v.From == Me && v.To == Me { // after a logout, its row is written by itself
-		from, to = h.me, h.me
-		h.watch(h.me)
-	}
-
 	if from == nil || to == nil {
 		return nil
 	}
