@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/otpd/otpd/internal/repository"
-	"github.com/otpd/otpd/internal/repository/aicore"
 )
 
 // Commit sends what the running handler has done since its last wait, and waits until the database has it. It is for a
@@ -21,7 +20,7 @@ func (r *Repository) Commit(ctx context.Context) error { return r.core.CommitTra
 //
 // If the error matches [CodeUnknown], the changes may have been applied, and may or may not survive a crash.
 func (r *Repository) DoCommit(ctx context.Context, fn func(ctx context.Context) error) error {
-	var used aicore.Footprint
+	var used repository.Footprint
 	err := r.DoWait(repository.CreditedToFunc(ctx, fn), func(ctx context.Context) (err error) {
 		used, err = r.core.RunForCommit(ctx, fn)
 		return err
@@ -32,8 +31,7 @@ func (r *Repository) DoCommit(ctx context.Context, fn func(ctx context.Context) 
 
 	err = r.DoWait(ctx, func(ctx context.Context) error { return r.core.AwaitStored(ctx, used) })
 	if err != nil {
-		// The cause is not wrapped, because its code could say that nothing was done.
-		return repository.OutcomeUnknown(fmt.Errorf("ai: the handler has run, but may not be on disk: %s", err.Error()))
+		return fmt.Errorf("ai: %w", repository.NotStored(err))
 	}
 	return nil
 }

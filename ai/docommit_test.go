@@ -43,9 +43,12 @@ type cellar struct {
 }
 
 func newCellar(t *testing.T, shards int) *cellar {
-	classes := do.NewRegistry()
+	return newCellarWith(t, do.NewRegistry(), otpdtest.Shards(shards))
+}
+
+func newCellarWith(t *testing.T, classes *do.Registry, options ...otpdtest.Option) *cellar {
 	require.NoError(t, errors.Join(classes.Class(Cellar{}), classes.Behave(func() *CaskAI { return new(CaskAI) })))
-	c := &cellar{World: otpdtest.New(t, classes, otpdtest.Shards(shards))}
+	c := &cellar{World: otpdtest.New(t, classes, options...)}
 	c.repo = c.AI("game", func(ctx context.Context, r *ai.Repository) error {
 		err := r.CreateWait(ctx, do.New[Cellar](), ai.Place{ID: do.WellKnown(1)})
 		for p := range do.Partition(3) {

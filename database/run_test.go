@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -138,7 +139,9 @@ func TestServerComesBack(t *testing.T) {
 
 		c.mem.Fail(ErrUnavailable)
 		c.ask(&wire.DBSet{Context: 2, DO: avatarID, Fields: c.gold(7)})
-		require.Equal(t, []string{`Failed DBSet avatar1 Away text="database: memory: database is not available; the write may have been stored" context=2`}, c.heard())
+		heard := c.heard()
+		require.Equal(t, `Failed DBSet avatar1 Away text="database: memory: database is not available; the write may have been stored" context=2`, heard[0])
+		require.Equal(t, []string{"Failed DBWriteAll Away"}, heard[1:], "the States are told")
 		require.ErrorIs(t, c.server.Ready(), ErrUnavailable)
 		require.True(t, c.server.Counters().Away)
 
@@ -147,9 +150,12 @@ func TestServerComesBack(t *testing.T) {
 		failures := c.server.Counters().Failures
 		require.Greater(t, failures, uint64(10))
 		require.Less(t, failures, uint64(40))
+		require.InDelta(t, 15, len(c.heard()), 5, "the States are told once or twice a second")
 
 		c.mem.Fail(nil)
 		later(time.Second)
+		heard = c.heard()
+		require.Equal(t, "Done DBWriteAll", heard[len(heard)-1])
 		require.NoError(t, c.server.Ready())
 		c.ask(&wire.DBSet{Context: 3, DO: avatarID, Fields: c.gold(7)})
 		require.Equal(t, []string{"DBChanged avatar1 row=2 {Gold:7}", "Done DBSet avatar1 row=2 context=3"}, c.heard())
@@ -232,7 +238,8 @@ func TestServerWaitsForASchemaThatCanBeRead(t *testing.T) {
 		later(10 * time.Second)
 		require.Error(t, c.server.Ready())
 		require.Less(t, c.server.Counters().Failures, uint64(40), "it is read again, but not at once")
-		require.Equal(t, []string{"Failed DBCreate avatar1 Away context=1"}, c.heard())
+		answers := slices.DeleteFunc(c.heard(), func(line string) bool { return line == "Failed DBWriteAll Away" })
+		require.Equal(t, []string{"Failed DBCreate avatar1 Away context=1"}, answers)
 		c.mem.mu.Lock()
 		c.mem.record = good
 		c.mem.mu.Unlock()

@@ -44,6 +44,7 @@ type State struct {
 	replacement *Replacement    // see Config.Replace
 	away        bool            // the backend failed, and nothing has succeeded since
 	reason      string          // why it is away
+	toldAway    int64           // when the States were last told so; 0: they know of no outage
 	refusal     refusal         // whether the database takes writes
 
 	counters Counters
@@ -141,6 +142,7 @@ func (s *State) Step(m wire.Message, out *wire.Outbox) error {
 		s.startTraces()
 		s.startSanctions()
 		s.makeWork(out)
+		s.tellStates(out)
 	case *wire.DBWorked:
 		s.wentBack(b.Back, out)
 		return s.worked(b, out)
@@ -159,6 +161,24 @@ func (s *State) Step(m wire.Message, out *wire.Outbox) error {
 		return s.unexpected(&m, out)
 	}
 	return nil
+}
+
+// tellAwayEvery is the least time between two messages about an outage. It is shorter than that between two ticks of
+// an idle role.
+const tellAwayEvery = int64(refresh / 2)
+
+// tellStates tells all state servers while the database is away, and when it is back. They refuse calls that could not
+// be confirmed, even if they have had nothing to write yet.
+func (s *State) tellStates(out *wire.Outbox) {
+	states, of := do.Control(do.RoleStateServer), new(wire.DBWriteAll).Type()
+	switch {
+	case s.away && (s.toldAway == 0 || s.now-s.toldAway >= tellAwayEvery):
+		s.toldAway = max(s.now, 1)
+		out.SendTo(states, service, &wire.Failed{Of: of, Code: wire.CodeAway})
+	case !s.away && s.toldAway != 0:
+		s.toldAway = 0
+		out.SendTo(states, service, &wire.Done{Of: of})
+	}
 }
 
 // Work returns the work that has been made since the last call. The caller runs all of it, in any order or in parallel, and gives

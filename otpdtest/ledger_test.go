@@ -119,6 +119,17 @@ func (f *fairground) deal(plan peddling) {
 	require.NoError(f.t, err)
 }
 
+// dealUnconfirmed is deal while the database stores nothing. The handler first has an effect, so it is not refused.
+func (f *fairground) dealUnconfirmed(plan peddling) {
+	f.t.Helper()
+	f.plan = func(ctx context.Context, ann, bob *peddlerAI) error {
+		return errors.Join(f.game.DeleteZones(ctx, ann.ID(), 1), plan(ctx, ann, bob))
+	}
+
+	_, err := Call(f.player, &f.own.Deal, true)
+	require.ErrorIs(f.t, err, ai.CodeUnknown)
+}
+
 func (f *fairground) nameOf(id do.ID) string {
 	for name, known := range f.ids {
 		if id == known {
@@ -310,7 +321,7 @@ func TestLedgerHasEachChangeOnceWhateverTheDatabaseDoes(t *testing.T) {
 
 	f.data.loses = true
 	for range 3 {
-		f.deal(spendCoin)
+		f.dealUnconfirmed(spendCoin)
 		f.Advance(2 * time.Second)
 	}
 	f.data.loses = false
@@ -342,10 +353,10 @@ func TestLedgerMergesOnlyWhileTheDatabaseIsAway(t *testing.T) {
 	require.Len(t, f.news(), 150)
 
 	f.data.Fail(database.ErrUnavailable)
-	f.deal(payBob)
+	f.dealUnconfirmed(payBob)
 	f.Advance(6 * time.Second)
-	f.deal(spend)
-	f.deal(payBob)
+	f.dealUnconfirmed(spend)
+	f.dealUnconfirmed(payBob)
 	f.data.Fail(nil)
 	f.Advance(3 * time.Second)
 

@@ -104,7 +104,8 @@ func TestTransactWithARowThatIsBehind(t *testing.T) {
 		for _, price := range []int64{1, 300} {
 			w := newCellar(t, shards)
 			bank, runs := w.AI("bank"), 0
-			w.Do(w.game, func(context.Context) error { w.find(w.hero).Gold += 500; return nil })
+			require.NoError(t, w.game.Do(func(context.Context) error { w.find(w.hero).Gold += 500; return nil }))
+			w.Settle()
 			w.Do(bank, func(ctx context.Context) error { runs++; return transactRow(ctx, bank, w.hero, spend(price)) })
 			require.Equal(t, 2, runs)
 			require.Equal(t, 600-price, w.hero.Gold)

@@ -109,7 +109,10 @@ func (rs *rows) hurry(w *rowWriter) { rs.urgent = rs.urgent || w.group != nil }
 
 // flush ends a Step. A batch never leaves in the middle of one, when a handler may be applied in part.
 func (rs *rows) flush(out *wire.Outbox) {
-	if rs.tiePlaced(); rs.urgent && rs.flight == nil && rs.away.delay == 0 {
+	rs.tiePlaced()
+
+	wanted := rs.urgent || (rs.awaited > 0 && rs.now >= rs.restsUntil)
+	if wanted && rs.flight == nil && rs.away.delay == 0 {
 		rs.send(out)
 	}
 }
@@ -119,6 +122,8 @@ func (rs *rows) due() int64 {
 	switch {
 	case rs.flight != nil:
 		return rs.flight.deadline
+	case len(rs.ready) > 0 && rs.awaited > 0:
+		return max(min(rs.nextWrite, rs.restsUntil), rs.away.at, 1)
 	case len(rs.ready) > 0:
 		return max(rs.nextWrite, rs.away.at, 1)
 	case len(rs.stuck) > 0:
@@ -129,6 +134,7 @@ func (rs *rows) due() int64 {
 
 // tick gives up on an answer, or sends the next batch.
 func (rs *rows) tick(out *wire.Outbox) {
+	rs.expireReplies(out)
 	for rs.tiePlaced(); rs.later.Due(rs.now); {
 		rs.catchUp(rs.later.First())
 	}
@@ -151,6 +157,7 @@ func (rs *rows) send(out *wire.Outbox) {
 	}
 
 	groups := rs.ready
+	rs.awaited = 0
 	if rs.ready, rs.readySince, rs.urgent = nil, 0, false; retries && len(rs.stuck) > 0 {
 		groups, rs.stuck, rs.stuckSince = append(rs.stuck, groups...), nil, 0
 	}
@@ -200,7 +207,8 @@ func (rs *rows) written(b *wire.DBWritten, out *wire.Outbox) (err error) {
 	if rs.now-rs.flight.sent < int64(rs.cfg.AnswerTimeout)/2 {
 		rs.longer = 0
 	}
-	rs.flight, rs.away = nil, retry{}
+	rs.noteRest(rs.flight)
+	rs.flight, rs.away, rs.awayUntil = nil, retry{}, 0
 	lost := make(map[do.ID]wire.DBLost, len(b.Lost))
 	for _, l := range b.Lost {
 		lost[l.DO], err = l, cmp.Or(err, errLost(l.DO, l.Code, l.Text))

@@ -46,6 +46,9 @@ func (bs *bundles) handle(m *wire.Message, b *wire.Bundle, out *wire.Outbox) err
 	if refusal == nil && d.review && m.From.Kind == do.KindSession {
 		refusal = refused(wire.CodeDenied, "a field with review is set by itself")
 	}
+	if refusal == nil {
+		_, refusal = s.confirms(b)
+	}
 	if refusal == nil && (d.elsewhere || len(b.Rows) > 0 || d.takesOut() || d.storesBesidesUnique()) {
 		return s.coordinator.begin(&asked, out)
 	}
@@ -81,11 +84,15 @@ func (bs *bundles) apply(m *wire.Message, b *wire.Bundle, written *object, out *
 	writers := bs.writers[:0]
 	postponements := s.rows.postponements
 	about := s.objects[b.DO]
+	confirms, _ := s.confirms(b)
 	ops := s.hideFirst(b.Ops)
 	calls, passes := s.calls.take(ops), passing(ops)
 	for i := range ops {
+		if ops[i].Kind == wire.OpReply && confirms && len(calls) == 1 { // it follows below
+			continue
+		}
 		if ops[i].Kind == wire.OpReply {
-			s.calls.reply(calls[0], &ops[i], out)
+			s.calls.reply(calls[0], &ops[i], nil, out)
 			calls = calls[1:]
 			continue
 		}
@@ -97,6 +104,9 @@ func (bs *bundles) apply(m *wire.Message, b *wire.Bundle, written *object, out *
 	writers = s.rows.tieAll(writers)
 	s.rows.bind(writers, postponements)
 	bs.writers = writers
+	if confirms {
+		s.calls.reply(calls[0], &b.Ops[len(b.Ops)-1], writers, out)
+	}
 	r, others := requestOf(m), s.changedBy(b, true)
 	if o := s.objects[b.DO]; o != nil {
 		about = o

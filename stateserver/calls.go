@@ -190,8 +190,8 @@ func (cs *calls) take(ops []wire.Op) (taken []*call) {
 
 // reply forwards the answer to a call that take returned; c may be nil. If the AI was replaced before it started the call, it
 // answers that it does not run the object. Then the current AI is asked. A handler's own error can have the same code,
-// so the AI marks the reply as final if the call may have had an effect.
-func (cs *calls) reply(c *call, op *wire.Op, out *wire.Outbox) {
+// so the AI marks the reply as final if the call may have had an effect. stored has the rows for which the reply waits.
+func (cs *calls) reply(c *call, op *wire.Op, stored []*rowWriter, out *wire.Outbox) {
 	if c == nil {
 		return
 	}
@@ -208,6 +208,10 @@ func (cs *calls) reply(c *call, op *wire.Op, out *wire.Outbox) {
 	}
 	answer := op.Reply
 	answer.DO, answer.Field = c.asked.DO, c.asked.Field
+	if len(stored) > 0 {
+		cs.state.rows.holdReply(newHeldReply(op.Caller, answer), c.deadline, stored, out)
+		return
+	}
 	out.SendTo(op.Caller, c.object.channel(), &answer)
 }
 

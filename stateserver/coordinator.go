@@ -37,6 +37,7 @@ type transaction struct {
 	phase                phase
 	about                *object // the bundle's DO
 	calls                []*call // that the bundle answers, once it is committed
+	confirms             bool    // the bundle's reply waits for the rows of this State, once it is committed
 	tries                int
 	deadline             int64 // for DBCommit, or for the coordinator's own decision
 
@@ -352,6 +353,9 @@ func (c *coordinator) commit(t *transaction, rows []wire.DBRow, out *wire.Outbox
 	}
 	b := &t.Prepare.Bundle
 	t.calls = c.calls.take(b.Ops)
+	if own := c.participant.open[attempt{c.self, t.Prepare.Context}]; own != nil {
+		t.confirms = own.confirms
+	}
 	c.tell(t, rows, out)
 	c.births.add(b.Ops)
 	for _, ai := range t.Died {
@@ -405,7 +409,7 @@ func (c *coordinator) finish(t *transaction, out *wire.Outbox) {
 	b, calls := &t.Prepare.Bundle, t.calls
 	for i := range b.Ops {
 		if b.Ops[i].Kind == wire.OpReply {
-			c.calls.reply(calls[0], &b.Ops[i], out)
+			c.calls.reply(calls[0], &b.Ops[i], c.unwritten(t, &b.Ops[i]), out)
 			calls = calls[1:]
 		}
 	}
@@ -417,6 +421,19 @@ func (c *coordinator) finish(t *transaction, out *wire.Outbox) {
 	default:
 		r.Done(database, out)
 	}
+}
+
+// unwritten returns the rows of this State for which a reply of a committed bundle has to wait. The AI itself waits for
+// those of other States, and sends its reply afterwards.
+func (c *coordinator) unwritten(t *transaction, reply *wire.Op) (writers []*rowWriter) {
+	if !t.confirms || t.Prepare.Recorded || reply.Reply.Code != wire.CodeOK {
+		return nil
+	}
+
+	for _, id := range bundleObjects(&t.Prepare.Bundle) {
+		writers = append(writers, c.participant.rows.all[id])
+	}
+	return writers
 }
 
 // answerBundle answers a committed bundle with the versions that it has given its objects. Others may have changed them

@@ -337,6 +337,8 @@ func (b *block) unanswered() *wire.Message {
 func (c *commit) message() (m wire.Message) {
 	switch {
 	case c.end != nil || c.failed: // the first is in the image of a participant
+	case c.held != nil:
+		m.To, m.Body = []do.Channel{c.From}, new(c.held.reply)
 	case c.Context != 0:
 		m.To = []do.Channel{c.From}
 		m.Body = &wire.Done{Context: c.Context, Of: c.Of, DO: c.DO, Version: c.version, Others: c.others}
@@ -345,22 +347,46 @@ func (c *commit) message() (m wire.Message) {
 }
 
 // waitingAnswers are those that wait for the database, from the images of several objects.
-type waitingAnswers []waitingAnswer
+type waitingAnswers struct {
+	list  []*waitingAnswer
+	byKey map[waitingKey]*waitingAnswer
+}
+
+type waitingKey struct {
+	callKey
+	reply bool
+}
 
 type waitingAnswer struct {
-	commit  commit
+	commit  *commit
 	writers []*rowWriter
 }
 
-func (list *waitingAnswers) add(c *commit, w *rowWriter) {
-	i := slices.IndexFunc(*list, func(a waitingAnswer) bool {
-		return a.commit.From == c.From && a.commit.Context == c.Context
-	})
-	if i < 0 {
-		i = len(*list)
-		*list = append(*list, waitingAnswer{commit: *c})
+func (as *waitingAnswers) add(c *commit, w *rowWriter) {
+	key := waitingKey{callKey{c.From, c.Context}, c.held != nil}
+	a := as.byKey[key]
+	if a == nil {
+		if as.byKey == nil {
+			as.byKey = make(map[waitingKey]*waitingAnswer)
+		}
+
+		a = &waitingAnswer{commit: c}
+		as.byKey[key] = a
+		as.list = append(as.list, a)
 	}
-	(*list)[i].writers = append((*list)[i].writers, w)
+	a.writers = append(a.writers, w)
+}
+
+// resume lets the answers wait again. An image does not have the deadline of a call, so its time begins anew.
+func (as *waitingAnswers) resume(rs *rows, out *wire.Outbox) {
+	for _, a := range as.list {
+		if h := a.commit.held; h != nil {
+			rs.holdReply(h, rs.now+int64(rs.cfg.CallTimeout), a.writers, out)
+		} else {
+			rs.commit(a.commit, out, a.writers...)
+		}
+	}
+	*as = waitingAnswers{}
 }
 
 // others returns what is under way in transactions, by id.
@@ -405,11 +431,7 @@ func (im *Images) goOnWithOpen(out *wire.Outbox) {
 			}
 		}
 	}
-	for i := range im.answers {
-		a := &im.answers[i]
-		im.state.rows.commit(&a.commit, out, a.writers...)
-	}
-	im.answers = nil
+	im.answers.resume(&im.state.rows, out)
 	for _, t := range coordinated {
 		im.state.coordinator.resume(t, out)
 	}
@@ -436,6 +458,8 @@ func (im *Images) goOnWith(id do.ID, m *wire.Message, out *wire.Outbox) {
 	switch b := m.Body.(type) {
 	case *wire.Done:
 		im.answers.add(&commit{request: request{From: m.To[0], Context: b.Context, Of: b.Of, DO: b.DO}, version: b.Version, others: b.Others}, s.rows.all[id])
+	case *wire.CallReply:
+		im.answers.add(&newHeldReply(m.To[0], *b).commit, s.rows.all[id])
 	case *wire.RestAI, *wire.WakeAI, *wire.TakeRole, *wire.LeaveRole, *wire.ServeUberDOG:
 		s.goOnWithRole(m)
 	case *wire.Tick, *wire.FindPlayers:

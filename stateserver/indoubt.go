@@ -310,6 +310,7 @@ func (c *coordinator) resume(b *wire.OpenTransaction, out *wire.Outbox) {
 	switch {
 	case t.Committed:
 		t.calls = c.calls.take(t.Prepare.Bundle.Ops)
+		t.confirms = true // no image says what the applied steps have changed
 		c.tell(t, nil, out)
 	case t.Submitted: // the answer is on its way here, unless the State before has died with the request
 		c.enter(t, committing, c.now+askAgain)

@@ -54,6 +54,7 @@ type part struct {
 	block        *block  // nil while it waits for them
 	objects      []*object
 	died         []do.Channel // AIs, since it was prepared
+	confirms     bool         // the reply of its bundle has to wait for rows of this State
 
 	orphaned bool    // the coordinator is dead, and is not listened to any more
 	unheard  []do.ID // with orphaned: an object of each partition that has not said what it has heard
@@ -138,6 +139,9 @@ func (ps *participant) hold(m *wire.Message, p *part, out *wire.Outbox) {
 	if d.unknown != wire.AnyClass && !ps.cfg.NoDatabase {
 		ps.schemas.askSchema(out)
 		refusal.Code = wire.CodeNotReady
+	}
+	if refusal == nil {
+		p.confirms, refusal = ps.bundles.state.confirms(b)
 	}
 	for i := 0; i < len(p.Parts) && refusal == nil; i++ {
 		refusal = ps.checkPart(&p.Parts[i])

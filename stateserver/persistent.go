@@ -89,6 +89,10 @@ func (rs *rows) awaitRows(m *wire.Message, b *wire.AwaitRows, out *wire.Outbox) 
 		writers := make([]*rowWriter, len(b.Changed))
 		for i, id := range b.Changed {
 			writers[i] = rs.all[id]
+			if why, lost := rs.lost.get(id, rs.now); lost && (writers[i] == nil || !writers[i].pending()) {
+				_ = rs.fail(requestOf(m), why.code, why.text, out) // the refusal has overtaken the question
+				return
+			}
 		}
 		rs.commit(&commit{request: requestOf(m)}, out, writers...)
 		return

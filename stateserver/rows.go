@@ -13,7 +13,8 @@ import (
 )
 
 // rows writes changes of db fields to the database, shortly after they were made in memory. This file has what is known of each
-// row, and who waits for it. batch.go has how rows are written, and postponed.go the changes that are written later.
+// row, and who waits for it. batch.go has how rows are written, postponed.go the changes that are written later, and
+// confirm.go the replies to calls.
 type rows struct {
 	*env
 	waiters rowWaiters
@@ -40,6 +41,14 @@ type rows struct {
 	apart     retry // of stuck groups
 
 	readySince, stuckSince int64 // times of the oldest changes in these lists
+
+	replies    agenda.List[*heldReply] // by the deadlines of their calls
+	awaited    int                     // rows for which replies wait, among those of the next batch
+	lastCaller do.Channel              // of the last reply that was held
+	restsUntil int64                   // before then, replies alone start no batch
+	awayUntil  int64                   // see heardOfOutage
+
+	lost recent[do.ID, refusing] // rows whose last write the database has refused for good
 }
 
 // rowWaiters are the messages that block an object until its row is written.
@@ -160,6 +169,8 @@ type commit struct {
 	// end is called instead of sending an answer, if it is set.
 	end     func(code wire.Code, text string, out *wire.Outbox)
 	patient bool // end is not called for an attempt that fails
+
+	held *heldReply // is sent instead of an answer, if it is set
 }
 
 // commit answers c when the database has all that the writers have gathered until now.
@@ -171,7 +182,12 @@ func (rs *rows) commit(c *commit, out *wire.Outbox, writers ...*rowWriter) {
 		if w.commits = append(w.commits, c); len(w.dirty) == 0 {
 			w.flying = len(w.commits)
 		}
-		rs.hurry(w)
+		if c.held != nil {
+			c.held.rows = append(c.held.rows, w)
+			rs.expedite(c.held, w)
+		} else {
+			rs.hurry(w)
+		}
 		rs.note(w.id)
 		c.left++
 	}
@@ -202,6 +218,8 @@ func (rs *rows) answer(c *commit, row uint64, code wire.Code, text string, out *
 	rs.commits--
 	c.failed = code != wire.CodeOK
 	switch {
+	case c.held != nil:
+		rs.release(c.held, code, out)
 	case c.end != nil:
 		c.end(code, text, out)
 	case c.failed:
@@ -229,6 +247,9 @@ func (rs *rows) landed(w *rowWriter, code wire.Code, text string, out *wire.Outb
 	rs.note(w.id)
 	if delete(rs.refusing, w.class); code != wire.CodeOK {
 		rs.counters.Lost++
+		rs.lost.add(w.id, refusing{code, text}, rs.now)
+	} else {
+		rs.lost.drop(w.id)
 	}
 	for _, c := range commits {
 		if c.left--; !c.failed && (c.left == 0 || code != wire.CodeOK) {

@@ -483,6 +483,9 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 		if slices.Contains(m.To, s.self) {
 			return s.answer(b, out)
 		}
+		if m.From == database && slices.Contains(m.To, do.Control(do.RoleStateServer)) {
+			s.rows.heardOfOutage(b)
+		}
 
 	default:
 		return s.unexpected(m, out)
@@ -588,6 +591,9 @@ func (s *State) Next() int64 {
 	}
 	if s.calls.deadlines.Len() > 0 {
 		at(s.calls.deadlines.First().deadline)
+	}
+	if replies := &s.rows.replies; replies.Len() > 0 && !s.images.partial {
+		at(replies.At(replies.First()))
 	}
 	if ends := &s.roles.ends; ends.Len() > 0 {
 		at(ends.At(ends.First()))

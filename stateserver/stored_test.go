@@ -36,6 +36,7 @@ func TestStoredScenarios(t *testing.T) {
 //	delay DBSelect ZoneState / resume              messages of these types are not answered; now they are
 //	db next / db late       do the oldest request; do all, and keep their answers until resume
 //	db failed Away of=chest text=why / db lost     refuse the oldest request, or drop it. With done it is carried out all the same
+//	outage / outage over    the database role tells all States that the database is away, or back
 //	holdzones #1 zones=5,6 ahead from=agent1 / awaitrows chest all from=ai1
 //	hook #1 at=#1/5 generated from=ai1             a bundle with the step that answers the zone's newest Turn, or turn=N
 //	pass 3s                 give the Ticks that the States ask for within that time
@@ -223,6 +224,12 @@ func (s *storedStage) do(cmd *scenario.Command) error {
 		}
 	case "db":
 		return s.database(cmd)
+	case "outage":
+		var news wire.Body = &wire.Failed{Code: wire.CodeAway}
+		if cmd.Has("over") {
+			news = &wire.Done{}
+		}
+		s.net.Send(wire.Message{To: []do.Channel{do.Control(do.RoleStateServer)}, From: database, Body: news})
 	case "holdzones", "awaitrows", "hook":
 		return s.request(cmd)
 	case "pass":
@@ -373,7 +380,11 @@ func (s *storedStage) request(cmd *scenario.Command) error {
 		}
 		m.Body = hold
 	case "awaitrows":
-		m.Body = &wire.AwaitRows{Context: b.Context, DO: b.DO, All: cmd.Has("all")}
+		ask := &wire.AwaitRows{Context: b.Context, DO: b.DO, All: cmd.Has("all")}
+		if cmd.Has("changed") {
+			ask.Changed = []do.ID{b.DO}
+		}
+		m.Body = ask
 	default:
 		text, _ := cmd.Get("at")
 		at, _ := s.world.Location(text)

@@ -9,6 +9,10 @@ import (
 
 // Op is one step of a Bundle. A move or deletion with Had is refused (NoObject) unless that is the low half of the object's incarnation.
 //
+// If the last step is a reply without an error, the State holds it until the database has the bundle's stored changes
+// in that State. While the database takes no writes, it refuses such a bundle. A reply without Caller asks only for
+// that refusal: its sender waits for the rows by AwaitRows.
+//
 // A deletion with Within spares the rows below the object that name an account, with their contents: they only lose
 // their location. With Final, too, the objects in memory below it are announced as unloaded instead of deleted.
 type Op struct {
@@ -23,7 +27,7 @@ type Op struct {
 	AI       do.Channel  // OpCreate
 	Owner    do.Channel  // OpCreate
 	Within   bool        // OpMove: refused unless the object has the parent of Location already
-	Final    bool        // OpReply: the call may have had an effect, so no other AI is asked
+	Final    bool        // OpReply: the call may have had an effect, so no other AI is asked, and no outage refuses it
 	Mark     do.ID       // OpZone: the id of the mark, if that is not DO
 
 	Listeners []Listener // OpSet of one event: each gets a HoldEvent

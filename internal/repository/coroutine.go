@@ -280,7 +280,7 @@ func (s *State) Elsewhere(ctx context.Context, what string, start func(done func
 		return err
 	}
 	a.sent = true // what start does cannot be undone
-	a.job.setActed(true)
+	a.acted = true
 	w := &Waiter{what: what, ctx: ctx}
 	start(func(err error) {
 		s.Scheduler.wake(w, nil, err)

@@ -53,6 +53,8 @@ type Handler struct {
 	Refused func(err error) // tells a waiting caller why it failed; nil if Call is answered instead, or nobody waits
 	replied bool            // the caller of Call has been sent the error
 
+	waitedFor bool // After is that of DoWait: see confirm.go
+
 	lifetime
 
 	// Its place among the other handlers.
@@ -274,7 +276,7 @@ func (a *Handler) finish(reply []byte, err error) {
 	if err == nil && a.generates() {
 		err = a.finishTerrain()
 	}
-	if err == nil && a.After != nil {
+	if err == nil && (a.After != nil || a.confirms()) {
 		err = a.CommitLast()
 	}
 	if err == nil {
@@ -422,7 +424,9 @@ func (a *Handler) ended(err error) {
 			a.s.Report(a.failed(err))
 		}
 	}
-	if a.After != nil {
+	if err == nil && a.waitedFor {
+		a.confirm(func(err error) { a.s.callBack(a.After, err) })
+	} else if a.After != nil {
 		a.s.callBack(a.After, err)
 	}
 	if l := a.limit.Load(); l != nil {
@@ -495,7 +499,7 @@ func (a *Handler) gather(o *Object) error {
 
 // send sends the ops with the reply. The reply of an AI's object goes through the object's State, in one bundle with the
 // effects, so that it cannot overtake them. UberDOGs have no State, and clients cannot use it this way: they reply when
-// their writes are settled.
+// their writes are settled. So does a handler for whose rows that State cannot wait.
 func (a *Handler) send(reply []byte) {
 	ops := a.take()
 	if a.steps {
@@ -513,21 +517,24 @@ func (a *Handler) send(reply []byte) {
 		return
 	}
 	switch {
-	case a.answersByState():
+	case a.answersByState() && a.stateConfirms(ops):
+		a.Call.Acted = a.acted
 		w := a.lastWrite(len(ops) > 0)
 		w.Run, w.Call, w.Reply, w.Owner = a, a.Call, new(a.Call.reply(reply)), a.Object
 		a.s.Writes.Emit(ops, w)
 	case len(ops) == 0 && !a.repeatable(): // as after a Commit: it builds on nothing, see newWrite
 		a.answer(reply, nil)
 	default:
-		whenSettled(a.s.Writes.Emit(ops, a.lastWrite(len(ops) > 0)), func(err error) { a.answer(reply, err) })
+		w := a.lastWrite(len(ops) > 0)
+		a.noteUnconfirmed(ops, w)
+		whenSettled(a.s.Writes.Emit(ops, w), func(err error) { a.answer(reply, err) })
 	}
 }
 
-// answer ends a handler whose reply does not go through a State. err is that of its last write.
+// answer ends a handler whose reply is not part of its last write. err is that of this write.
 func (a *Handler) answer(reply []byte, err error) {
 	if err == nil && a.Call != nil {
-		a.s.port.AnswerCall(a.Call, a.Call.reply(reply))
+		a.confirmCall(reply)
 	}
 	a.ended(retryable(err))
 }
@@ -699,6 +706,7 @@ func (a *Handler) sendAndWait(ops []Op, w *Write, wait *Waiter) error {
 	records := a.AtStart && slices.ContainsFunc(ops, leavesRecord)
 	tentative := a.sendsTentatively()
 	a.sent, a.wrote = before || changes, a.wrote || len(ops) > 0
+	a.noteUnconfirmed(ops, w)
 	whenSettled(a.s.Writes.Emit(ops, w), func(err error) { a.s.Scheduler.wake(wait, nil, err) })
 	wait.delivery, wait.ownWrite = w.Delivery, changes
 	_, err := a.s.Scheduler.await(wait, a.s.Deadline(wait.ctx))
@@ -715,7 +723,7 @@ func (a *Handler) sendAndWait(ops []Op, w *Write, wait *Waiter) error {
 		}
 	}
 	err = retryable(err)
-	a.job.noteActed(len(ops) > 0 && !errors.Is(err, errStale))
+	a.acted = a.acted || (len(ops) > 0 && !errors.Is(err, errStale))
 	if errors.Is(err, errStale) {
 		a.sent = before
 		if builtOnRefused(err) && a.repeatable() { // the game may take the error for that of its request, and replace it

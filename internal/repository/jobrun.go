@@ -11,13 +11,12 @@ import (
 // to the run's last transaction.
 type JobRun struct {
 	handler *Handler
-	acted   bool
 }
 
 // Attach makes the handler with this context report to the run.
 func (j *JobRun) Attach(ctx context.Context) {
 	if a, ok := ctx.Value(handlerKey{}).(*Handler); ok {
-		a.job, j.handler = j, a
+		j.handler = a
 	}
 }
 
@@ -43,14 +42,4 @@ func (j *JobRun) WriteRows(class *do.Class, rows []wire.DBWrite) error {
 
 // HasActed reports whether the handler has saved, sent or offloaded something before it returned. Queries, pauses and
 // writes that were refused as a conflict do not count.
-func (j *JobRun) HasActed() bool { return j != nil && j.acted }
-
-// setActed does nothing for a handler that is no job.
-func (j *JobRun) setActed(acted bool) {
-	if j != nil {
-		j.acted = acted
-	}
-}
-
-// noteActed records an effect, if there was one.
-func (j *JobRun) noteActed(acted bool) { j.setActed(acted || j.HasActed()) }
+func (j *JobRun) HasActed() bool { return j != nil && j.handler != nil && j.handler.acted }

@@ -22,6 +22,7 @@ type Driver interface {
 	Next() int64
 	Close()
 	Do(parent context.Context, fn func(ctx context.Context) error, done func(error))
+	DoConfirmed(parent context.Context, fn func(ctx context.Context) error, done func(error))
 }
 
 // Shell is what a loop needs besides its Driver. Its functions are called on the loop.
@@ -129,7 +130,7 @@ func (l *Loop) PostTask(f func()) bool {
 	return posted
 }
 
-// DoWait runs fn as a handler on the loop and waits until it has returned and what it caused was sent. It must not be
+// DoWait runs fn as a handler on the loop and waits until what it caused was sent, and stored. It must not be
 // called on the loop: there, and in a handler, fn can simply be called. When ctx ends first, fn sees its waits end, or does not begin.
 // If it may have begun, the error also matches wire.CodeUnknown.
 func (l *Loop) DoWait(ctx context.Context, fn func(ctx context.Context) error) error {
@@ -142,7 +143,7 @@ func (l *Loop) DoWait(ctx context.Context, fn func(ctx context.Context) error) e
 		if claimed.Swap(true) {
 			return
 		}
-		l.driver.Do(ctx, fn, func(err error) {
+		l.driver.DoConfirmed(ctx, fn, func(err error) {
 			l.ended = append(l.ended, func() { result <- err })
 		})
 	}) {

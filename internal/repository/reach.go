@@ -26,17 +26,20 @@ func (s *State) noteCall(o *Object) {
 	}
 }
 
-// NoteRequest adds a request to the handler's reach.
+// NoteRequest adds a request to the handler's reach, and to what its answer waits for.
 func (a *Handler) NoteRequest(request wire.Body) {
-	if a.reach == nil {
-		return
-	}
-
 	switch request.(type) {
 	case *wire.GetAll, *wire.Activate:
-		a.reach.Objects = append(a.reach.Objects, request.Facts().DO)
+		if a.reach != nil {
+			a.reach.Objects = append(a.reach.Objects, request.Facts().DO)
+		}
 	case *wire.DeleteChildren, *wire.DeleteZones:
-		a.reach.AnyPlaces = true
+		if a.reach != nil {
+			a.reach.AnyPlaces = true
+		}
+		if a.confirms() && a.s.ClusterSchema.Traits().Persistent {
+			a.footprint().AnyPlaces = true
+		}
 	}
 }
 

@@ -49,6 +49,9 @@ type run struct {
 	wrote     bool                // changes have left at a save point
 	saved     map[savedField]bool // the fields of those changes that were applied; only in dev mode
 
+	acted       bool       // it has saved, sent or offloaded something. Queries, pauses and conflicts do not count
+	unconfirmed *Footprint // the rows for which its answer waits, of changes that have left; nil: none
+
 	// What it starts: see starts.go.
 	starts     starts       // those that wait for a transaction
 	afterWait  ifUndone     // the least for new ones, by what its waits have sent
@@ -78,7 +81,6 @@ type run struct {
 	// Who follows it.
 	observer Observer // nil: nobody traces it
 	reach    *Reach   // nil: nobody has asked for it
-	job      *JobRun  // nil: it is no job
 }
 
 // use adds the object to those of the running handler, whose changes leave together.
@@ -194,7 +196,7 @@ func (a *Handler) HasChanges() bool {
 
 // Query runs fn, whose requests change nothing, so that the handler can still run again.
 func (a *Handler) Query(fn func()) {
-	defer a.job.setActed(a.job.HasActed())
+	defer func(before bool) { a.acted = before }(a.acted)
 	sent, tentative := a.sent, a.sendsTentatively()
 	fn()
 	a.tentative = tentative

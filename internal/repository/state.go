@@ -77,6 +77,8 @@ type State struct {
 	Builder       fields.MapBuilder
 	ordinary      []FieldValue // of Builder: see splitOrdinary
 
+	StateLosses uint64 // how often a State may have ended with changes that it had not written
+
 	// Indexes of objects.
 	byType    index[reflect.Type]        // those with a Go object
 	found     map[reflect.Type][]*Object // results of ofType since byType has changed, by its type

@@ -14,12 +14,6 @@ import (
 // something stored may only wait in order to send that change: by Commit, Await, CreateWait, DeleteZones or
 // DeleteChildren. Any other wait fails the handler.
 
-// storedAtOnce reports whether the database keeps each change of a field. A game that has given a field latest, save=
-// or position has accepted that some of its changes get lost.
-func storedAtOnce(f *do.Field) bool {
-	return f.Keywords.Has(fields.DB) && !f.Keywords.Any(fields.Latest|fields.Position) && f.Save == 0
-}
-
 // stores reports whether the op changes something stored.
 func (p Op) stores() bool {
 	switch p.Kind {
@@ -34,7 +28,7 @@ func (p Op) stores() bool {
 // storedField returns a field that the op changes and that is stored at once, or nil.
 func (p *Op) storedField() *do.Field {
 	for _, old := range p.Old {
-		if storedAtOnce(old.Field) {
+		if persist.AtOnce(old.Field) {
 			return old.Field
 		}
 	}
@@ -89,7 +83,7 @@ func (o *Object) storedAfterEnd() (changed *do.Field) {
 	}
 
 	o.ChangedAfterEnd(func(n fields.Number) bool {
-		if f := o.Class.Field(n); f != nil && storedAtOnce(f) {
+		if f := o.Class.Field(n); f != nil && persist.AtOnce(f) {
 			changed = f
 		}
 		return changed != nil

@@ -264,7 +264,7 @@ func (s *State) send(ctx context.Context, r request) (any, error) {
 	if !query && to == do.Control(do.RoleDatabase) && (err == nil || isUnknown(err)) { // it has written a row
 		a.afterWait = runsAnyway
 	}
-	a.job.noteActed(!query && (r.isCall || !errors.Is(err, wire.CodeConflict)))
+	a.acted = a.acted || (!query && (r.isCall || !errors.Is(err, wire.CodeConflict)))
 	return answer, err
 }
 

@@ -189,6 +189,10 @@ func (o *observer) split(body wire.Body) {
 func (o *observer) splitBundle(b *wire.Bundle) {
 	for i := range b.Ops {
 		op := &b.Ops[i]
+		if op.Kind == wire.OpReply && op.Caller.IsZero() { // it answers no call
+			continue
+		}
+
 		p := o.addPart(op.DO)
 		p.step, p.values, p.to = op.Kind, op.Fields, op.Location
 		switch op.Kind {

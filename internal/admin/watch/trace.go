@@ -205,7 +205,7 @@ func causeOf(sender do.Channel, body wire.Body) Cause {
 func replyOf(body wire.Body) *wire.Op {
 	if b, ok := body.(*wire.Bundle); ok {
 		for i := len(b.Ops) - 1; i >= 0; i-- {
-			if b.Ops[i].Kind == wire.OpReply {
+			if b.Ops[i].Kind == wire.OpReply && !b.Ops[i].Caller.IsZero() {
 				return &b.Ops[i]
 			}
 		}

@@ -50,3 +50,16 @@ func AccountField(c *do.Class) *do.Field {
 	}
 	return f
 }
+
+// AtOnce reports whether the database keeps each change of a field. A game that has given a field latest, save= or
+// position has accepted that some of its changes get lost.
+func AtOnce(f *do.Field) bool {
+	return f.Keywords.Has(fields.DB) && !f.Keywords.Any(fields.Latest|fields.Position) && f.Save == 0
+}
+
+// MovesAtOnce is AtOnce for the move of an object. The location of an item may say who holds it. That of an avatar is
+// only its place, and so is the cell of an object with a position.
+func MovesAtOnce(c *do.Class, from, to do.Location) bool {
+	walks := from.Parent == to.Parent && c.Marked(fields.Position) != nil
+	return from != to && ComesWithZone(c) && !walks
+}

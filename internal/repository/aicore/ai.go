@@ -64,7 +64,6 @@ type AI struct {
 	earlyMessages []wire.Message // wait for the schema, or for Begin
 
 	ObjectsLost atomic.Uint64 // see lose; any goroutine may read it
-	stateLosses uint64        // how often a State may have ended with changes that it had not written
 
 	// Embedded parts have methods that games call.
 	creations

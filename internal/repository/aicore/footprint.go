@@ -11,31 +11,25 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// Footprint has the objects that a handler has used, so that another one can wait for their rows. A durable write
-// would not do: it needs an object with a row, and leaves out what the handler has read, or sent before a wait.
-type Footprint struct {
-	objects   []do.ID
-	anyPlaces bool   // as in repository.Reach
-	losses    uint64 // AI.stateLosses when the handler began
-}
-
-// RunForCommit runs fn in the present handler, and returns its footprint.
-func (a *AI) RunForCommit(ctx context.Context, fn func(context.Context) error) (Footprint, error) {
+// RunForCommit runs fn in the present handler, and returns all objects that it has used. A durable write would not do:
+// it needs an object with a row, and leaves out what the handler has read, or sent before a wait.
+func (a *AI) RunForCommit(ctx context.Context, fn func(context.Context) error) (repository.Footprint, error) {
 	h, err := a.Scheduler.Handler()
 	if err != nil {
-		return Footprint{}, err
+		return repository.Footprint{}, err
 	}
 
 	if err := a.State.AwaitRows(ctx, "commit", repository.Reading{Shards: true}); err != nil {
-		return Footprint{}, err
+		return repository.Footprint{}, err
 	}
 
-	losses := a.stateLosses
+	losses := a.StateLosses
 	reach := h.TrackReach()
 	if err := fn(ctx); err != nil {
-		return Footprint{}, err
+		return repository.Footprint{}, err
 	}
-	return Footprint{objects: append(h.Used(), reach.Objects...), anyPlaces: reach.AnyPlaces, losses: losses}, nil
+	reach.Objects = append(h.Used(), reach.Objects...)
+	return repository.Footprint{Reach: *reach, Losses: losses}, nil
 }
 
 // CommitTransaction sends the running handler's transaction, and waits until the database has it.
@@ -45,28 +39,28 @@ func (a *AI) CommitTransaction(ctx context.Context) error {
 		return fmt.Errorf("repository: commit: %w", err)
 	}
 
-	f := Footprint{losses: a.stateLosses}
-	if f.objects, err = h.SendForCommit(); err != nil {
+	f := repository.Footprint{Losses: a.StateLosses}
+	if f.Objects, err = h.SendForCommit(); err != nil {
 		return err
 	}
 
 	err = h.CommitLast()
-	if err == nil && len(f.objects) > 0 {
+	if err == nil && len(f.Objects) > 0 {
 		err = a.State.AwaitRows(ctx, "commit", repository.Reading{Shards: true})
 	}
 	if err == nil {
 		err = a.AwaitStored(ctx, f)
 	}
-	if err != nil { // the cause is not wrapped, because its code could say that nothing was done
-		return repository.OutcomeUnknown(fmt.Errorf("repository: commit: it may not be on disk: %s", err.Error()))
+	if err != nil {
+		return fmt.Errorf("repository: commit: %w", repository.NotStored(err))
 	}
 	return nil
 }
 
 // AwaitStored waits until the database has the rows of a footprint, whose handler has been applied.
-func (a *AI) AwaitStored(ctx context.Context, f Footprint) error {
+func (a *AI) AwaitStored(ctx context.Context, f repository.Footprint) error {
 	byShard := map[do.Partition][]do.ID{}
-	for _, id := range f.objects {
+	for _, id := range f.Objects {
 		shard := a.Shards.Of(id)
 		byShard[shard] = append(byShard[shard], id)
 	}
@@ -80,19 +74,23 @@ func (a *AI) AwaitStored(ctx context.Context, f Footprint) error {
 			return err
 		}
 
-		if a.stateLosses != f.losses { // a State that has restarted has nothing to write, either
+		if a.StateLosses != f.Losses { // a State that has restarted has nothing to write, either
 			return errLinkLost
 		}
 	}
 
-	if f.anyPlaces {
+	if f.AnyPlaces {
 		return a.awaitPlaces(ctx, f)
 	}
 	return nil
 }
 
 // awaitPlaces waits until all States have written the changes of their persistent objects.
-func (a *AI) awaitPlaces(ctx context.Context, f Footprint) error {
+func (a *AI) awaitPlaces(ctx context.Context, f repository.Footprint) error {
+	if err := a.State.AwaitRows(ctx, "commit", repository.Reading{Shards: true}); err != nil {
+		return err
+	}
+
 	for _, shard := range a.Shards.All() {
 		err := a.ask(ctx, "commit", do.PartitionChannel(shard), func(context uint32) wire.Body {
 			return &wire.FlushPlaces{Context: context}
@@ -102,7 +100,7 @@ func (a *AI) awaitPlaces(ctx context.Context, f Footprint) error {
 		}
 	}
 
-	if a.stateLosses != f.losses {
+	if a.StateLosses != f.Losses {
 		return errLinkLost
 	}
 	return nil

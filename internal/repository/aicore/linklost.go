@@ -77,7 +77,7 @@ func (a *AI) ownerChanged(b *wire.LinkLost) {
 	if len(b.Hosts) == 0 {
 		return
 	}
-	a.stateLosses++
+	a.StateLosses++
 	a.Shards.Forget(b)
 	a.askShards()
 	if b.Holds(a.role.ai.ID) {

@@ -185,6 +185,7 @@ func (a *AI) Activate(ctx context.Context, id do.ID, p Place, override fields.Ma
 	if err := a.checkActivated(ctx, id); err != nil {
 		return nil, fmt.Errorf("repository: activate %s: %w", id, errors.Join(err, a.Unload(ctx, id)))
 	}
+	a.confirmPlace(id)
 	if o := a.Objects[id]; o != nil && o.Runs && ai == a.channel && !persist.ComesWithZone(o.Class) {
 		o.KeepsAI()
 	}
@@ -192,6 +193,18 @@ func (a *AI) Activate(ctx context.Context, id do.ID, p Place, override fields.Ma
 		return nil, nil
 	}
 	return a.Arrived(ctx, id)
+}
+
+// confirmPlace has the running handler's answer wait for the location that it has given a persistent item.
+func (a *AI) confirmPlace(id do.ID) {
+	h, err := a.Scheduler.Handler()
+	if err != nil || !a.ClusterSchema.Traits().Persistent {
+		return
+	}
+
+	if o := a.Objects[id]; o == nil || persist.ComesWithZone(o.Class) { // another process may have got the object
+		h.AwaitsRowOf(id)
+	}
 }
 
 // checkActivated refuses an object of a class that can only be a row. Asking for the class beforehand would load each

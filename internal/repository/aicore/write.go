@@ -25,7 +25,7 @@ func (a *AI) SendWrite(w *repository.Write) {
 	a.unstored.note(a, w)
 	a.courier.Watch(w)
 	a.scores.Watch(w)
-	alone := w.Reply == nil && len(w.After)+len(w.Expect) == 0 && len(w.Ops) == 1 &&
+	alone := w.Reply == nil && !w.Refusable && len(w.After)+len(w.Expect) == 0 && len(w.Ops) == 1 &&
 		len(w.Ops[0].Listeners())+len(w.Ops[0].Secrecy()) == 0
 	if alone && hasPlainMessage(w, &w.Ops[0]) && !a.CreatesEntries(&w.Ops[0]) {
 		a.writeOne(w, &w.Ops[0])
@@ -34,7 +34,7 @@ func (a *AI) SendWrite(w *repository.Write) {
 	b := &wire.Bundle{Context: w.Context, DO: w.Lead().ID, Durable: w.Commit != nil, After: w.After}
 	b.Expect = a.view.withZones(w.Expect)
 	steps := len(w.Ops)
-	if w.Reply != nil {
+	if w.Reply != nil || w.Refusable {
 		steps++
 	}
 	b.Ops = slices.Grow(b.Ops, steps)
@@ -82,8 +82,10 @@ func (a *AI) SendWrite(w *repository.Write) {
 	if w.Reply != nil {
 		b.Ops = append(b.Ops, wire.Op{
 			Kind: wire.OpReply, DO: w.Owner.ID, Reply: *w.Reply, Caller: w.Call.Caller,
-			Final: w.Call.Acted && meansNotHere(w.Reply.Code),
+			Final: w.Call.Acted && (w.Reply.Code == wire.CodeOK || meansNotHere(w.Reply.Code)),
 		})
+	} else if w.Refusable {
+		b.Ops = append(b.Ops, wire.Op{Kind: wire.OpReply, DO: b.DO})
 	}
 	w.DropRefusedListeners(b) // a tick's write may have been held
 	a.post(w, do.ObjectChannel(b.DO), b)

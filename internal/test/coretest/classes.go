@@ -225,3 +225,8 @@ func (Direct) Do(ctx context.Context, fn func(ctx context.Context) error, done f
 		done(err)
 	}
 }
+
+// DoConfirmed is Do, since nothing is stored.
+func (d Direct) DoConfirmed(ctx context.Context, fn func(ctx context.Context) error, done func(error)) {
+	d.Do(ctx, fn, done)
+}

@@ -1,0 +1,141 @@
+package repository
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/persist"
+	"github.com/otpd/otpd/wire"
+)
+
+// The caller of a call or of DoWait is told of a success only when the database has the handler's stored changes. The
+// handler itself ends as soon as they are applied, so nothing but the answer waits.
+//
+// For most calls the object's State holds the reply, because it has both the reply and the rows. This file has the
+// other cases: UberDOGs, DoWait, changes that have left at a wait, and rows in another shard.
+
+// Footprint has the objects for whose rows somebody is going to wait.
+type Footprint struct {
+	Reach
+	Losses uint64 // State.StateLosses before the first of them was changed
+}
+
+// confirmer is the port of an AI.
+type confirmer interface {
+	// AwaitStored waits until the database has the rows of a footprint, whose changes have been applied.
+	AwaitStored(ctx context.Context, f Footprint) error
+}
+
+// DoConfirmed is Do, but done hears of a success only when the database has the handler's stored changes.
+func (s *State) DoConfirmed(parent context.Context, fn func(ctx context.Context) error, done func(error)) {
+	s.do(parent, &Handler{Task: fn, After: done, waitedFor: true})
+}
+
+// confirms reports whether somebody is told of the handler's success, and may rely on it.
+func (a *Handler) confirms() bool { return (a.Call != nil || a.waitedFor) && a.s.port.Bundles() }
+
+// awaitsRow reports whether the op changes something stored that its State writes in the background.
+func (p Op) awaitsRow() bool {
+	if p.Kind == OpMove {
+		return persist.MovesAtOnce(p.Object.Class, p.from, p.To)
+	}
+	return !p.isRow() && p.stores() && !p.Object.UberDOG
+}
+
+// noteUnconfirmed remembers the rows that the handler's answer has to wait for, of some ops that leave as w.
+func (a *Handler) noteUnconfirmed(ops []Op, w *Write) {
+	if !a.confirms() || slices.ContainsFunc(ops, Op.isRow) { // the database decides such a write, with all of its ops
+		return
+	}
+
+	for _, p := range ops {
+		if !p.awaitsRow() {
+			continue
+		}
+
+		w.Refusable = !a.acted
+		if w.Commit == nil {
+			a.AwaitsRowOf(p.Object.ID)
+		}
+	}
+}
+
+// AwaitsRowOf has the handler's answer wait for the row of an object.
+func (a *Handler) AwaitsRowOf(id do.ID) {
+	if f := a.footprint(); f != nil {
+		f.Objects = append(f.Objects, id)
+	}
+}
+
+// footprint returns what the handler's answer waits for, or nil if the handler confirms nothing.
+func (a *Handler) footprint() *Footprint {
+	if a.unconfirmed == nil && a.confirms() {
+		a.unconfirmed = &Footprint{Losses: a.s.StateLosses}
+	}
+	return a.unconfirmed
+}
+
+// stateConfirms reports whether the State of the handler's object can hold the reply for all stored changes, of which
+// ops are the last.
+func (a *Handler) stateConfirms(ops []Op) bool {
+	if a.unconfirmed != nil {
+		return false
+	}
+
+	here := a.s.Shards.Of(a.Object.ID)
+	elsewhere := func(p Op) bool { return p.awaitsRow() && a.s.Shards.Of(p.Object.ID) != here }
+	return !slices.ContainsFunc(ops, elsewhere) || slices.ContainsFunc(ops, Op.isRow)
+}
+
+// confirm calls done when the database has the stored changes of a handler that has been applied. Those cannot be
+// taken back, so each error is an unknown outcome.
+func (a *Handler) confirm(done func(error)) {
+	s, f := a.s, a.unconfirmed
+	if f == nil {
+		done(nil)
+		return
+	}
+
+	slices.SortFunc(f.Objects, do.ID.Compare)
+	f.Objects = slices.Compact(f.Objects)
+
+	wait := &Handler{What: "confirmation of " + a.name()}
+	wait.parent = a.parent
+	wait.Task = func(ctx context.Context) error { return s.port.(confirmer).AwaitStored(ctx, *f) }
+	wait.After = func(err error) { done(NotStored(err)) }
+	if s.Scheduler.Closed.Load() {
+		wait.After(ErrClosed)
+		return
+	}
+	s.Spawn(wait)
+}
+
+// NotStored returns the error for changes that are applied, if the wait for their rows has failed with err. It does
+// not wrap err, whose code could say that nothing was done.
+func NotStored(err error) error {
+	if err == nil {
+		return nil
+	}
+	return OutcomeUnknown(fmt.Errorf("the changes are applied, but may not be on disk: %s", err.Error()))
+}
+
+// confirmCall answers the call of a handler that has been applied.
+func (a *Handler) confirmCall(result []byte) {
+	s, in, o := a.s, a.Call, a.Object
+	throughState := a.answersByState()
+
+	a.confirm(func(err error) {
+		reply := in.reply(result)
+		if err != nil {
+			reply = wire.CallReply{Context: in.Context, DO: in.ID, Field: in.Field, Code: wire.CodeUnknown}
+		}
+
+		if throughState {
+			s.Writes.EmitReply(nil, in, reply, o)
+		} else {
+			s.port.AnswerCall(in, reply)
+		}
+	})
+}
