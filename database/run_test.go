@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -35,6 +34,7 @@ type cluster struct {
 	stop   context.CancelFunc
 	ended  chan error
 	batch  []wire.Message
+	news   []string // of outages, to the States
 }
 
 func newCluster(t *testing.T, cfg ServerConfig) *cluster {
@@ -87,9 +87,17 @@ func (c *cluster) heard() (lines []string) {
 	p := wire.Printer{Schema: c.schema, Names: map[do.ID]string{avatarID: "avatar1"}}
 	for _, m := range c.batch {
 		p.Learn(avatarID, c.schema.Class("Avatar").Number())
+		if _, schema := m.Body.(*wire.SchemaRecord); !schema && isAnswerToStates(m) {
+			c.news = append(c.news, p.Body(m.Body))
+			continue
+		}
 		lines = append(lines, p.Body(m.Body))
 	}
 	return lines
+}
+
+func isAnswerToStates(m wire.Message) bool {
+	return m.To[0] == do.Control(do.RoleStateServer) && m.Body.Facts().Kind == wire.Answer
 }
 
 // later lets the time of the bubble pass.
@@ -139,9 +147,8 @@ func TestServerComesBack(t *testing.T) {
 
 		c.mem.Fail(ErrUnavailable)
 		c.ask(&wire.DBSet{Context: 2, DO: avatarID, Fields: c.gold(7)})
-		heard := c.heard()
-		require.Equal(t, `Failed DBSet avatar1 Away text="database: memory: database is not available; the write may have been stored" context=2`, heard[0])
-		require.Equal(t, []string{"Failed DBWriteAll Away"}, heard[1:], "the States are told")
+		require.Equal(t, []string{`Failed DBSet avatar1 Away text="database: memory: database is not available; the write may have been stored" context=2`}, c.heard())
+		require.Equal(t, []string{"Failed DBWriteAll Away"}, c.news)
 		require.ErrorIs(t, c.server.Ready(), ErrUnavailable)
 		require.True(t, c.server.Counters().Away)
 
@@ -150,12 +157,13 @@ func TestServerComesBack(t *testing.T) {
 		failures := c.server.Counters().Failures
 		require.Greater(t, failures, uint64(10))
 		require.Less(t, failures, uint64(40))
-		require.InDelta(t, 15, len(c.heard()), 5, "the States are told once or twice a second")
+		require.Empty(t, c.heard())
+		require.InDelta(t, 16, len(c.news), 5, "the States are told once or twice a second")
 
 		c.mem.Fail(nil)
 		later(time.Second)
-		heard = c.heard()
-		require.Equal(t, "Done DBWriteAll", heard[len(heard)-1])
+		require.Empty(t, c.heard())
+		require.Equal(t, "Done DBWriteAll", c.news[len(c.news)-1])
 		require.NoError(t, c.server.Ready())
 		c.ask(&wire.DBSet{Context: 3, DO: avatarID, Fields: c.gold(7)})
 		require.Equal(t, []string{"DBChanged avatar1 row=2 {Gold:7}", "Done DBSet avatar1 row=2 context=3"}, c.heard())
@@ -238,8 +246,7 @@ func TestServerWaitsForASchemaThatCanBeRead(t *testing.T) {
 		later(10 * time.Second)
 		require.Error(t, c.server.Ready())
 		require.Less(t, c.server.Counters().Failures, uint64(40), "it is read again, but not at once")
-		answers := slices.DeleteFunc(c.heard(), func(line string) bool { return line == "Failed DBWriteAll Away" })
-		require.Equal(t, []string{"Failed DBCreate avatar1 Away context=1"}, answers)
+		require.Equal(t, []string{"Failed DBCreate avatar1 Away context=1"}, c.heard())
 		c.mem.mu.Lock()
 		c.mem.record = good
 		c.mem.mu.Unlock()

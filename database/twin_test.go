@@ -239,6 +239,10 @@ func (w *twin) do(b wire.Body) answer {
 
 // answered is the answer that a message is, and to which request; ok is false if it is none.
 func answered(m *wire.Message) (context uint32, a answer, ok bool) {
+	if m.To[0] == do.Control(do.RoleStateServer) { // news of an outage
+		return 0, answer{}, false
+	}
+
 	switch b := m.Body.(type) {
 	case *wire.Done:
 		return b.Context, answer{row: b.Row}, true

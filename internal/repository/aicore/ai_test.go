@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -223,8 +224,9 @@ func TestSavePointUndo(t *testing.T) {
 		return coretest.Receipt{}, errors.New("changed my mind")
 	}
 	x.step(x.call(a, 77, "tea"))
-	set := x.one().(*wire.SetFields)
-	require.Equal(t, coretest.Values(t, x.class, "Gold", 10), set.Fields)
+	set := x.one().(*wire.Bundle)
+	require.Equal(t, coretest.Values(t, x.class, "Gold", 10), set.Ops[0].Fields)
+	require.Equal(t, wire.Op{Kind: wire.OpReply, DO: a.ID()}, set.Ops[1], "an outage refuses it")
 	x.accept(set)
 	inner := x.one().(*wire.Call)
 	require.Equal(t, x.now+5*coretest.Second, inner.Deadline, "the deadline travels with the call")
@@ -280,9 +282,14 @@ func TestChangeInAnotherPartition(t *testing.T) {
 	x.Say = func(ctx context.Context, a *coretest.AvatarAI, text string) error { return a.Say.Send("thanks") }
 	x.from(do.Session(do.NewID(1, 2, 3)), &wire.Update{DO: b.ID(), Version: do.Version{Inc: 1, N: 3}, Fields: coretest.Values(t, x.class, "Say", "hello")})
 	require.Empty(t, x.sent())
+	writes := func() []wire.Body { // the replies follow when the rows are written
+		return slices.DeleteFunc(x.bodies(), func(b wire.Body) bool { return b.Type() == new(wire.AwaitRows).Type() })
+	}
 	x.accept(paid)
-	require.Len(t, x.accept(x.one()).(*wire.Bundle).Ops, 3)
-	require.IsType(t, &wire.SetFields{}, x.one(), "in the order of the handlers")
+	second := writes()
+	require.Len(t, second, 1)
+	require.Len(t, x.accept(second[0]).(*wire.Bundle).Ops, 3)
+	require.IsType(t, &wire.SetFields{}, writes()[0], "in the order of the handlers")
 	require.EqualValues(t, -2, a.Gold)
 	require.ErrorIs(t, x.a.Change(&a.Object), repository.ErrNoHandler)
 	require.Empty(t, x.Errs)
@@ -512,11 +519,12 @@ func TestRule171UberDOG(t *testing.T) {
 	call(2, "bad")
 	require.Equal(t, &wire.CallReply{Context: 2, DO: coretest.AuthID, Field: login.Number, Code: wire.CodeDenied, Text: "no"}, x.one())
 	call(3, "gold")
-	set := x.one().(*wire.SetFields)
+	set := x.one().(*wire.Bundle)
 	x.step(&wire.Done{Context: set.Context, DO: a.ID(), Version: do.Version{Inc: 1, N: 2}})
+	x.accept(x.one().(*wire.AwaitRows))
 	require.Equal(t, wire.CodeOK, x.one().(*wire.CallReply).Code)
 	call(4, "gold")
-	set = x.one().(*wire.SetFields)
+	set = x.one().(*wire.Bundle)
 	x.step(&wire.Failed{Context: set.Context, DO: a.ID(), Code: wire.CodeAway})
 	require.Equal(t, wire.CodeAway, x.one().(*wire.CallReply).Code)
 

@@ -156,7 +156,7 @@ func TestHandlerInTheMiddleWaitsForTheState(t *testing.T) {
 		return coretest.Receipt{}, nil
 	}
 	x.step(x.call(a, 77, "tea"))
-	x.accept(x.one().(*wire.SetFields))
+	x.accept(x.one().(*wire.Bundle))
 	x.step(lostLink)
 	get, _ := x.asked()
 	x.tick(2 * coretest.Second)

@@ -268,6 +268,9 @@ func (s *playStates) describeOp(op wire.Op) string {
 	case wire.OpDelete:
 		return fmt.Sprintf("delete %s", op.DO)
 	}
+	if op.Caller.IsZero() {
+		return "not in an outage"
+	}
 	return s.describeReply(&op.Reply)
 }
 

@@ -23,6 +23,9 @@ type Coffer struct {
 	Dust      uint32 `do:"required,broadcast,airecv"`
 	Seal      string `do:"ram,db,unique,max=16"`
 	Label     string `do:"ram,db,max=16"`
+
+	Turns uint64                   `do:"required,db"` // see answers.go
+	Turn  do.Call[Turning, uint64] `do:"clsend"`
 }
 
 const cofferGold = 100
@@ -58,12 +61,15 @@ type coffers struct {
 	busy   map[do.ID]bool // being made, or brought back after the death of a State
 	known  []letter       // that were sent, for ticks to take
 	taken  map[do.ID]bool // letters whose taker was told so
+
+	turns map[do.ID]uint64 // the most that each row has had
 }
 
 // payFromCoffer pays from one coffer to another, and at times to a third.
 func (a *process) payFromCoffer() {
 	if a.coffers == nil {
 		a.coffers = &coffers{stored: map[do.ID]bool{}, busy: map[do.ID]bool{}, taken: map[do.ID]bool{}}
+		a.coffers.turns = map[do.ID]uint64{}
 		a.w.coffers = append(a.w.coffers, a.coffers)
 	}
 	c := a.coffers
@@ -71,6 +77,7 @@ func (a *process) payFromCoffer() {
 	for range 3 {
 		c.pay(a)
 	}
+	c.turn(a)
 	if a.w.chance(5) {
 		c.tax(a)
 	}
@@ -181,6 +188,7 @@ func (b *witness) readCoffers(ctx context.Context, s *do.Schema) {
 			}
 			gold, _, _ := fields.ReadInt(valueOf(got[0].Fields, b.w.schema.Class("Coffer").FieldByName("Gold"))) // it may be below zero
 			sum += gold
+			c.turns[id] = max(c.turns[id], b.w.valueIn("Coffer", "Turns", got[0].Fields))
 			if entered != nil && entered[id] != gold {
 				b.w.problem("%s has %d gold, and %d by the ledger", b.w.nameOf(id), gold, entered[id])
 			}

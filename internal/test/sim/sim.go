@@ -274,6 +274,8 @@ type Counters struct {
 	PrizesWon            int `count:"prizes won"`
 	BundlesRecorded      int `count:"bundles decided by the database"`
 	CommitsCrashed       int `count:"deaths during a two-phase commit"`
+	Confirmed            int `count:"stored changes confirmed"`
+	RefusedInOutage      int `count:"calls refused in an outage"`
 	CoffersPaid          int `count:"payments between rows"` // handlers that set rows of several partitions
 	LettersSent          int `count:"letters sent"`
 	LettersTaken         int `count:"letters taken"`
