@@ -104,7 +104,7 @@ func TestWordToEverybody(t *testing.T) {
 	w := otpdtest.New(t, classes(t,
 		func() *CrierAI { return &CrierAI{} }, func() *TownUD { return &TownUD{} },
 		func() *HeardCrier { return &HeardCrier{ears: all} }, func() *HeardTown { return &HeardTown{ears: all} },
-	))
+	), otpdtest.Interests("any"))
 	r := w.AI("game")
 	crier := do.New[CrierAI]()
 	w.Do(r, put(r, crier))
@@ -141,7 +141,7 @@ func TestWordToEverybody(t *testing.T) {
 // An object is found by its class, too, and has what the function given to Behave puts into a behaviour, though New made it.
 func TestObjectsWithABehaviour(t *testing.T) {
 	book := map[string]int{"bread": 3}
-	w := otpdtest.New(t, classes(t, func() *CrierAI { return &CrierAI{book: book} }))
+	w := otpdtest.New(t, classes(t, func() *CrierAI { return &CrierAI{book: book} }), otpdtest.Interests("any"))
 	r := w.AI("game")
 	c := do.New[CrierAI]()
 	w.Do(r, put(r, c))

@@ -97,8 +97,8 @@ func (s Session) Follow(ctx context.Context, handle uint16, id do.ID, outer uint
 	})
 }
 
-// PermitInterest replaces the zones below one parent that this session may open beyond the agent's policy. Without zones it
-// may open none. Its open interests stay. With interests: permitted, it may also move its objects to these zones.
+// PermitInterest replaces the zones below one parent that this session may open and move its objects into, besides
+// those that are open to all. The client's interests close if they have a zone that it may no longer open.
 func (s Session) PermitInterest(ctx context.Context, parent do.ID, zones ...do.Zone) error {
 	return s.ask(ctx, func(c uint32) wire.Body { return &wire.PermitInterest{Context: c, Parent: parent, Zones: zones} })
 }

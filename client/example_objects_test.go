@@ -15,7 +15,10 @@ import (
 
 // pkg.go.dev shows an example as a whole program only if its file declares everything that it uses.
 
-type Pasture struct{ do.Object }
+type Pasture struct {
+	do.Object
+	Open []do.Zone `do:"required,broadcast,open,default=[1]"` // clients may look into zone 1
+}
 
 type Pony struct {
 	do.Object

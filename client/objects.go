@@ -30,8 +30,8 @@ func (r *Repository) Session() Session {
 func (r *Repository) Err() error { return r.core.Err() }
 
 // AddInterest makes the objects in zones below a parent visible. They enter as they arrive. Wait returns when all have
-// entered, or the reason why they do not. A refused interest keeps its handle until it is removed, or altered to what is
-// allowed.
+// entered, or the reason why they do not. That is CodeDenied for a zone that the game has not opened to this client. A
+// refused interest keeps its handle until it is removed, or altered to what is allowed.
 func (r *Repository) AddInterest(parent do.ID, zones ...do.Zone) (Interest, error) {
 	return r.core.AddInterest(parent, zones...)
 }
@@ -159,9 +159,8 @@ var ErrOffGrid = repository.ErrOffGrid
 
 // Follow opens an interest around an owned object: in its zone, on a grid also in the cells around it, and in places that
 // are seen through edges. With outer it shows the same around so many of the parents above: the street around a tavern, or
-// the sea around a ship. The agent moves the interest with the object. If the daemon runs with interests: permitted, outer shows
-// only what the player may see: see
-// https://github.com/otpd/otpd/blob/main/docs/games/access-in-depth.md#restricting-all-zones.
+// the sea around a ship. The agent moves the interest with the object. outer shows only what the player may see: see
+// https://github.com/otpd/otpd/blob/main/docs/games/access-in-depth.md#what-a-client-can-see-and-enter.
 func (r *Repository) Follow(obj *do.Object, outer int) (Interest, error) {
 	return r.core.Follow(obj, outer)
 }

@@ -100,9 +100,6 @@ func (zs *zones) setHidden(r *zoneRules, hidden bool, party uint64) {
 	if hidden != r.hidden || (hidden && party != r.party) {
 		zs.reviewBelow(r, nil)
 	}
-	if hidden && !r.hidden && r.known && len(r.open) > 0 {
-		zs.narrow(r.parent) // a client may be about to open one of its zones
-	}
 	r.hidden = hidden
 	r.party = party
 }

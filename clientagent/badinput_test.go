@@ -50,7 +50,7 @@ func newWorld(t *testing.T, change func(*AgentConfig)) *world {
 	w.stop = cancel
 	ended := make(chan error, 2)
 	go func() { ended <- runState(ctx, d, w.schema) }()
-	cfg := AgentConfig{Config: Config{Instance: do.NewID(0, 9, 9)}, Director: d, Grace: 300 * time.Millisecond}
+	cfg := AgentConfig{Config: Config{Instance: do.NewID(0, 9, 9), Interests: InterestAny}, Director: d, Grace: 300 * time.Millisecond}
 	if change != nil {
 		change(&cfg)
 	}
@@ -273,7 +273,6 @@ func badInput(t *testing.T, web bool) {
 		"second hello":    {wire.AppendFrame(nil, w.hello()), wire.ReasonBadType},
 		"no object":       {wire.AppendFrame(nil, &wire.ClientSet{Ref: 4711, Fields: fields.EmptyMap()}), wire.ReasonNoObject},
 		"forbidden field": {wire.AppendFrame(nil, set(avatar.FieldByName("HP").Number, fields.AppendInt(nil, 1))), wire.ReasonForbiddenField},
-		"forbidden move":  {wire.AppendFrame(nil, &wire.ClientMove{Ref: wire.AliasRef(watcher.alias), Location: do.Location{Parent: w.street, Zone: 1}}), wire.ReasonForbiddenMove},
 		"constraint":      {wire.AppendFrame(nil, set(avatar.FieldByName("Wave").Number, fields.AppendInt(nil, 1000))), wire.ReasonConstraint},
 		"flood":           {bytes.Repeat(wire.AppendFrame(nil, &wire.ClientHeartbeat{}), 3000), wire.ReasonRate},
 	}

@@ -71,6 +71,7 @@ func (rq *requests) refuseFrame(t *session, to *target, context uint32, v verdic
 		return
 	}
 	rq.stats.Refused++
+	v.text = rq.tell(v)
 	wanted := rq.visible(to, set)
 	if len(wanted) == 0 || len(t.asked) >= rq.cfg.MaxRequests {
 		rq.refuse(t, context, to.alias, v, nil)
@@ -189,6 +190,10 @@ func (rq *requests) clientMove(t *session, f *wire.ClientMove) {
 	}
 	_, within := rq.permissions.checkTraits(t, &to, f.Location)
 	body := &wire.Bundle{DO: to.id, Ops: []wire.Op{{Kind: wire.OpMove, DO: to.id, Location: f.Location, Within: within}}}
+	if from := to.k.destination(); rq.cfg.Interests == InterestPermitted {
+		// The move was allowed from there. An AI may be moving the object, or an earlier move may yet be refused.
+		body.Expect = []wire.Expected{{Kind: wire.ExpectSame, DO: to.id, Parent: from.Parent, Zones: []do.Zone{from.Zone}}}
+	}
 	if f.Fields.Len() > 0 {
 		body.Ops = append(body.Ops, wire.Op{Kind: wire.OpSet, DO: to.id, Fields: f.Fields})
 	}

@@ -17,14 +17,16 @@ type InterestPolicy uint8
 
 // Interest policies.
 const (
-	InterestAny       InterestPolicy = iota // below any parent
-	InterestVisible                         // below parents that the client knows, and below well-known roots
-	InterestDisabled                        // only the cluster opens interests
-	InterestPermitted                       // in zones that the parent declares open or an AI permits, and around owned objects; it also limits where clients move these
+	// InterestPermitted, the default, allows zones that their parent declares open or an AI permits, and the
+	// surroundings of owned objects. It also limits where clients move these objects.
+	InterestPermitted InterestPolicy = iota
+	InterestAny                      // below any parent
+	InterestVisible                  // below parents that the client knows, and below well-known roots
+	InterestDisabled                 // only the cluster opens interests
 )
 
 // policyNames are indexed by policy.
-var policyNames = []string{"any", "visible", "disabled", "permitted"}
+var policyNames = []string{"permitted", "any", "visible", "disabled"}
 
 // String returns the name that MarshalText writes and UnmarshalText reads.
 func (p InterestPolicy) String() string {
@@ -37,11 +39,11 @@ func (p InterestPolicy) String() string {
 // MarshalText returns the policy's name.
 func (p InterestPolicy) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
 
-// UnmarshalText reads a policy's name. An empty one means any.
+// UnmarshalText reads a policy's name. An empty one means permitted.
 func (p *InterestPolicy) UnmarshalText(text []byte) error {
 	i := slices.Index(policyNames, string(text))
 	if i < 0 && len(text) > 0 {
-		return fmt.Errorf("clientagent: %q is no interest policy: any, visible, permitted or disabled", text)
+		return fmt.Errorf("clientagent: %q is no interest policy: permitted, any, visible or disabled", text)
 	}
 	*p = InterestPolicy(max(i, 0))
 	return nil
@@ -65,6 +67,8 @@ type Config struct {
 	Interests InterestPolicy
 	// NoRelocate forbids clients to move objects that they own.
 	NoRelocate bool
+	// Dev has the refusal of an interest or a move say what would allow it. See State.TakeHints.
+	Dev bool `json:",omitempty"`
 
 	// Heartbeat is how long a client may be silent before its session ends. Default 90 s; negative means
 	// forever. It is long because a game may be silent while it loads a level. A lost connection is noticed without it.
@@ -140,7 +144,7 @@ func (c *Config) validate() error {
 	if c.Instance.IsZero() {
 		return fmt.Errorf("clientagent: config: %w", errors.New("no instance id"))
 	}
-	if c.Interests > InterestPermitted {
+	if int(c.Interests) >= len(policyNames) {
 		return fmt.Errorf("clientagent: config: no interest policy %d", c.Interests)
 	}
 	if c.Budget != 0 && c.Budget < wire.MinBudget {

@@ -38,10 +38,10 @@ func TestInterestPolicyAsText(t *testing.T) {
 		require.Equal(t, text, p.String())
 	}
 	p := InterestDisabled
-	require.EqualError(t, p.UnmarshalText([]byte("all")), `clientagent: "all" is no interest policy: any, visible, permitted or disabled`)
+	require.EqualError(t, p.UnmarshalText([]byte("all")), `clientagent: "all" is no interest policy: permitted, any, visible or disabled`)
 	require.Equal(t, InterestDisabled, p, "a typing error opens nothing")
 	require.NoError(t, p.UnmarshalText(nil))
-	require.Equal(t, InterestAny, p)
+	require.Equal(t, InterestPermitted, p)
 	require.Equal(t, "policy 9", InterestPolicy(9).String())
 }
 

@@ -384,7 +384,7 @@ func (x *explanation) whatIf() *interests {
 	schema.hides = false // see hiddenBy
 	zs := &zones{
 		env: e, schema: &schema, byParent: map[do.ID]*zoneRules{},
-		subscribing: map[uint32]*zoneRules{}, asks: map[uint32]*zoneRules{}, narrowed: map[do.ID]int64{},
+		subscribing: map[uint32]*zoneRules{}, asks: map[uint32]*zoneRules{},
 	}
 	for id, b := range x.facts.Objects {
 		zs.answered(zs.use(id), b.Entries)
@@ -537,9 +537,6 @@ func (x *explanation) byPermission() {
 	switch {
 	case !policy.ok():
 		x.notPermitted()
-		if policy.reason != 0 {
-			x.note("If the client tried, its session would end with reason %d.", policy.reason)
-		}
 	case !whole.ok():
 		x.private()
 	case limit != "":

@@ -22,7 +22,7 @@ func avatarID(i int) do.ID { return do.NewID(1, 2, uint64(2+i)) }
 // crowd returns an agent with n sessions that see the same avatars.
 func crowd(t testing.TB, n, avatars int) (*State, []do.ID) {
 	t.Helper()
-	s, err := New(Config{Instance: do.NewID(0, 1, 1), Backlog: 1 << 30})
+	s, err := New(Config{Instance: do.NewID(0, 1, 1), Interests: InterestAny, Backlog: 1 << 30})
 	require.NoError(t, err)
 	ids := fan(t, s, n, avatars)
 	s.Flush(func(*Out) {})

@@ -91,7 +91,7 @@ func TestLatestValuesAgainstAPlainModel(t *testing.T) {
 func newLatestPlay(t *rapid.T, schema *do.Schema) *latestPlay {
 	p := &latestPlay{cluster: newCluster(t, schema), t: t, class: schema.Class("Avatar"), newest: map[fieldOf]told{}, mixed: map[do.ID]map[uint16]bool{}}
 	var err error
-	p.agent, err = New(Config{Instance: do.NewID(0, 9, 9), Repeat: 1 << 60})
+	p.agent, err = New(Config{Instance: do.NewID(0, 9, 9), Interests: InterestAny, Repeat: 1 << 60})
 	require.NoError(t, err)
 	p.agent.output.feedLeast = rapid.IntRange(0, 4).Draw(t, "feed")
 	p.add(p.agentStep, p.agent.Start)

@@ -28,27 +28,23 @@ type follower struct {
 func (in *interests) clientFollow(t *session, f *wire.ClientFollow) {
 	op := &operation{t: t, context: f.Context}
 	to, v := in.permissions.resolve(t, f.Ref)
-	if in.cfg.Interests == InterestDisabled {
-		v = fault(wire.ReasonInterestDenied, "only the server may open interests")
-	}
-	if v.ok() && t.state < wire.StateEstablished {
-		v = excuse(wire.CodeDenied, "the session's state was lowered")
-	}
-	if v.ok() && (to.k == nil || !to.k.owned) {
-		v = fault(wire.ReasonInterestDenied, "%s is not owned", to.id)
-		if t.excused(to.id) {
-			v = excuse(wire.CodeDenied, "it is no longer owned")
-		}
-	}
-	if v = in.permissions.excuseReopening(t, v, f.Context, do.ID{}); v.reason != 0 {
+	switch {
+	case in.cfg.Interests == InterestDisabled:
+		v = interestsDisabled
+	case v.reason != 0:
 		t.eject(v.reason, v.text)
 		return
+	case !v.ok():
+	case t.state < wire.StateEstablished:
+		v = excuse(wire.CodeDenied, "the session's state was lowered")
+	case to.k == nil || !to.k.owned:
+		v = deny(to.id.String()+" is not owned", hintNotOwned)
 	}
 	if v.ok() {
 		v.code, v.text = in.refuseInterest(t, f.Handle, to.id, nil)
 	}
 	if !v.ok() {
-		op.answer(f.Handle, v.code, v.text)
+		op.answer(f.Handle, v.code, in.tell(v))
 		return
 	}
 	in.follow(op, f.Handle, to.id, int(f.Outer))
@@ -173,7 +169,7 @@ func (in *interests) coverage(t *session, h *handle, o *object) (locs []do.Locat
 		locs = r.sees(locs, l)
 		drop := func(unseen func(do.Location) bool) { locs = locs[:from+len(slices.DeleteFunc(locs[from:], unseen))] }
 		if !granted && in.limits(h) {
-			drop(func(x do.Location) bool { return !t.isPermitted(r, x) })
+			drop(func(x do.Location) bool { return !t.maySee(r, x) })
 		}
 		if !(granted && placed) && in.schema.mayBePrivate(r) {
 			drop(func(x do.Location) bool { return !t.admitted(r, x.Zone) })
@@ -234,7 +230,8 @@ func (zs *zones) noteMove(k *knownObject) {
 	}
 }
 
-// movedObject is an object that moved, and a session that may follow it. With private parents, all interests of the session are checked.
+// movedObject is an object that moved, and a session that may follow it. Without an id, or with private parents,
+// all interests of the session are checked.
 type movedObject struct {
 	t  *session
 	id do.ID
@@ -246,7 +243,7 @@ func (in *interests) settleFollows() bool {
 	for i := 0; i < len(in.zones.movedObjects); i++ {
 		x := in.zones.movedObjects[i]
 		for _, h := range slices.Clone(x.t.handles) {
-			if in.schema.private || h.follow != nil && h.follow.id == x.id {
+			if in.schema.private || x.id.IsZero() || (h.follow != nil && h.follow.id == x.id) {
 				in.checkAgain(x.t, h)
 			}
 		}
@@ -269,7 +266,7 @@ func (in *interests) checkAgain(t *session, h *handle) {
 	case h.follow != nil:
 		in.checkFollow(t, h)
 	default:
-		in.checkPrivate(t, h)
+		in.checkInterest(t, h)
 	}
 }
 

@@ -1,6 +1,7 @@
 package clientagent
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/otpd/otpd/do"
@@ -23,25 +24,21 @@ func (p permission) covers(zones []do.Zone, open ...do.Zone) bool {
 	})
 }
 
-// permit replaces a permission. For a while, opening zones of the old one is still excused.
+// permit replaces a permission.
 func (t *session) permit(b *wire.PermitInterest) {
-	old := t.permits[b.Parent]
-	p := permission{zones: slices.Sorted(slices.Values(b.Zones)), all: b.All}
-	if p.all || len(p.zones) > 0 {
-		if t.permits == nil {
-			t.permits = map[do.ID]permission{}
-		}
-		t.permits[b.Parent] = p
-	} else {
+	if !b.All && len(b.Zones) == 0 {
 		delete(t.permits, b.Parent)
+		return
 	}
-	if old.all && !p.all || len(old.zones) > 0 && !p.covers(old.zones) {
-		t.loseRight(b.Parent)
+
+	if t.permits == nil {
+		t.permits = map[do.ID]permission{}
 	}
+	t.permits[b.Parent] = permission{zones: slices.Sorted(slices.Values(b.Zones)), all: b.All}
 }
 
-// policyAllows is the part of mayOpen that Config.Interests decides (rule 95). If the client could open the zones until a moment ago, it
-// is refused but not punished (rule 105). If hold is true, the parent has to be asked first.
+// policyAllows is the part of mayOpen that Config.Interests decides (rule 95). If hold is true, the parent has to be
+// asked first.
 func (pm *permissions) policyAllows(t *session, parent do.ID, zones []do.Zone) (v verdict, hold bool) {
 	switch {
 	case t.state < wire.StateEstablished:
@@ -49,13 +46,14 @@ func (pm *permissions) policyAllows(t *session, parent do.ID, zones []do.Zone) (
 	case pm.cfg.Interests == InterestAny:
 		return verdict{}, false
 	case pm.cfg.Interests == InterestDisabled:
-		return fault(wire.ReasonInterestDenied, "interest below %s", parent), false
+		return interestsDisabled, false
 	case t.permits[parent].covers(zones):
 		return verdict{}, false
 	case pm.cfg.Interests == InterestVisible:
 		if parent.IsWellKnown() || pm.objects.known(t, parent) != nil {
 			return verdict{}, false
 		}
+		return deny("the client does not see "+parent.String(), hintVisible), false
 	case pm.schema.zoned && !parent.IsZero():
 		r := pm.zones.rulesFor(t, pm.zones.byParent[parent])
 		if r == nil || !r.known && !r.failed {
@@ -67,64 +65,55 @@ func (pm *permissions) policyAllows(t *session, parent do.ID, zones []do.Zone) (
 		if r.failed {
 			return excuse(wire.CodeGone, "the shard of the parent did not answer"), false
 		}
-		if pm.zones.narrowed[parent] > pm.now {
-			return excuse(wire.CodeDenied, "it may no longer be opened"), false
+		if r.class == nil { // a login tries again after this code, since the game may be about to restore the parent
+			return verdict{code: wire.CodeNoParent, text: "the parent does not exist", hint: hintOpen}, false
 		}
 	}
-	if t.excused(parent) {
-		return excuse(wire.CodeDenied, "it may no longer be opened"), false
-	}
-	if _, had := t.history.findObject(parent); had {
-		return excuse(wire.CodeGone, "the parent left"), false
-	}
-	return fault(wire.ReasonInterestDenied, "interest below %s", parent), false
+	return deny("a zone below "+parent.String()+" is neither open nor permitted", hintOpen), false
 }
 
-// excuseReopening turns the verdict on a reopened interest into a refusal, if it would end the session. parent is zero for an
-// interest that follows an object.
-func (pm *permissions) excuseReopening(t *session, v verdict, context uint32, parent do.ID) verdict {
-	if context&wire.ContextReopening == 0 || v.reason != wire.ReasonInterestDenied {
-		return v
-	}
-	// Clients try again after NoParent: the parent may be restored, or come into view, in a moment.
-	r := pm.zones.rulesFor(t, pm.zones.byParent[parent])
-	absent := pm.cfg.Interests == InterestPermitted && r != nil && r.known && r.class == nil
-	if absent || pm.cfg.Interests == InterestVisible && !parent.IsZero() {
-		return excuse(wire.CodeNoParent, "the parent is not known")
-	}
-	return excuse(wire.CodeDenied, "the interest is no longer allowed")
-}
+// interestsDisabled refuses every interest of a client.
+var interestsDisabled = deny("only the server may open interests", hintDisabled)
 
 // With InterestPermitted, a client may follow its own objects wherever they are. So it must not be able to move them to a zone that
 // it may not see, nor to look at such a zone from below.
 
-// mayEnter checks that a client may move an owned object to a location. A refusal does not end the session, because an AI may have
-// moved the object or withdrawn a permission a moment ago.
-func (pm *permissions) mayEnter(t *session, k *knownObject, to do.Location) verdict {
+// mayEnter checks that a client may move an owned object to a location. The object's State checks that the object is
+// still where the move starts: see requests.clientMove.
+func (pm *permissions) mayEnter(t *session, to *target, l do.Location) verdict {
 	if pm.cfg.Interests != InterestPermitted {
 		return verdict{}
 	}
-	from := k.destination()
-	here, there := pm.zones.byParent[from.Parent], pm.zones.byParent[to.Parent]
-	// A parent with a limit may yet refuse an unanswered move. Its edges must not lead past it.
-	arrived := from.Parent == k.o.location.Parent || here == nil || here.class == nil || !here.class.Marks().Has(fields.Limit)
+
+	from := to.k.destination()
+	here, there := pm.zones.byParent[from.Parent], pm.zones.byParent[l.Parent]
 	switch {
-	case from == to, t.isPermitted(there, to):
-	case arrived && (sameGrid(here, from, there, to) || linked(here, from, there, to)):
+	case from == l, t.mayEnter(pm.zones.rulesFor(t, there), l), linked(here, from, there, l):
+	case sameGrid(here, from, there, l) && pm.maySetPosition(t, to):
 	default:
-		return excuse(wire.CodeDenied, to.String()+" is not open or permitted, and no edge leads there")
+		return deny(l.String()+" is not open or permitted, and no edge leads there", hintEnter)
 	}
 	return verdict{}
 }
 
-// isPermitted reports whether a zone is open to all, or an AI has permitted or opened it for this session. r are the rules of the
-// parent, or nil. Auto zones do not count: they are shown with their object, which may be another player's.
-func (t *session) isPermitted(r *zoneRules, l do.Location) bool {
-	if r.isOpen(l.Zone) || t.permits[l.Parent].covers([]do.Zone{l.Zone}) {
-		return true
-	}
-	return slices.ContainsFunc(t.handles, func(h *handle) bool {
-		return h.parent == l.Parent && h.number >= serverHandles && t.autos[h.parent] != h.number && slices.Contains(h.zones, l.Zone)
+// maySetPosition reports whether the client steers an object by its position, and so takes it from cell to cell.
+func (pm *permissions) maySetPosition(t *session, to *target) bool {
+	f := to.class.Marked(fields.Position)
+	return f != nil && pm.maySet(t, to, f)
+}
+
+// mayEnter reports whether a zone is open to all, or an AI has permitted it to this session. r are the rules of the
+// parent, or nil.
+func (t *session) mayEnter(r *zoneRules, l do.Location) bool {
+	return r.isOpen(l.Zone) || t.permits[l.Parent].covers([]do.Zone{l.Zone})
+}
+
+// maySee is mayEnter, and also true of a zone that an AI has opened for this session. Auto zones do not count: they are
+// shown with their object, which may be another player's.
+func (t *session) maySee(r *zoneRules, l do.Location) bool {
+	return t.mayEnter(r, l) || slices.ContainsFunc(t.handles, func(h *handle) bool {
+		byAI := h.number >= serverHandles && t.autos[h.parent] != h.number
+		return byAI && h.parent == l.Parent && slices.Contains(h.zones, l.Zone)
 	})
 }
 
@@ -163,21 +152,19 @@ func (in *interests) limits(h *handle) bool {
 	return in.cfg.Interests == InterestPermitted && h.number < serverHandles
 }
 
-// notePermissions schedules the interests of a session that may depend on its permissions for the end of the Step.
+// notePermissions has the interests of a session checked at the end of the Step, since its permissions may have changed.
 func (in *interests) notePermissions(t *session) {
-	if in.schema.private {
+	if in.guardsInterests() {
 		in.zones.movedObjects = append(in.zones.movedObjects, movedObject{t: t})
-		return
-	}
-	for _, h := range t.handles {
-		if h.follow != nil && in.limits(h) {
-			in.zones.movedObjects = append(in.zones.movedObjects, movedObject{t, h.follow.id})
-		}
 	}
 }
 
-// The rest of this file enforces do.Traits.Private and do.Traits.AIMove, in addition to Config.Interests. Refusals do not end the session: a client
-// cannot know the class of a parent that it does not see, and an AI may have moved its object a moment ago.
+// guardsInterests reports whether a client can lose the right to an interest that it has opened.
+func (in *interests) guardsInterests() bool {
+	return in.schema.private || in.cfg.Interests == InterestPermitted
+}
+
+// The rest of this file enforces do.Traits.Private and do.Traits.AIMove, in addition to Config.Interests.
 
 // mayBePrivate reports whether a parent is private, or may turn out to be. r may be nil.
 func (sc *schemas) mayBePrivate(r *zoneRules) bool {
@@ -187,7 +174,7 @@ func (sc *schemas) mayBePrivate(r *zoneRules) bool {
 // admitted reports whether the session may see some zones below a private parent.
 func (t *session) admitted(r *zoneRules, zones ...do.Zone) bool {
 	return slices.ContainsFunc(t.owned, func(o *object) bool { return o.location.Parent == r.parent }) ||
-		!slices.ContainsFunc(zones, func(z do.Zone) bool { return !t.isPermitted(r, do.Location{Parent: r.parent, Zone: z}) })
+		!slices.ContainsFunc(zones, func(z do.Zone) bool { return !t.maySee(r, do.Location{Parent: r.parent, Zone: z}) })
 }
 
 // refusePrivate returns the verdict on a parent that may be private, for a session that is not admitted.
@@ -198,7 +185,7 @@ func refusePrivate(r *zoneRules) verdict {
 	case r.class == nil:
 		return excuse(wire.CodeNoParent, "the parent does not exist")
 	}
-	return excuse(wire.CodeDenied, "the parent is private")
+	return deny("the parent is private", hintPrivate)
 }
 
 // mayOpen reports whether the client may open zones below a parent. If hold is true, the parent has to be asked first.
@@ -228,13 +215,13 @@ func (pm *permissions) checkTraits(t *session, to *target, l do.Location) (v ver
 		there = pm.zones.rulesFor(t, there)
 	}
 	if to.class.Traits().AIMove {
-		if f := to.class.Marked(fields.Position); f == nil || !pm.maySet(t, to, f) || !sameGrid(here, from, there, l) {
-			return excuse(wire.CodeDenied, "only AIs move a "+to.class.Name()), false
+		if !pm.maySetPosition(t, to) || !sameGrid(here, from, there, l) {
+			return deny("only AIs move a "+to.class.Name(), hintAIMove), false
 		}
 		return verdict{}, true
 	}
 	switch {
-	case !pm.schema.mayBePrivate(there) || t.isPermitted(there, l):
+	case !pm.schema.mayBePrivate(there) || t.mayEnter(there, l):
 		return verdict{}, false
 	case l.Parent == from.Parent:
 		return verdict{}, true
@@ -242,9 +229,9 @@ func (pm *permissions) checkTraits(t *session, to *target, l do.Location) (v ver
 	return refusePrivate(there), false
 }
 
-// guardPrivate has an interest of a client checked whenever the rules of its parent change.
-func (in *interests) guardPrivate(t *session, h *handle) {
-	if !in.schema.private || h.follow != nil || h.number >= serverHandles {
+// guardInterest has an interest of a client checked whenever the rules of its parent change.
+func (in *interests) guardInterest(t *session, h *handle) {
+	if !in.guardsInterests() || !in.schema.zoned || h.follow != nil || h.number >= serverHandles {
 		return
 	}
 	if h.rules == nil {
@@ -253,10 +240,18 @@ func (in *interests) guardPrivate(t *session, h *handle) {
 	h.rules.followers[h] = t
 }
 
-// checkPrivate closes an interest of a client below a private parent if the session is no longer admitted.
-func (in *interests) checkPrivate(t *session, h *handle) {
-	r := h.rules
-	if r != nil && h.number < serverHandles && r.class != nil && r.class.Traits().Private && !t.admitted(r, h.zones...) {
+// checkInterest closes an interest of a client if the game has withdrawn the right to one of its zones. Rules that are
+// not known yet have it checked again.
+func (in *interests) checkInterest(t *session, h *handle) {
+	r := cmp.Or(h.rules, &noRules)
+	switch {
+	case h.number >= serverHandles || !r.known:
+	case r.class != nil && r.class.Traits().Private && !t.admitted(r, h.zones...):
 		in.closeHandle(t, h, wire.LeaveInterest, "the parent is private")
+	case in.limits(h) && !t.permits[h.parent].covers(h.zones, r.open...):
+		in.closeHandle(t, h, wire.LeaveInterest, "its zones are no longer open or permitted")
 	}
 }
+
+// noRules stands for the rules of any parent in a game whose classes declare none.
+var noRules = zoneRules{known: true}

@@ -66,17 +66,17 @@ type interests struct {
 // clientAddInterest opens or changes an interest of a client, if the client may do so (rule 95).
 func (in *interests) clientAddInterest(t *session, f *wire.ClientAddInterest) {
 	v, _ := in.permissions.mayOpen(t, f.Parent, f.Zones)
-	if v = in.permissions.excuseReopening(t, v, f.Context, f.Parent); v.reason != 0 {
-		t.eject(v.reason, v.text)
-		return
+	if v.hint == hintVisible && f.Context&wire.ContextReopening != 0 {
+		v = excuse(wire.CodeNoParent, "the parent is not known") // the client tries again: it may see the parent soon
 	}
+
 	op := &operation{t: t, context: f.Context}
 	if v.ok() {
 		v.code, v.text = in.refuseInterest(t, f.Handle, f.Parent, f.Zones)
 	}
 	if !v.ok() {
 		t.loseInterest(f.Handle, f.Parent, "refused", v.text)
-		op.answer(f.Handle, v.code, v.text)
+		op.answer(f.Handle, v.code, in.tell(v))
 		return
 	}
 	in.addInterest(op, f.Handle, f.Parent, f.Zones)
@@ -108,10 +108,6 @@ func (in *interests) refuseInterest(t *session, number uint16, parent do.ID, zon
 // clientRemoveInterest closes an interest of a client. An unknown one is not an error, because the cluster may just
 // have closed it (rule 95).
 func (in *interests) clientRemoveInterest(t *session, f *wire.ClientRemoveInterest) {
-	if in.cfg.Interests == InterestDisabled {
-		t.eject(wire.ReasonInterestDenied, "only the server may open interests")
-		return
-	}
 	op := &operation{t: t, context: f.Context}
 	if f.Handle >= serverHandles && t.handle(f.Handle) != nil {
 		op.answer(f.Handle, wire.CodeDenied, notYours)
@@ -158,11 +154,8 @@ func (in *interests) addInterest(op *operation, number uint16, parent do.ID, zon
 	h.supersede()
 	old := h.locations()
 	in.unfollow(h)
-	if in.cfg.Interests == InterestPermitted && in.schema.zoned {
-		h.rules = in.zones.use(parent)
-	}
 	h.parent, h.zones = parent, slices.Compact(slices.Sorted(slices.Values(zones)))
-	in.guardPrivate(t, h)
+	in.guardInterest(t, h)
 	wanted := h.locations()
 	op.h, h.op = h, op
 	op.waits = 1 // keeps the operation open until all that it waits for is known
@@ -282,7 +275,7 @@ func (in *interests) dropHandle(t *session, h *handle) {
 // enters if the parent comes back.
 func (in *interests) closeBelow(parent do.ID) {
 	if r := in.zones.byParent[parent]; r != nil {
-		in.zones.setOpen(r, nil) // closing the last interest forgets r
+		r.open = nil
 	}
 	below := func(h *handle) bool { return h.parent == parent || h.follow != nil }
 	for _, t := range slices.Clone(in.sessions.order) {

@@ -601,6 +601,7 @@ func (m *moving) resumeView(t *session, i *wire.SessionImage) {
 			s.interests.addInterest(op, x.Handle, x.Parent, x.Zones)
 		}
 	}
+	s.interests.notePermissions(t) // the agent before may have allowed more
 	t.arriving = true
 	s.loaded = append(s.loaded, t) // there may be no interests
 }

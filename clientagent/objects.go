@@ -161,9 +161,6 @@ func (ob *objects) learnSet(o *object, u *wire.Update) {
 			ob.zones.setAuto(k, set)
 		}
 	}
-	if o.class.Marks().Has(fields.Open) {
-		ob.zones.openSet(o, ruleValues(o.class, u.Fields))
-	}
 }
 
 // askAgain is the least time between two questions about the same object, in nanoseconds.

@@ -65,9 +65,7 @@ func TestPermissionIsASet(t *testing.T) {
 		}
 		u.permit(&wire.PermitInterest{Parent: parent, Zones: has})
 		require.Equal(rt, want, u.permits[parent].covers(asked))
-		r := &zoneRules{}
-		s.zones.setOpen(r, has)
-		require.Equal(rt, want, permission{zones: r.open}.covers(asked))
+		require.Equal(rt, want, permission{}.covers(asked, slices.Sorted(slices.Values(has))...))
 	})
 }
 
@@ -117,7 +115,7 @@ func TestRule108EntriesGoOutAsTheyCome(t *testing.T) {
 	require.NoError(t, err)
 	var inputs []wire.Body
 	a, err := NewAgent(AgentConfig{
-		Config: Config{Instance: do.NewID(0, 1, 1)}, Director: d, Listener: transport.NewMemory(transport.PipeConfig{}),
+		Config: Config{Instance: do.NewID(0, 1, 1), Interests: InterestAny}, Director: d, Listener: transport.NewMemory(transport.PipeConfig{}),
 		Record: func(m wire.Message) { inputs = append(inputs, m.Body) },
 	})
 	require.NoError(t, err)

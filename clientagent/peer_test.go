@@ -108,7 +108,7 @@ func TestWrittenOutputIsNoBacklog(t *testing.T) {
 // When the output of an opening is written, directly or not, it no longer raises the limit of the backlog.
 func TestWhatOpeningsBroughtIsBookedOnce(t *testing.T) {
 	for _, written := range []bool{true, false} {
-		s, err := New(Config{Instance: do.NewID(0, 1, 1), Backlog: 1 << 30})
+		s, err := New(Config{Instance: do.NewID(0, 1, 1), Interests: InterestAny, Backlog: 1 << 30})
 		require.NoError(t, err)
 		ids := fan(t, s, 2, 10)
 		for _, u := range s.sessions.order {

@@ -19,6 +19,7 @@ type verdict struct {
 	reason wire.Reason
 	code   wire.Code
 	text   string
+	hint   string // what would allow the frame; for dev mode
 }
 
 func (v verdict) ok() bool { return v.reason == 0 && v.code == 0 }
@@ -265,25 +266,28 @@ func (pm *permissions) checkMove(t *session, to *target, f *wire.ClientMove) ver
 	}
 	switch {
 	case pm.cfg.NoRelocate:
-		return fault(wire.ReasonForbiddenMove, "clients may not move objects")
+		return deny("clients may not move objects", hintNoRelocate)
 	case to.k == nil || !to.k.owned:
-		if t.excused(to.id) {
-			return excuse(wire.CodeDenied, "it is no longer owned")
-		}
-		return fault(wire.ReasonForbiddenMove, "%s is not owned", to.id)
+		return deny(to.id.String()+" is not owned", hintNotOwned)
 	case f.Location.IsZero() || f.Location.Parent == to.id:
-		return fault(wire.ReasonForbiddenMove, "%s cannot move to %s", to.id, f.Location)
+		return excuse(wire.CodeDenied, fmt.Sprintf("%s cannot move to %s", to.id, f.Location))
 	}
-	if v := pm.checkSet(t, to, f.Fields); !v.ok() {
+
+	for _, parent := range []do.ID{to.k.destination().Parent, f.Location.Parent} {
+		if r := pm.zones.byParent[parent]; pm.schema.zoned && r != nil && r.failed {
+			return excuse(wire.CodeTimeout, "the shard of the parent did not answer")
+		}
+	}
+	if v := pm.mayEnter(t, to, f.Location); !v.ok() {
 		return v
 	}
 	if v, _ := pm.checkTraits(t, to, f.Location); !v.ok() {
 		return v
 	}
-	if v := pm.checkRoute(to, f.Location, f.Fields); !v.ok() {
+	if v := pm.checkSet(t, to, f.Fields); !v.ok() {
 		return v
 	}
-	return pm.mayEnter(t, to.k, f.Location)
+	return pm.checkRoute(to, f.Location, f.Fields)
 }
 
 // checkRoute checks that a move is possible. A zone with edges is entered and left only through them. On a grid, the
@@ -295,11 +299,6 @@ func (pm *permissions) checkRoute(to *target, l do.Location, set fields.Map) ver
 	}
 	from := to.k.destination()
 	here, there := pm.zones.byParent[from.Parent], pm.zones.byParent[l.Parent]
-	for _, r := range []*zoneRules{here, there} {
-		if r != nil && r.failed {
-			return excuse(wire.CodeTimeout, "the shard of the parent did not answer")
-		}
-	}
 	if from != l && !passes(here, from, there, l) {
 		return excuse(wire.CodePlace, "no edge leads from "+from.String()+" to "+l.String())
 	}

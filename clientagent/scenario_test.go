@@ -40,6 +40,7 @@ func TestRule98EveryReasonHasItsScenario(t *testing.T) {
 		switch {
 		case r.Reason == wire.ReasonSlow || r.Reason == wire.ReasonInternal || r.Fault == wire.FaultNobody:
 		case r.Reason == wire.ReasonOrigin: // by the link, before there is a session: internal/transport
+		case r.Reason == wire.ReasonInterestDenied || r.Reason == wire.ReasonForbiddenMove: // only of older daemons
 		default:
 			require.Contains(t, all.String(), fmt.Sprintf("closed: %d\n", r.Reason), "no scenario ends with %s", r.Name)
 		}

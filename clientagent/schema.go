@@ -90,7 +90,7 @@ func (s *State) schemaRecord(r *wire.SchemaRecord) error {
 	s.watching.askAll(false)
 	for _, t := range s.sessions.order {
 		for _, h := range t.handles {
-			s.interests.guardPrivate(t, h)
+			s.interests.guardInterest(t, h)
 		}
 		if first && t.hooked { // it came from another agent before the schema
 			t.mirrorPostRemoves()

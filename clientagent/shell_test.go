@@ -142,7 +142,7 @@ func inACluster(c *AgentConfig) { c.Daemon, c.Address = c.Instance, "192.0.2.1:7
 func TestIncompleteAgentIsRefused(t *testing.T) {
 	d, err := messagedirector.New(messagedirector.Config{})
 	require.NoError(t, err)
-	l, named := transport.NewMemory(transport.PipeConfig{}), Config{Instance: do.NewID(0, 9, 9)}
+	l, named := transport.NewMemory(transport.PipeConfig{}), Config{Instance: do.NewID(0, 9, 9), Interests: InterestAny}
 	for want, cfg := range map[string]AgentConfig{
 		"clientagent: config: no director":    {Config: named, Listener: l},
 		"clientagent: config: no listener":    {Config: named, Director: d},

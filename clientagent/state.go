@@ -62,7 +62,7 @@ func New(cfg Config) (*State, error) {
 	s.sessions = sessions{env: e, byID: map[do.ID]*session{}, returned: map[do.ID]*session{}, channels: map[do.Channel][]*session{}}
 	s.zones = zones{
 		env: e, schema: &s.schema,
-		byParent: map[do.ID]*zoneRules{}, subscribing: map[uint32]*zoneRules{}, asks: map[uint32]*zoneRules{}, narrowed: map[do.ID]int64{},
+		byParent: map[do.ID]*zoneRules{}, subscribing: map[uint32]*zoneRules{}, asks: map[uint32]*zoneRules{},
 	}
 	s.objects = objects{env: e, schema: &s.schema, zones: &s.zones, byID: map[do.ID]*object{}, gaps: map[uint32]*object{}}
 	s.views = views{env: e, objects: &s.objects, sessions: &s.sessions, zones: &s.zones, places: map[do.Location]*place{}}
@@ -386,6 +386,7 @@ type env struct {
 	restrictions restrictions
 	handovers    handovers
 	intervals    agentIntervals
+	hints        hints
 
 	beforeDecode func(b []byte) // hook for tests; may be nil
 

@@ -97,6 +97,7 @@ const (
 )
 
 func newThrong(t testing.TB, cfg Config, seed uint64, radius int32) *throng {
+	cfg.Interests = InterestAny
 	type Land struct {
 		do.Object
 		Ground do.Grid   `do:"required,broadcast,grid"`

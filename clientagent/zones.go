@@ -24,7 +24,6 @@ type zones struct {
 	sweepAt     int64                 // no question times out before
 	subscribing map[uint32]*zoneRules // by context of the subscription
 	asks        map[uint32]*zoneRules // by context of the question
-	narrowed    map[do.ID]int64       // parents that may have closed zones to clients, and until when opening them is excused
 
 	// Changes to settle at the end of the Step.
 
@@ -165,7 +164,7 @@ func (zs *zones) clear(r *zoneRules) {
 	zs.link(r)
 	r.value, r.grid, r.edges = nil, do.Grid{}, nil
 	r.detail = do.Detail{}
-	zs.setOpen(r, nil)
+	r.open = nil
 	r.known, r.failed = true, false
 	zs.noteChange(r)
 }
@@ -198,34 +197,12 @@ func (zs *zones) read(r *zoneRules, m fields.Map) (changed bool) {
 			r.edges = edges
 		default:
 			open, _ := fieldset.ParseZones(v)
-			old := r.open
-			zs.setOpen(r, open)
-			changed = changed || zs.cfg.Interests == InterestPermitted && !slices.Equal(old, r.open)
+			slices.Sort(open)
+			changed = changed || !slices.Equal(open, r.open)
+			r.open = open
 		}
 	}
 	return changed
-}
-
-func (zs *zones) setOpen(r *zoneRules, open []do.Zone) {
-	if slices.ContainsFunc(r.open, func(z do.Zone) bool { return !slices.Contains(open, z) }) {
-		zs.narrow(r.parent)
-	}
-	r.open = open
-	slices.Sort(r.open)
-}
-
-// narrow notes that zones below a parent may have been closed to clients.
-func (zs *zones) narrow(parent do.ID) { zs.narrowed[parent] = zs.now + int64(zs.cfg.History) }
-
-// openSet notes a change of the open zones below an object in view. If the rules are not known, the object may have had
-// more open zones before, and clients act on that.
-func (zs *zones) openSet(o *object, set fields.Map) {
-	if r := zs.byParent[o.id]; r != nil && r.known {
-		return
-	}
-	if _, ok := set.Get(o.class.Marked(fields.Open).Number); ok {
-		zs.narrow(o.id)
-	}
 }
 
 // update handles a set of a parent's fields. If the rules are not known yet, the reply to the open question will be
@@ -269,7 +246,6 @@ func (zs *zones) moved(id do.ID, v do.Version, at do.Location) {
 
 // sweep gives up on parents whose State does not answer, and asks again. This also finds lost questions.
 func (zs *zones) sweep() {
-	maps.DeleteFunc(zs.narrowed, func(_ do.ID, until int64) bool { return until <= zs.now })
 	if zs.now < zs.sweepAt {
 		return
 	}
@@ -316,7 +292,7 @@ type zoneRules struct {
 
 	detail do.Detail
 
-	followers map[*handle]*session // interests that depend on the rules because they follow an object, or the parent may be private
+	followers map[*handle]*session // interests that depend on the rules because they follow an object, or need a permission
 
 	lineage
 }

@@ -39,7 +39,7 @@ func chests(t *testing.T, sizes ...int) (w *World, game *ai.Repository, player *
 	r := registry(t)
 	require.NoError(t, r.Behave(func() *watchedChest { return &watchedChest{} }))
 	require.NoError(t, r.Behave(func() *ChestAI { return &ChestAI{} }))
-	w = New(t, r, Shards(2))
+	w = New(t, r, Shards(2), Interests("any"))
 	game = w.AI("game", kennel)
 	for i, n := range sizes {
 		c := do.New[ChestAI]()

@@ -16,7 +16,10 @@ import (
 
 // pkg.go.dev shows an example as a whole program only if its file declares everything that it uses.
 
-type Bakery struct{ do.Object }
+type Bakery struct {
+	do.Object
+	Open []do.Zone `do:"required,broadcast,open,default=[1]"` // clients may look into zone 1
+}
 
 type Oven struct {
 	do.Object

@@ -40,7 +40,7 @@ func wreckBay() do.ID { return do.WellKnown(7) }
 func newWreck(t *testing.T, options ...Option) *wreck {
 	classes := do.NewRegistry()
 	require.NoError(t, errors.Join(classes.Class(Stash{}), classes.Class(Coffer{})))
-	w := &wreck{World: New(t, classes, options...)}
+	w := &wreck{World: New(t, classes, append(options, Interests("any"))...)}
 	w.game = w.AI("game", func(ctx context.Context, r *ai.Repository) error {
 		return r.CreateWait(ctx, &Stash{}, ai.Place{ID: wreckBay()})
 	})

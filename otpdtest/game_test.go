@@ -15,7 +15,10 @@ import (
 )
 
 // Yard is the root of the tests' game, Dog what lives there.
-type Yard struct{ do.Object }
+type Yard struct {
+	do.Object
+	Open []do.Zone `do:"required,broadcast,open,default=[1]"`
+}
 
 type Dog struct {
 	do.Object

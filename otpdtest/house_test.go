@@ -37,10 +37,10 @@ type village struct {
 	ann, bob, house do.ID
 }
 
-func newVillage(t *testing.T, shards Option) *village {
+func newVillage(t *testing.T, options ...Option) *village {
 	r := registry(t)
 	require.NoError(t, errors.Join(r.Class(Resident{}), r.Class(House{}), r.Class(Lantern{})))
-	w := &village{World: New(t, r, shards)}
+	w := &village{World: New(t, r, options...)}
 	w.game = w.AI("game", kennel)
 	w.Do(w.game, func(ctx context.Context) error {
 		var errs [3]error

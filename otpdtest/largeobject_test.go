@@ -113,7 +113,7 @@ func TestLargeObjectsArriveOnce(t *testing.T) {
 			t.Run(name+"/"+size, func(t *testing.T) {
 				classes := do.NewRegistry()
 				require.NoError(t, errors.Join(classes.Class(Arena{}), classes.Class(Library{}), classes.Class(Reader{})))
-				w := &town{World: New(t, classes)}
+				w := &town{World: New(t, classes, Interests("any"))}
 				w.game, w.player = w.AI("game", buildArena), w.Client("flippy", w.LetIn)
 				reach(w, c.n, c.shelves)
 				w.Advance(time.Second)

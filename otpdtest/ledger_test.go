@@ -82,7 +82,7 @@ func newFairground(t *testing.T, shards Option) *fairground {
 	classes := f.classes(t, Pile{})
 	require.NoError(t, classes.Class(Booth{}))
 	require.NoError(t, classes.Behave(func() *peddlerAI { return &peddlerAI{f: f} }))
-	f.World = New(t, classes, shards, Database(f.data))
+	f.World = New(t, classes, shards, Database(f.data), Interests("any"))
 	f.join("game")
 
 	f.player = f.Client("player", f.LetIn)

@@ -19,7 +19,10 @@ import (
 // docs/games/testing-games.md shows this code.
 
 // Hall is the root of the world.
-type Hall struct{ do.Object }
+type Hall struct {
+	do.Object
+	Open []do.Zone `do:"required,broadcast,open,default=[1]"` // clients may look into zone 1
+}
 
 // Lamp hangs in the hall. Every player who sees it may press its button.
 type Lamp struct {

@@ -109,7 +109,7 @@ type islandWorld struct {
 
 func newIsland(t *testing.T, options ...Option) *islandWorld {
 	w := &islandWorld{hooks: map[do.Zone]string{}}
-	w.World = New(t, w.classes(t, Pile{}), options...)
+	w.World = New(t, w.classes(t, Pile{}), append(options, Interests("any"))...)
 	w.join("game")
 	return w
 }
@@ -254,7 +254,7 @@ func TestTheChildrenOfARootComeBackWithIt(t *testing.T) {
 	withEachNumberOfShards(t, func(t *testing.T, shards Option) {
 		r := do.NewRegistry()
 		require.NoError(t, errors.Join(r.Class(Lumberyard{}), r.Class(Pile{})))
-		w := &islandWorld{World: New(t, r, shards)}
+		w := &islandWorld{World: New(t, r, shards, Interests("any"))}
 		create := func(ctx context.Context, r *ai.Repository) error {
 			return r.CreateWait(ctx, new(Lumberyard), ai.Place{ID: islandID})
 		}
@@ -533,7 +533,7 @@ func TestRowsBelowADeletedParentAreSweptAlsoAfterACrash(t *testing.T) {
 	withEachNumberOfShards(t, func(t *testing.T, shards Option) {
 		r := do.NewRegistry()
 		require.NoError(t, errors.Join(r.Class(Harbor{}), r.Class(Pile{}), r.Class(Raft{}), r.Class(Gull{})))
-		w := &islandWorld{World: New(t, r, shards, Database(sqlite(t)))}
+		w := &islandWorld{World: New(t, r, shards, Database(sqlite(t)), Interests("any"))}
 		w.game = w.AI("game")
 		id := do.WellKnown(71)
 		create := func(ctx context.Context) error { return w.game.CreateWait(ctx, new(Harbor), ai.Place{ID: id}) }
@@ -756,7 +756,7 @@ func TestSweepsOfManyParentsAllocateLinearly(t *testing.T) {
 	allocated := func(count int) float64 {
 		r := do.NewRegistry()
 		require.NoError(t, errors.Join(r.Class(Harbor{}), r.Class(Pile{}), r.Class(Raft{})))
-		w := &islandWorld{World: New(t, r, Database(sqlite(t)))}
+		w := &islandWorld{World: New(t, r, Database(sqlite(t)), Interests("any"))}
 		w.game = w.AI("game")
 		id := do.WellKnown(71)
 		w.Do(w.game, func(ctx context.Context) error { return w.game.CreateWait(ctx, new(Harbor), ai.Place{ID: id}) })

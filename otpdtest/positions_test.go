@@ -69,7 +69,7 @@ func newAirfield(t *testing.T, options ...Option) *airfield {
 	y := &airfield{t: t}
 	classes, err := arenaClasses(func() *gliderAI { return &gliderAI{y: y} })
 	require.NoError(t, errors.Join(err, classes.Class(Barrel{})))
-	y.World = New(t, classes, options...)
+	y.World = New(t, classes, append(options, Interests("any"))...)
 	y.game = y.AI("game", buildArena)
 	return y
 }

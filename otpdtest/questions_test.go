@@ -34,7 +34,7 @@ func newTourney(t *testing.T) *tourney {
 	require.NoError(t, registry.Class(Entrant{}))
 	require.NoError(t, registry.Class(Bout{}))
 
-	w := &tourney{World: New(t, registry)}
+	w := &tourney{World: New(t, registry, Interests("any"))}
 	w.lobby = w.AI("lobby")
 	w.session = w.Client("flippy").Session().Channel()
 

@@ -48,7 +48,7 @@ func (*SeerAI) ask(question string, _ *string) error {
 func newSeer(t *testing.T) (*World, *SeerAI, fmt.Stringer) {
 	r := do.NewRegistry()
 	require.NoError(t, errors.Join(r.Class(Lumberyard{}), r.Behave(func() *SeerAI { return new(SeerAI) })))
-	w := New(t, r)
+	w := New(t, r, Interests("any"))
 	game, log := advised(t, w, "game")
 
 	seer := &SeerAI{Seer: Seer{Gold: 100}, repo: game}

@@ -16,7 +16,7 @@ import (
 
 // A root is lost and restored while the session goes on, as when its shard restarts.
 func TestInterestOfTheLoginComesBackWithItsParent(t *testing.T) {
-	w := newVillage(t, Shards(2))
+	w := newVillage(t, Shards(2), Interests("any"))
 	root := do.WellKnown(77)
 	restore := func() {
 		w.Do(w.game, func(context.Context) error { return w.game.CreateAs(do.New[Lantern](), ai.Place{ID: root}) })

@@ -34,7 +34,7 @@ func newWaterworks(t *testing.T, cisterns int, options ...Option) *waterworks {
 	w := &waterworks{islandWorld: &islandWorld{hooks: map[do.Zone]string{}}}
 	classes := w.classes(t, Pile{})
 	require.NoError(t, classes.Class(Cistern{}))
-	w.World = New(t, classes, options...)
+	w.World = New(t, classes, append(options, Interests("any"))...)
 	w.join("game")
 
 	for z := range do.Zone(cisterns) {

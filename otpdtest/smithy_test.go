@@ -90,7 +90,7 @@ func (w *smithShop) classes() *do.Registry {
 
 func newSmithShop(t *testing.T) *smithShop {
 	w := &smithShop{t: t, also: func(*smithAI) {}}
-	w.World = New(t, w.classes())
+	w.World = New(t, w.classes(), Interests("any"))
 	w.game = w.AI("game")
 	w.Do(w.game, w.open)
 	return w

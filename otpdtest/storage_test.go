@@ -77,7 +77,7 @@ func TestFlowersSurviveTheDaemon(t *testing.T) {
 	require.NoError(t, errors.Join(registry.Class(Garden{}), registry.Class(Gardener{}), registry.Class(Flower{}),
 		registry.Behave(func() *GardenerAI { return &GardenerAI{repo: repo} }),
 		registry.Behave(func() *FlowerAI { return &FlowerAI{repo: repo} })))
-	w := otpdtest.New(t, registry)
+	w := otpdtest.New(t, registry, otpdtest.Interests("any"))
 	repo, err := ai.Connect(w.Context("game"), ai.Config{Registry: registry, Restore: wake})
 	require.NoError(t, err)
 	w.Do(repo, func(ctx context.Context) error { return wake(ctx, repo) })

@@ -53,7 +53,7 @@ func sandbox(t *testing.T, options ...otpdtest.Option) (*otpdtest.World, *ai.Rep
 	reg := do.NewRegistry()
 	require.NoError(t, errors.Join(reg.Class(Yard{}), reg.Class(Wall{}), reg.Class(Brazier{}), reg.Class(Bonfire{}),
 		reg.Behave(func() *WallAI { return new(WallAI) })))
-	w, log := otpdtest.New(t, reg, options...), new(bytes.Buffer)
+	w, log := otpdtest.New(t, reg, append(options, otpdtest.Interests("any"))...), new(bytes.Buffer)
 	r, err := ai.Connect(w.Context("game"), ai.Config{Registry: reg, Name: "game", Log: slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn}))})
 	require.NoError(t, err)
 	w.Do(r, func(ctx context.Context) error { return r.CreateWait(ctx, do.New[Yard](), ai.Place{ID: yard.Parent}) })

@@ -3,6 +3,7 @@ package otpdtest
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/client"
+	"github.com/otpd/otpd/clientagent"
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/class/binding"
@@ -60,6 +62,7 @@ type config struct {
 	data   database.Backend
 	beats  bool
 
+	interests      clientagent.InterestPolicy
 	inMemory       bool // see DeliverInMemory
 	failOnAdviceOf release
 	invalid        error // of an option
@@ -77,6 +80,16 @@ func Seed(seed uint64) Option { return func(c *config) { c.seed = seed } }
 // Shards cuts the world into n state servers, like the daemon's setting shards. The default is 1. A world has five partitions, so
 // more than five shards are five.
 func Shards(n int) Option { return func(c *config) { c.shards = n } }
+
+// Interests is the daemon's setting interests: "permitted", "any", "visible" or "disabled". The default is "permitted",
+// as in a daemon, so a test needs this option only if its game runs with another value.
+func Interests(setting string) Option {
+	return func(c *config) {
+		if err := c.interests.UnmarshalText([]byte(setting)); err != nil {
+			c.invalid = fmt.Errorf("option Interests: %w", err)
+		}
+	}
+}
 
 // DirectSteps lets the steps of moving objects go from the game straight to the players, as they do on a real server.
 // Other processes and the database then have positions that are up to 100 ms old, and [World.Kill] takes the last steps
@@ -143,6 +156,8 @@ func (w *World) start(now time.Time, saved *wire.Replica) (err error) {
 		Now: now, World: saved, Backend: w.cfg.data, Partitions: 4, Shards: max(w.cfg.shards, 1),
 		ID:             func(string) do.ID { return do.NewID(0, now.UnixMilli(), w.rand.Uint64()) },
 		ReportInterval: w.cfg.reportEvery,
+		Interests:      w.cfg.interests,
+		Hint:           func(text string) { w.t.Logf("otpdtest: %s", text) },
 	}
 	w.storage.drop()
 	cfg.Beats = w.cfg.beats

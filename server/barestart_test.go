@@ -74,20 +74,22 @@ func TestBareStartKeepsZonesClosed(t *testing.T) {
 		return p.output()
 	}
 
-	require.Contains(t, serve(true), tokenLine)
-	serve(true, inProduction...)
-	serve(true)
-	serve(false, append(inProduction, "--interests=permitted")...)
+	require.Contains(t, serve(false), tokenLine)
+	serve(true, append(inProduction, "--interests=any")...)
 	require.NotContains(t, serve(true, "--interests=any"), tokenLine)
-	require.Contains(t, serve(true, "--dev"), tokenLine)
+	require.Contains(t, serve(false, "--dev"), tokenLine)
 
 	output := serve(false)
-	require.Contains(t, output, `"inherited":"interests=permitted proxies=127.0.0.1"`)
+	require.Contains(t, output, `"inherited":"proxies=127.0.0.1"`, "it inherits nothing that allows more")
+	require.Contains(t, output, "keyword open")
 	require.NotContains(t, output, tokenLine)
 
+	require.NotContains(t, serve(false, append(inProduction, "--interests=disabled")...), "keyword open")
+	require.Contains(t, serve(false), `"inherited":"interests=disabled proxies=127.0.0.1"`)
+
 	s.execSQL("DELETE FROM otpd_object WHERE class LIKE 'settings of production%'") // as release 0.6.0 leaves it
-	output = serve(true)
-	require.Contains(t, output, "has not recorded them, so closed zones may now be open")
+	output = serve(false)
+	require.Contains(t, output, "has not recorded them, so players may now be allowed more")
 	require.NotContains(t, output, tokenLine)
 }
 
@@ -111,7 +113,7 @@ func TestBareStartFollowsReloads(t *testing.T) {
 	}
 
 	// The version would need a restart, so it is not recorded.
-	require.False(t, admitsTwoAfter("per_address: 1\nversion: next", append(inProduction, "--interests=permitted")...))
+	require.False(t, admitsTwoAfter("per_address: 1\nversion: next", append(inProduction, "--interests=disabled")...))
 	require.True(t, admitsTwoAfter("per_address: 0\nproxies: 127.0.0.1"))
 	require.False(t, admitsTwoAfter("log_level: info"))
 }

@@ -69,6 +69,7 @@
 // Parents and children:
 //
 //	moves.go        whether an object may get another parent
+//	clientmoves.go  what only a State can check of the move of a client
 //	probe.go        the search for a cycle, across States
 //	remotes.go      parents and children in different States
 //	resync.go       what they compare when a partition has a new owner

@@ -37,6 +37,10 @@ func (d *draft) checkExpected(b *wire.Bundle) *wire.Failed {
 			return refused(wire.CodeMalformed, "an expected object has no DoID")
 		case !d.state.mine(e.DO):
 			d.elsewhere = true
+		case d.writer.Kind == do.KindSession:
+			if refusal := checkOrigin(e, d.state.objects[e.DO]); refusal != nil {
+				return refusal
+			}
 		case e.Kind == wire.ExpectSame:
 			if refusal := checkSame(e, d.state.objects[e.DO]); refusal != nil {
 				return refusal

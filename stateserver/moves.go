@@ -65,6 +65,14 @@ type pendingMove struct {
 	waiting []*wire.Probe // walks of other moves that wait for the decision
 }
 
+// writer returns who has asked for the moves.
+func (p *pendingMove) writer() do.Channel {
+	if p.held {
+		return p.block.part.Writer
+	}
+	return p.message.From
+}
+
 // planned is a move that a message will make.
 type planned struct {
 	id, parent do.ID
@@ -78,10 +86,14 @@ type planned struct {
 // the reason if they may not. If waits is true, the decision needs other States: m waits in b, or in a new block if b is nil, and is
 // handled again later.
 func (ms *moves) mayCome(m *wire.Message, b *block, out *wire.Outbox, plan ...planned) (refusal *wire.Failed, waits bool) {
+	walked := ms.cleared
 	if ms.cleared || len(plan) == 0 || len(plan) == 1 && ms.simple(plan[0]) {
 		ms.cleared = false
 	} else {
 		refusal, waits = ms.decide(m, slices.Clone(plan), b, out)
+	}
+	if refusal == nil && !waits && !walked {
+		refusal = ms.checkLeaveHook(m.From, plan)
 	}
 	if refusal == nil && !waits {
 		refusal = ms.accepted(plan)
@@ -214,6 +226,9 @@ func (ms *moves) decided(p *pendingMove, refusal *wire.Failed, out *wire.Outbox)
 	s, b := ms.state, p.block
 	ms.walked = parentsAIs(p.moves)
 	defer func() { ms.walked = nil }()
+	if refusal == nil {
+		refusal = ms.checkLeaveHook(p.writer(), p.moves)
+	}
 	if p.held {
 		s.coordinator.walked(p.of.context, refusal, out)
 		return

@@ -115,6 +115,7 @@ type Bundle struct {
 }
 
 // Expected is what the sender of a Bundle has seen of an object that the bundle deletes, by itself or with an ancestor.
+// In the move of a client, Parent and Zones are the location from which its agent has allowed the move.
 type Expected struct {
 	Kind     ExpectKind
 	DO       do.ID

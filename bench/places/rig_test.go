@@ -230,7 +230,7 @@ func (s stored) start(b *testing.B) *host {
 		profile = filepath.Join(*profiles, strings.ReplaceAll(b.Name(), "/", "-")+".pprof")
 	}
 	cmd := exec.Command(self, "--data="+s.data, "--db="+s.postgres, fmt.Sprint("--side=", s.side), "--migrate=auto", "--world=never",
-		"--listen=127.0.0.1:0", "--bus=127.0.0.1:0", "--admin=127.0.0.1:0", "--log-level=warn",
+		"--listen=127.0.0.1:0", "--bus=127.0.0.1:0", "--admin=127.0.0.1:0", "--log-level=warn", "--interests=any",
 		"--proxies=192.0.2.1") // without such a setting it would run in dev mode
 	cmd.Env, cmd.Stderr = append(os.Environ(), serverVariable+"="+profile), os.Stderr
 	require.NoError(b, cmd.Start())

@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"path/filepath"
 	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/examples/tavern"
@@ -30,6 +32,7 @@ var (
 type street struct {
 	*process
 	t          *testing.T
+	data       string
 	url, admin string
 	data       string
 	info       daemon.ClientInfo
@@ -45,6 +48,18 @@ func newStreet(t *testing.T, args ...string) *street {
 	return s
 }
 
+// permitAll lets sessions of the demo open all zones below a parent.
+func permitAll(t testing.TB, data string, sessions do.Channel, parent do.ID) {
+	registry := do.NewRegistry()
+	require.NoError(t, tavern.Classes(registry))
+	r, err := ai.Connect(t.Context(), ai.Config{URL: "file:" + filepath.Join(data, "join.url"), Registry: registry})
+	require.NoError(t, err)
+	drive(t, r.Run)
+	require.NoError(t, r.DoWait(t.Context(), func(ctx context.Context) error {
+		return r.Session(sessions).PermitAllInterest(ctx, parent)
+	}))
+}
+
 // watch connects a Go client that is interested in some zones.
 func (s *street) watch(parent do.ID, zones ...do.Zone) *client.Repository {
 	registry := do.NewRegistry()
@@ -53,7 +68,9 @@ func (s *street) watch(parent do.ID, zones ...do.Zone) *client.Repository {
 	require.NoError(s.t, err)
 	r, err := client.Dial(s.t.Context(), s.info.Addr, client.Config{Registry: registry, TLS: client.Pinned([32]byte(pin))})
 	require.NoError(s.t, err)
+	session := r.Session().Channel()
 	drive(s.t, r.Run)
+	permitAll(s.t, s.data, session, parent)
 	require.NoError(s.t, r.DoWait(s.t.Context(), func(ctx context.Context) error {
 		a, err := client.UberDOG[auth.Auth](r, auth.ID())
 		if err != nil {

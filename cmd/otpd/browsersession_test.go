@@ -575,7 +575,7 @@ func TestBrowserOutlivesItsDaemon(t *testing.T) {
 	p.gives("here 1", `for (;;) try { return await world.Desk.Echo('here') + ' ' + logins } catch (e) { if (e.code !== 18) throw e }`)
 }
 
-// A new session lacks the permissions of the one before. The library drops what it may not reopen; the game's own attempt ends the world.
+// A new session lacks the permissions of the one before. The library drops what it may not reopen, and the game's own attempt is refused.
 func TestBrowserSessionDropsAnInterestThatIsNoLongerAllowed(t *testing.T) {
 	tier.Integration(t)
 	t.Parallel()
@@ -596,5 +596,6 @@ func TestBrowserSessionDropsAnInterestThatIsNoLongerAllowed(t *testing.T) {
 	l.eject("ann", 348)
 	p.gives("11,11", `return Promise.all(rooms.map(room => Promise.race([room.dropped, world.closed]).then(e => e.code)))`)
 	p.gives("here 2", `return await world.Desk.Echo('here') + ' ' + logins`)
-	p.gives("115", `world.open('#2', 2).catch(() => {}); return (await world.closed).reason`)
+	p.gives("11", `return world.open('#2', 2).catch(e => e.code)`)
+	p.gives("here 2", `return await world.Desk.Echo('here') + ' ' + logins`)
 }

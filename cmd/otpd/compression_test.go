@@ -54,7 +54,8 @@ func (o overheard) Read(p []byte) (int, error) { return o.in.Read(p) }
 // BenchmarkCompression shows what compressing each player's stream would save and cost: see "Compression" in docs/games/writing-a-client.md. It records
 // what a player gets who sees the demo's street, and deflates that as WebSocket's permessage-deflate does. One operation is one write.
 func BenchmarkCompression(b *testing.B) {
-	demo := start(b, nil, otpd(b), "demo", "--data="+b.TempDir())
+	data := b.TempDir()
+	demo := start(b, nil, otpd(b), "demo", "--data="+data)
 	demo.says("walk there yourself")
 	at := regexp.MustCompile(`(?s)clients \[(\S+)\].*JSON lines: (\S+)`).FindStringSubmatch(demo.out.String())
 	var zones []do.Zone
@@ -69,6 +70,7 @@ func BenchmarkCompression(b *testing.B) {
 	require.NoError(b, tavern.Classes(registry))
 	c, err := client.Open(b.Context(), overheard{ws, io.TeeReader(ws, &frames)}, client.Config{Registry: registry})
 	require.NoError(b, err)
+	permitAll(b, data, c.Session().Channel(), tavern.StreetID())
 	go func() { _ = c.Run(b.Context()) }() // it ends with the demo
 	require.NoError(b, c.DoWait(b.Context(), func(ctx context.Context) error {
 		a, err := client.UberDOG[auth.Auth](c, auth.ID())
@@ -88,6 +90,7 @@ func BenchmarkCompression(b *testing.B) {
 	for in, answer := json.NewDecoder(lines), (struct{ Method string }{}); answer.Method != "Auth.SignUp"; {
 		require.NoError(b, in.Decode(&answer))
 	}
+	permitAll(b, data, do.AllClients(), tavern.StreetID())
 	list, _ := json.Marshal(zones)
 	fmt.Fprintf(lines, `{"method":"AddInterest","message":{"parent":"%s","zones":%s}}`+"\n", tavern.StreetID(), list)
 	go func() { _, _ = io.Copy(&text, lines) }()

@@ -20,9 +20,9 @@ func TestDevServesGamePage(t *testing.T) {
 	p := newProject(t, "turns")
 	require.NoError(t, os.Rename(filepath.Join(p.dir, "page"), filepath.Join(p.dir, "web")))
 	p.edit("main.go", "all:page", "all:web", `files, "page"`, `files, "web"`)
-	p.edit("otpd.yaml", "interests: permitted", "interests:")
+	p.edit("otpd.yaml", "per_address: 100", "per_address:")
 	p.develop("otpd dev")
-	require.Regexp(t, `interests: otpd.yaml:\d+ has no value`, p.dev.out.String())
+	require.Regexp(t, `per_address: otpd.yaml:\d+ has no value`, p.dev.out.String())
 	get := func(path string) string {
 		response, err := http.Get(p.url + path)
 		require.NoError(t, err)

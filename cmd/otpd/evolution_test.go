@@ -114,7 +114,7 @@ func newEvolving(t *testing.T, r *do.Registry) *evolving {
 	e := &evolving{t: t, dir: t.TempDir()}
 	e.cfg = daemon.Config{
 		Listen: "127.0.0.1:0", Bus: "127.0.0.1:0", Data: filepath.Join(e.dir, "data"), Dev: true, Partitions: 2, Shards: 2, Agents: 1,
-		Schema: e.file("game.dc", string(r.Schema().Text())),
+		Schema: e.file("game.dc", string(r.Schema().Text())), Interests: "any",
 	}
 	var err error
 	e.Daemon, err = daemon.Start(t.Context(), e.cfg, slog.New(slog.DiscardHandler))

@@ -46,7 +46,10 @@ func launch(t testing.TB, data string, args ...string) *server {
 }
 
 func runArgs(data string, more []string) []string {
-	return append([]string{"run", "--dev", "--data=" + data, "--listen=127.0.0.1:0", "--bus=127.0.0.1:0", "--admin=127.0.0.1:0"}, more...)
+	return append([]string{
+		"run", "--dev", "--data=" + data, "--listen=127.0.0.1:0", "--bus=127.0.0.1:0", "--admin=127.0.0.1:0",
+		"--interests=any",
+	}, more...)
 }
 
 func (s *server) ready() *server {
@@ -94,8 +97,11 @@ type (
 		Rings int64            `do:"required,broadcast"`
 		Ring  do.Event[string] `do:"broadcast,clsend,airecv,max=24"`
 	}
-	Square struct{ do.Object }
-	Gate   struct {
+	Square struct {
+		do.Object
+		Open []do.Zone `do:"required,broadcast,open,default=[1]"`
+	}
+	Gate struct {
 		do.Object
 		Enter do.Call[string, bool] `do:"clsend,max=24"`
 	}

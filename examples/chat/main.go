@@ -37,7 +37,10 @@ func (r *RoomAI) OnSay(l Line) {
 }
 
 // House is the root of the world, and the parent of the room.
-type House struct{ do.Object }
+type House struct {
+	do.Object
+	Open []do.Zone `do:"required,broadcast,open,default=[1]"` // clients may look into zone 1
+}
 
 // Door lets everybody in.
 type Door struct {

@@ -19,7 +19,10 @@ type Bell struct {
 }
 
 // Square is the root of this world.
-type Square struct{ do.Object }
+type Square struct {
+	do.Object
+	Open []do.Zone `do:"required,broadcast,open,default=[1]"` // clients may look into zone 1
+}
 
 // Gate lets players in. It is an UberDOG, so clients can call it before they are logged in.
 type Gate struct {

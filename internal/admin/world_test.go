@@ -187,7 +187,10 @@ func (w *world) startRoles(game string) map[string][]*clientagent.Agent {
 		w.run("shard "+name, d.shard.Run)
 		d.listener = transport.NewMemory(transport.PipeConfig{NoDatagrams: true})
 		agent, err := clientagent.NewAgent(clientagent.AgentConfig{
-			Config: clientagent.Config{Instance: do.NewID(0, 3, uint64(i)), Heartbeat: -1}, Director: w.director, Listener: d.listener,
+			Config: clientagent.Config{
+				Instance: do.NewID(0, 3, uint64(i)), Heartbeat: -1, Interests: clientagent.InterestAny,
+			},
+			Director: w.director, Listener: d.listener,
 		})
 		require.NoError(t, err)
 		w.run("agent "+name, agent.Run)

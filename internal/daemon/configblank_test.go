@@ -10,14 +10,14 @@ import (
 
 func TestASettingWithoutAValueGetsAWarning(t *testing.T) {
 	for _, c := range []struct{ file, variable, flag, want string }{
-		{file: "interests:\n\n# more\nshards: 1", want: "interests: otpd.yaml:2 has no value, so the default applies, any: clients may look into every zone"},
+		{file: "interests:\n\n# more\nshards: 1", want: "interests: otpd.yaml:2 has no value, so the default applies, permitted"},
 		{file: "interests: ~", want: "interests: otpd.yaml:2 has no value"},
 		{file: "interests: # permitted", want: "interests: otpd.yaml:2 has no value"},
 		{file: "admin:", want: `admin: "" turns it off`},
 		{file: "no_relocate: null", want: "no_relocate: otpd.yaml:2 has no value"},
 		{file: "world:", want: "world: otpd.yaml:2 has no value, so the default applies, end"},
 		{file: "version: ${NO_SUCH_VERSION:-}", want: "version: otpd.yaml:2 has no value, because ${NO_SUCH_VERSION:-} is empty"},
-		{variable: "OTPD_INTERESTS=", want: "interests: the variable OTPD_INTERESTS is empty"},
+		{variable: "OTPD_NO_RELOCATE=", want: "no_relocate: the variable OTPD_NO_RELOCATE is empty"},
 
 		{file: "interests: any"},
 		{file: "origins:"},

@@ -278,7 +278,6 @@ func position(node ast.Node) string {
 // risky says what applies without a value, for settings whose default allows more than the operator may think, or keeps the world somewhere
 // else.
 var risky = map[string]string{
-	"interests":   "the default applies, any: clients may look into every zone",
 	"no_relocate": "clients may move the objects that they own",
 	"per_address": "one address may have any number of connections",
 	"version":     "clients of any version may connect",

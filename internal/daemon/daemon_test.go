@@ -85,6 +85,7 @@ func TestAWholeWorldInOneProcess(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	cfg := Config{Listen: "127.0.0.1:0", Data: t.TempDir(), Dev: true, Partitions: 16, Shards: 4, Agents: 1, Bus: "127.0.0.1:0", Admin: "127.0.0.1:0", Heartbeat: time.Minute}
+	cfg.Interests = "any"
 	d, err := Start(ctx, cfg, slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
 	defer func() { require.NoError(t, d.Stop()) }()

@@ -52,6 +52,9 @@ func (c *Config) inherit(record string, given Sources) (changes string, err erro
 		if err := json.Unmarshal(values[key], settings[key]); err != nil {
 			return "", fmt.Errorf("%s: %w", key, err)
 		}
+		if key == "interests" && c.Interests != "disabled" { // 0.7.0 has recorded "any" where nobody chose it
+			setting.Set(reflect.ValueOf(before))
+		}
 		if setting.Interface() != before {
 			changed = append(changed, fmt.Sprintf("%s=%v", key, setting))
 		}
@@ -70,8 +73,8 @@ func (d *Daemon) inheritRestraints(record string) error {
 
 	const forgotten = "this data has run in production, but the settings are only local: were they forgotten?"
 	if record == "" {
-		d.log.Warn(forgotten+" An earlier release has not recorded them, so closed zones may now be open to players",
-			"data", d.cfg.Data, "interests", d.cfg.Interests)
+		d.log.Warn(forgotten+" An earlier release has not recorded them, so players may now be allowed more",
+			"data", d.cfg.Data)
 		return nil
 	}
 	d.log.Warn(forgotten, "data", d.cfg.Data, "inherited", changes)

@@ -52,7 +52,7 @@ func TestEverySettingIsInheritedOrOpensNothing(t *testing.T) {
 }
 
 // Databases have this text, so later releases must read it.
-const strictRecord = `{"budget":"32kB","heartbeat":10000000000,"interests":"permitted","linger":1000000000,` +
+const strictRecord = `{"budget":"32kB","heartbeat":10000000000,"interests":"disabled","linger":1000000000,` +
 	`"no_relocate":true,"per_address":3,"proxies":"127.0.0.1","version":"7"}`
 
 func TestRecordOfRestraints(t *testing.T) {
@@ -61,9 +61,12 @@ func TestRecordOfRestraints(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "budget=32kB heartbeat=10s linger=1s no_relocate=true per_address=3 proxies=127.0.0.1", changes)
 
-	changes, err = cfg.inherit(`{"interests":"permitted","of_a_later_release":[],"data":"/elsewhere"}`, nil)
+	changes, err = cfg.inherit(`{"interests":"disabled","of_a_later_release":[],"data":"/elsewhere"}`, nil)
 	require.NoError(t, err)
-	require.Equal(t, "interests=permitted", changes)
+	require.Equal(t, "interests=disabled", changes)
+	changes, err = cfg.inherit(`{"interests":"any"}`, nil)
+	require.NoError(t, err)
+	require.Empty(t, changes, "it would allow more")
 	record, err := json.Marshal(cfg.restraints())
 	require.NoError(t, err)
 	require.JSONEq(t, strictRecord, string(record))
@@ -90,5 +93,5 @@ func TestRestraintsOutlastOtherDaemonsAndRestarts(t *testing.T) {
 	d, err = d.Again(ctx, StartOver{new(database.Replacement)})
 	require.NoError(t, err)
 	require.NoError(t, d.Stop())
-	require.Equal(t, "permitted", d.cfg.Interests)
+	require.Equal(t, "disabled", d.cfg.Interests)
 }

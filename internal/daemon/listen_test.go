@@ -50,6 +50,7 @@ func streetGame(t *testing.T) Hosted {
 
 func startStreet(t *testing.T, listen string, change func(*Config)) *Daemon {
 	cfg := Config{Listen: listen, Data: t.TempDir(), Dev: true, Partitions: 16, Shards: 1, Agents: 1, Heartbeat: time.Minute, Linger: time.Minute}
+	cfg.Interests = "any"
 	if change != nil {
 		change(&cfg)
 	}

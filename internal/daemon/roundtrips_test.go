@@ -127,7 +127,7 @@ func TestRoundTrips(t *testing.T) {
 	begin := func() *Daemon {
 		d, err := Start(t.Context(), Config{
 			Listen: "127.0.0.1:0", Bus: "127.0.0.1:0", Data: t.TempDir(), Dev: true, Migrate: "auto", Partitions: 4, Shards: 1, Agents: 1,
-			DB: db.String(), Cluster: true, BusToken: "secret", World: "never",
+			DB: db.String(), Cluster: true, BusToken: "secret", World: "never", Interests: "any",
 		}, slog.New(slog.DiscardHandler))
 		require.NoError(t, err)
 		t.Cleanup(func() { _ = d.Stop() })

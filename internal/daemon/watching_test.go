@@ -105,7 +105,7 @@ func startWatched(t *testing.T, count int, change func(*Config)) *watched {
 	for range count {
 		cfg := Config{
 			Listen: "127.0.0.1:0", Bus: "127.0.0.1:0", Admin: "127.0.0.1:0", Data: t.TempDir(), Dev: true, Migrate: "auto", Partitions: 8, Shards: 3, Agents: 1,
-			DB: db, Cluster: count > 1, BusToken: "secret", World: "never",
+			DB: db, Cluster: count > 1, BusToken: "secret", World: "never", Interests: "any",
 		}
 		if change != nil {
 			change(&cfg)

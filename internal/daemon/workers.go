@@ -90,6 +90,7 @@ func (d *Daemon) agentConfig(i int, l transport.Listener) (clientagent.AgentConf
 			Heartbeat:  cmp.Or(d.cfg.Heartbeat, -1),
 			Linger:     cmp.Or(d.cfg.Linger, -1),
 			NoRelocate: d.cfg.NoRelocate,
+			Dev:        d.cfg.Dev,
 			Superseded: d.superseded,
 		},
 		Name:       fmt.Sprintf("clientagent-%d", i+1),

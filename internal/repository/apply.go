@@ -326,7 +326,6 @@ func (o *Object) Generate() {
 // runGenerate runs OnGenerate, and wakes handlers that wait for the object.
 func (o *Object) runGenerate() {
 	o.Generated = true
-	o.AdviseOfClientMoves()
 	o.runLifeHandler(Generate)
 	o.followAtEntry()
 	if list := o.s.Arrivals[o.ID]; list != nil {

@@ -77,16 +77,6 @@ func (o *Object) hearsLeave() bool {
 	return o.Behaviour != nil && o.Behaviour.HearsLeave() && o.Generated
 }
 
-// AdviseOfClientMoves gives advice if the object's owner can avoid its hook, which no move by a client runs.
-func (o *Object) AdviseOfClientMoves() {
-	s := o.s
-	if !s.Config.Dev || !s.leaveHooks.any || !o.ownedByClient() || !o.hearsLeave() || o.Class.Traits().AIMove {
-		return
-	}
-	s.Advise(fmt.Sprintf("a client that owns an object of the class %[1]s can move it, and "+
-		"OnBeforeLeave does not run then: give %[1]s the keyword aimove", o.Class.Name()))
-}
-
 // mayLackChildren reports whether some children of the object are still on their way to this side.
 func (o *Object) mayLackChildren() bool {
 	z := o.s.zones[o.ID]

@@ -213,7 +213,6 @@ func (a *AI) receiveChangingOwner(b *wire.ChangingOwner) {
 	}
 	o.Owner = b.New
 	o.Owned = b.New == a.channel
-	o.AdviseOfClientMoves()
 	o.Renew(b.Version)
 	o.EndIfUnreferenced()
 }

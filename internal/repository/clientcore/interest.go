@@ -33,6 +33,8 @@ type Handle struct {
 	ofLogin  bool   // Login has opened it, and nobody has altered it
 	granted  bool   // an operation has succeeded
 	orphaned bool   // the agent has closed it, and it waits for its parent to be restored
+
+	allowed *wire.ClientAddInterest // the last zones that the agent has not refused; nil: there are none
 }
 
 var _ repository.Interest = (*Handle)(nil)
@@ -46,7 +48,8 @@ func (h *Handle) Done() (bool, error) { return h.interest.Done() }
 // Closed reports whether the interest is gone.
 func (h *Handle) Closed() bool { return h.interest.Closed() }
 
-// Where is what the interest was last asked to cover, even if that is not answered yet, or was refused.
+// Where is what the interest was last asked to cover, even if that is not answered yet. After an Alter that was
+// denied, it is what the interest still covers.
 func (h *Handle) Where() (parent do.ID, zones []do.Zone) { return h.interest.Where() }
 
 // handles are the interests of a client.
@@ -180,6 +183,9 @@ func (hs *handles) finishOp(ctx uint32, err error) {
 	if err == nil {
 		h.granted, h.orphaned = true, false
 	}
+	if asked, ok := op.frame.(*wire.ClientAddInterest); ok && err == nil {
+		h.allowed = asked
+	}
 	dropped := ctx&wire.ContextReopening != 0 && h.newest == ctx && errors.Is(err, wire.CodeDenied)
 	if op.remove && err == nil || dropped || hs.c.failure != nil {
 		h.interest.IsClosed = true
@@ -189,6 +195,11 @@ func (hs *handles) finishOp(ctx uint32, err error) {
 	}
 	if h.newest == ctx {
 		h.interest.Complete(err)
+	}
+	if h.allowed != nil && errors.Is(h.interest.Err, wire.CodeDenied) {
+		// The agent has kept these zones, so the next session has to ask for them.
+		h.interest.Parent = h.allowed.Parent
+		h.interest.Zones = h.allowed.Zones
 	}
 }
 
@@ -206,6 +217,7 @@ func (hs *handles) opened(f *wire.ClientInterestOpened) {
 		switch {
 		case h == nil:
 		case h.open > 0: // It was closed before the agent heard of the newest operation, which opens it again.
+			h.allowed = nil
 		case !h.ofLogin || !h.granted:
 			h.close()
 		case !h.orphaned: // Login would open it after a restart. If only a shard restarts, the session goes on and Login does not run.

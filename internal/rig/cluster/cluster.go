@@ -27,6 +27,10 @@ type Config struct {
 
 	// Beats has the agent work in beats after any input.
 	Beats bool
+	// Interests is the agent's policy.
+	Interests clientagent.InterestPolicy
+	// Hint puts the agent into dev mode, and gets what it says about refused interests and moves.
+	Hint func(text string)
 	// ReportInterval is that of stateserver.Config.
 	ReportInterval time.Duration
 	// World has the objects that the cluster before has left, as stateserver.Remains.Asleep returns them.
@@ -97,14 +101,18 @@ func New(cfg Config) (*Cluster, error) {
 		c.shard = append(c.shard, s)
 		c.restore(c.take(name, s, nil), parts)
 	}
-	agent := clientagent.Config{Instance: cfg.ID("agent1")}
+	agent := clientagent.Config{Instance: cfg.ID("agent1"), Interests: cfg.Interests, Dev: cfg.Hint != nil}
 	if cfg.Beats {
 		agent.BeatAbove = 1
 	}
 	if c.state, err = clientagent.New(agent); err != nil {
 		return nil, err
 	}
-	c.agent = c.take("agent1", c.state, nil)
+	c.agent = c.take("agent1", c.state, func(*wire.Outbox) {
+		for _, hint := range c.state.TakeHints() {
+			cfg.Hint(hint)
+		}
+	})
 	c.Tick(Stride) // so that all know what time it is
 	c.Settle()
 	return c, nil

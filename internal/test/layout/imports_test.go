@@ -61,7 +61,7 @@ server              : ai messagedirector internal/commands internal/daemon/... i
 otpdtest/internal/... : wire do                         # what chaos needs of a world
 otpdtest/chaos      : otpdtest/... server ai ai/jobs client database uberdog/auth internal/rig/shrink internal/repository/... internal/stored/... internal/messagekind internal/class/... wire do fields # apart from otpdtest, which must not link the server
 otpdtest/steptest   : clients/typescript internal/rig/tier do do/dc fields # runs a client's step beside the server's
-otpdtest            : ai client database stateserver internal/rig/... internal/operator/... internal/repository/... internal/web/... internal/stored/... internal/class/... internal/sys/... wire do fields # a world in a game's test: every role
+otpdtest            : ai client clientagent database stateserver internal/rig/... internal/operator/... internal/repository/... internal/web/... internal/stored/... internal/class/... internal/sys/... wire do fields # a world in a game's test: every role
 clients/...         :                                   # carry files
 
 # The programs.

@@ -87,7 +87,7 @@ var _ = func(repo *ai.Repository, friend *Avatar) error {
 
 type House struct {
 	do.Object
-	Public []do.Zone             `do:"required,broadcast,open"` // the AI sets it to []do.Zone{1}
+	Public []do.Zone             `do:"required,broadcast,open,default=[1]"`
 	Knock  do.Call[string, bool] `do:"clsend,max=20"`
 }
 

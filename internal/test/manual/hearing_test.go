@@ -72,7 +72,7 @@ type ambush struct {
 
 func newAmbush(t *testing.T, options ...otpdtest.Option) *ambush {
 	s := &ambush{t: t}
-	s.World = otpdtest.New(t, s.classes(func() *LurkerAI { return &LurkerAI{scene: s} }), options...)
+	s.World = otpdtest.New(t, s.classes(func() *LurkerAI { return &LurkerAI{scene: s} }), append(options, otpdtest.Interests("any"))...)
 	s.repo = s.AI("game", func(ctx context.Context, repo *ai.Repository) error {
 		return repo.CreateWait(ctx, &Moor{Cells: moorCells}, ai.Place{ID: do.WellKnown(1)})
 	})
@@ -416,7 +416,7 @@ func TestTheLastStepPrecedesADeletion(t *testing.T) {
 
 	classes := do.NewRegistry() // without hidden, so that steps can take the bypass
 	require.NoError(t, errors.Join(classes.Class(Moor{}), classes.Class(Arrow{})))
-	w := otpdtest.New(t, classes)
+	w := otpdtest.New(t, classes, otpdtest.Interests("any"))
 	own, arrow := &Arrow{}, &Arrow{}
 	repo := w.AI("game", func(ctx context.Context, repo *ai.Repository) error {
 		return repo.CreateWait(ctx, &Moor{Cells: moorCells}, ai.Place{ID: do.WellKnown(1)})

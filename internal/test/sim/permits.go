@@ -212,27 +212,9 @@ func (a *added) each(holds func(*added) bool) bool {
 	})
 }
 
-// excuse is how long a request for a withdrawn permission is refused without ending the session (rule 105): the agents' History,
-// without jumps of the clock.
-const excuse = 500 * ms
-
-// judgeEjected checks that a session that was ended for an interest asked for one that it must not have, and could not
-// have had a moment ago.
+// judgeEjected checks that no session ends for an interest or a move. Those that are forbidden are only refused.
 func (v *written) judgeEjected(f *wire.ClientEject) {
-	if f.Reason != wire.ReasonInterestDenied {
-		return
+	if f.Reason == wire.ReasonInterestDenied || f.Reason == wire.ReasonForbiddenMove {
+		v.c.w.problem("%s was ended for an interest or a move: %s", v.c.who.name, f.Text)
 	}
-	w := v.c.w
-	w.count.InterestsDenied++
-	for _, x := range v.c.view.order {
-		if x.kind != "interest" || v.c.view.waits[x] == 0 {
-			continue
-		}
-		a := v.c.view.adds[x.context]
-		lately, _ := v.c.rights.permittedSince(&a, w.now-excuse)
-		if !a.removed && (!a.follow.id.IsZero() || !lately && !v.surely(&a)) {
-			return
-		}
-	}
-	w.problem("%s was ended for an interest, and asks only for what it may open or just could: %s", v.c.who.name, f.Text)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/clientagent"
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/rig/cluster"
@@ -59,6 +60,7 @@ func newWorld(t *testing.T, l layout) *world {
 	var err error
 	w.Cluster, err = cluster.New(cluster.Config{
 		Now: begins, Backend: w.backend, Partitions: partitions - 1, Shards: l.shards, Nodes: l.nodes, ID: w.names.ID, Sent: w.sent, Carried: w.carried,
+		Interests: clientagent.InterestAny,
 	})
 	require.NoError(t, err)
 	t.Cleanup(w.close)

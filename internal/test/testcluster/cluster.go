@@ -87,7 +87,8 @@ func (c *Cluster) serveClients() {
 	require.NoError(c.t, err)
 	c.Addr = l.Addr().String()
 	agent, err := clientagent.NewAgent(clientagent.AgentConfig{
-		Config: clientagent.Config{Instance: id(20)}, Director: c.Director, Listener: l, Log: c.Log,
+		Config:   clientagent.Config{Instance: id(20), Interests: clientagent.InterestAny},
+		Director: c.Director, Listener: l, Log: c.Log,
 	})
 	require.NoError(c.t, err)
 	c.Run(agent.Run)

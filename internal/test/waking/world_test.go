@@ -152,7 +152,7 @@ func (d *deerAI) OnGenerate() {
 func newWorld(t *testing.T, drill any, options ...otpdtest.Option) *world {
 	w := &world{t: t, wakes: map[do.Zone]int{}}
 	w.register(drill)
-	w.World = otpdtest.New(t, w.registry, options...)
+	w.World = otpdtest.New(t, w.registry, append(options, otpdtest.Interests("any"))...)
 	w.join("game")
 	return w
 }

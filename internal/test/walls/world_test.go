@@ -52,7 +52,7 @@ func newClasses(t *testing.T) *do.Registry {
 // newWorld starts the game, with a player who keeps the western cell awake.
 func newWorld(t *testing.T) *world {
 	classes := newClasses(t)
-	w := &world{World: otpdtest.New(t, classes), t: t, classes: classes}
+	w := &world{World: otpdtest.New(t, classes, otpdtest.Interests("any")), t: t, classes: classes}
 	w.start("first")
 
 	w.Do(w.repo, func(ctx context.Context) error {

@@ -112,7 +112,7 @@ func newWorld(t testing.TB) *world {
 	log := slog.New(slog.DiscardHandler)
 	d, err := daemon.StartWith(t.Context(), daemon.Config{
 		Listen: "127.0.0.1:0", Data: t.TempDir(), Dev: true, Migrate: "auto", World: "never",
-		Partitions: 2, Shards: 1, Agents: 1, Linger: time.Hour,
+		Partitions: 2, Shards: 1, Agents: 1, Linger: time.Hour, Interests: "any",
 	}, log, daemon.Hosted{})
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, d.Stop()) })

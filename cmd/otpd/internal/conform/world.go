@@ -99,6 +99,8 @@ func (w *world) start(ctx context.Context, schema string) (err error) {
 		Partitions: 2, Shards: 1, Agents: max(1, len(hosted.Heirs)), Linger: time.Hour, // no session ends because the machine is slow
 		Workers: 3, // the same on every machine
 		Bus:     bus,
+
+		Interests: "any", // the scenarios open the zones that they need, and a private parent gives the refusals
 	}, log, hosted)
 	if err != nil {
 		return fmt.Errorf("daemon: %w", err)
