@@ -34,7 +34,6 @@ type street struct {
 	t          *testing.T
 	data       string
 	url, admin string
-	data       string
 	info       daemon.ClientInfo
 }
 

@@ -119,7 +119,7 @@ func TestACallKeepsItsCauseInAnotherProcess(t *testing.T) {
 	w := &world{t: t, wakes: map[do.Zone]int{}}
 	w.register(Drill{})
 	require.NoError(t, w.registry.Behave(func() *guideAI { return new(guideAI) }))
-	w.World = otpdtest.New(t, w.registry)
+	w.World = otpdtest.New(t, w.registry, otpdtest.Interests("any"))
 	w.join("game")
 
 	id := do.WellKnown(11)
@@ -354,7 +354,7 @@ func TestAJobWakesWhatItNeedsWhoeverHasAddedIt(t *testing.T) {
 	w := &world{t: t, wakes: map[do.Zone]int{}}
 	w.register(Drill{})
 	require.NoError(t, jobs.Register(w.registry))
-	w.World = otpdtest.New(t, w.registry)
+	w.World = otpdtest.New(t, w.registry, otpdtest.Interests("any"))
 	w.join("game")
 
 	worker, err := jobs.NewWorker(w.repo, jobs.Config{Poll: time.Hour, Log: w.Log("jobs")})

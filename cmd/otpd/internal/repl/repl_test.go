@@ -153,7 +153,10 @@ func newWorld(t *testing.T, flags ...string) *world {
 			}
 			return repo.CreateWait(ctx, statue, ai.Place{ID: do.WellKnown(3), At: do.Location{Parent: yard.ID(), Zone: 1}})
 		},
-	}, append([]string{"--data", w.data, "--listen=127.0.0.1:0", "--bus=127.0.0.1:0", "--admin=127.0.0.1:0", "--log-level=error"}, flags...)...)
+	}, append([]string{
+		"--data", w.data, "--listen=127.0.0.1:0", "--bus=127.0.0.1:0", "--admin=127.0.0.1:0", "--log-level=error",
+		"--interests=any",
+	}, flags...)...)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, w.Stop()) })
 	<-built
