@@ -154,6 +154,8 @@ func (all results) writePage(o *options) error {
 		switch name {
 		case "transfers":
 			table = all.transfers
+		case "purchases":
+			table = all.purchases
 		case "logins":
 			table = all.logins
 		case "idle":

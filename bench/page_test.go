@@ -32,7 +32,7 @@ func TestPageGetsMediansAndRatiosAndStaysShort(t *testing.T) {
 	page, err = os.ReadFile(o.page)
 	require.NoError(t, err)
 	require.Contains(t, string(page), "| 300 | otpd (disturbed) | 0.20 | 1.00 | **0.50** (0.50 to 0.50) |")
-	require.Equal(t, 6, strings.Count(string(page), "Runs of 20 s"))
+	require.Equal(t, 7, strings.Count(string(page), "Runs of 20 s"))
 
 	some := results{}
 	for _, r := range allRows() {
@@ -45,7 +45,7 @@ func TestPageGetsMediansAndRatiosAndStaysShort(t *testing.T) {
 	page, err = os.ReadFile(o.page)
 	require.NoError(t, err)
 	require.Equal(t, 1, strings.Count(string(page), "Runs of 1 s"), "only the table that has all its rows")
-	require.Equal(t, 5, strings.Count(string(page), "Runs of 20 s"))
+	require.Equal(t, 6, strings.Count(string(page), "Runs of 20 s"))
 }
 
 func TestRowsHaveNamesOfTheirOwn(t *testing.T) {

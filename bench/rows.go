@@ -51,12 +51,16 @@ type row struct {
 	whole                     bool   // players do not read small values
 	budget                    string // the setting; empty: off
 	link                      int    // bytes a second for each player; 0: no limit
+	rate                      int    // of purchases: calls a second, of all players together
 	runs                      int    // at most; 0: no limit
 	commit                    string // of its programs; empty: this checkout
 }
 
 func (r row) name() string {
 	name := fmt.Sprintf("%s-%s-%d", r.table, r.system.name, r.players)
+	if r.rate > 0 {
+		name += fmt.Sprint("-at", r.rate)
+	}
 	if r.hot {
 		name += "-hot"
 	}
@@ -213,6 +217,7 @@ func allRows(commits ...string) (rows []row) {
 
 	fog := row{table: "fog", workload: world.Grid} // no release has it
 	rows = append(rows, fog.on(otpdClear, 200, 3), fog.on(otpdFog, 200, 3))
+	rows = append(rows, purchaseRows()...)
 
 	for _, r := range append(crowdRows(), sessionRows()...) {
 		rows = append(rows, r)

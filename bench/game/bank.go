@@ -66,7 +66,7 @@ func openAll[T any](g *gateAI) (err error) {
 	return err
 }
 
-func (g *gateAI) OnTransfer(ctx context.Context, o world.Order) (bool, error) {
+func (g *gateAI) OnTransfer(o world.Order) (bool, error) {
 	if n := uint32(len(g.accounts)); o.From >= n || o.To >= n || o.From == o.To || o.Amount <= 0 {
 		return false, errors.New("no such transfer")
 	}
@@ -76,7 +76,7 @@ func (g *gateAI) OnTransfer(ctx context.Context, o world.Order) (bool, error) {
 	}
 	from.Balance -= o.Amount
 	to.Balance += o.Amount
-	return true, from.Commit(ctx)
+	return true, nil
 }
 
 func (g *gateAI) OnAudit(ctx context.Context, _ bool) (bool, error) {

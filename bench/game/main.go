@@ -22,7 +22,7 @@ import (
 
 func main() {
 	g, flags := &gateAI{}, flag.NewFlagSet("game", flag.ContinueOnError)
-	flags.StringVar((*string)(&g.workload), "workload", string(world.Tick), "grid, groups, tick or transfers")
+	flags.StringVar((*string)(&g.workload), "workload", string(world.Tick), "grid, groups, tick, transfers or purchases")
 	flags.IntVar(&g.groups, "groups", 1, "groups of players")
 	flags.IntVar(&g.creatures, "creatures", 5, "creatures in each group")
 	flags.BoolVar(&g.unrewarded, "unrewarded", false, "give no rewards on the grid")
@@ -69,6 +69,9 @@ func (g *gateAI) classes(r *do.Registry) error {
 	err := errors.Join(world.Classes(r), r.Behave(func() *avatarAI { return &avatarAI{gate: g} }),
 		r.Behave(func() *runnerAI { return &runnerAI{} }), r.Behave(func() *heroAI { return &heroAI{} }),
 		r.Behave(func() *creatureAI { return &creatureAI{} }), r.Behave(func() *gateAI { return &gateAI{} }))
+	if err == nil && g.workload == world.Purchases {
+		return r.Behave(func() *customerAI { return &customerAI{} })
+	}
 	if err != nil || !g.ledger {
 		return err
 	}
@@ -141,6 +144,8 @@ func (g *gateAI) OnEnter(ctx context.Context, group uint32) (bool, error) {
 	switch g.workload {
 	case world.Grid:
 		return true, g.enterLand(ctx, s)
+	case world.Purchases:
+		return true, g.enterShop(ctx, s)
 	case world.Tick:
 		a := do.New[avatarAI]()
 		a.gate, a.steer, body = g, world.State{X: 1, Y: 1}, a

@@ -264,6 +264,9 @@ func (s *session) other(f wire.Frame, at time.Duration) {
 	case *wire.ClientEnterOwner:
 		s.own = f.Alias
 	}
+	if s.admitted && s.own != 0 && s.r.Workload == world.Purchases { // a customer sees nobody
+		s.asked, s.open = true, true
+	}
 	if s.admitted && s.own != 0 && !s.asked {
 		if s.asked = true; s.r.onGrid {
 			s.say(s.stream, &wire.ClientFollow{Context: 1, Handle: 1, Ref: wire.AliasRef(s.own)})

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -52,6 +53,10 @@ func TestLedger(t *testing.T) {
 	for i := range *ledgerBots {
 		l.enter(all[i%len(all)], all[i%len(all)].addr)
 	}
+	rows, err := pgxpool.New(t.Context(), db)
+	require.NoError(t, err)
+	t.Cleanup(rows.Close)
+	l.rows = rows
 	l.play()
 
 	dice := rand.New(rand.NewPCG(*chaosSeed, 2))
@@ -66,7 +71,7 @@ func TestLedger(t *testing.T) {
 		victim.kill()
 		pause, commit := l.goesOn()
 		pauses, commits = append(pauses, pause), append(commits, commit)
-		t.Logf("kill %d: daemon %d (owner: %t, standby: %t) with %d players; longest pause %v, with Commit %v",
+		t.Logf("kill %d: daemon %d (owner: %t, standby: %t) with %d players; longest pause %v, of a payment %v",
 			kill, i+1, victim == owner, victim == standby, exposed, pause.Round(time.Millisecond), commit.Round(time.Millisecond))
 		all[i] = serve(t, victim.data, inChaos(db, "--listen="+victim.addr)...)
 	}
@@ -74,7 +79,7 @@ func TestLedger(t *testing.T) {
 	l.stop()
 	l.audit(db)
 	t.Logf("%d kills, %d players, %d turns: nothing lost; %d unknown outcomes, all at a killed agent", len(pauses), len(l.bots), l.turns, l.unknown)
-	t.Logf("the longest pause of any player: %s; with Commit: %s", spreadOf(pauses), spreadOf(commits))
+	t.Logf("the longest pause of any player: %s; of a payment: %s", spreadOf(pauses), spreadOf(commits))
 }
 
 // spreadOf describes some durations.
@@ -95,6 +100,7 @@ type ledger struct {
 	now      func() time.Duration // by which pauses are measured
 	pace     time.Duration        // between two turns of a player, on average
 	dialer   *client.Dialer       // of all players; nil: each has a socket
+	rows     *pgxpool.Pool        // in which each answered payment must be at once; nil: the database may be away
 	playing  sync.WaitGroup
 	stopped  atomic.Bool
 
@@ -218,6 +224,10 @@ func (b *bot) play() {
 			played, err = b.me.Play.Call(ctx, turn)
 			return err
 		})
+		if err == nil {
+			b.checkStored(turn)
+		}
+
 		l.mu.Lock()
 		switch unknown := errors.Is(err, client.CodeUnknown); {
 		case err == nil:
@@ -227,7 +237,7 @@ func (b *bot) play() {
 				}
 			}
 			longest := &b.pause
-			if deed(turn.Deed) == deedCommit {
+			if turn.pays() {
 				longest = &b.commit
 			}
 			b.answers, *longest, b.last, open = b.answers+1, max(*longest, l.now()-b.last), l.now(), nil
@@ -240,6 +250,23 @@ func (b *bot) play() {
 			l.unknown++
 		}
 		l.mu.Unlock()
+	}
+}
+
+func (t Turn) pays() bool { return deed(t.Deed) == deedPay || deed(t.Deed) == deedCommit }
+
+// checkStored looks for an answered payment in the rows, which are all that the death of every daemon would leave.
+func (b *bot) checkStored(turn Turn) {
+	l := b.l
+	if l.rows == nil || !turn.pays() {
+		return
+	}
+
+	var paid int64
+	err := l.rows.QueryRow(l.t.Context(), `SELECT "Paid" FROM "Gladiator" WHERE "Player" = $1`, b.number).Scan(&paid)
+	if err != nil || paid < turn.Number {
+		fault := fmt.Sprintf("turn %d of player %d is answered, and its row has turn %d: %v", turn.Number, b.number, paid, err)
+		l.locked(func() { l.faults = append(l.faults, fault) })
 	}
 }
 

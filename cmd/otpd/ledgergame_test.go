@@ -22,7 +22,7 @@ type deed uint8
 
 const (
 	deedPay    deed = iota + 1 // Other gets one gold
-	deedCommit                 // the same, and the answer waits for the database
+	deedCommit                 // the same, and the handler waits for the database
 	deedStrike                 // Other gets a wound, and its player an event
 	deedDrop                   // loot appears
 	deedTake                   // the loot that was dropped in turn Other goes
@@ -38,11 +38,12 @@ type Turn struct {
 // Blow names a turn in which a gladiator has struck.
 type Blow struct{ By, Turn int64 }
 
-// Gladiator is the object of a player's account. Only Gold is stored.
+// Gladiator is the object of a player's account. Only payments are stored.
 type Gladiator struct {
 	do.Object
 	Player int64                 `do:"required,db,broadcast"`
 	Gold   int64                 `do:"required,db,broadcast"`
+	Paid   int64                 `do:"required,db"` // the newest turn in which it has paid
 	Wounds int64                 `do:"required,broadcast"`
 	Last   int64                 `do:"required"` // the newest turn that was played
 	Played uint64                `do:"required"` // bit n: turn Last-n was played
@@ -161,6 +162,7 @@ func (g *GladiatorAI) OnPlay(ctx context.Context, turn Turn) (uint64, error) {
 			other.Wounds++
 			return played, other.Struck.Send(Blow{g.Player, turn.Number})
 		}
+		g.Paid = turn.Number
 		if g.Gold, other.Gold = g.Gold-1, other.Gold+1; what == deedCommit {
 			return played, g.Commit(ctx)
 		}

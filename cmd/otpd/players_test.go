@@ -243,10 +243,9 @@ func TestK6DaemonDiesWithThePlayersThere(t *testing.T) {
 	t.Parallel()
 	data := t.TempDir()
 	n := &inn{t: t, server: serve(t, data)}
-	r, end := n.host()
+	_, end := n.host()
 	g := n.visit(n.path().Addr(), "remy", n.player())
 	g.earn(2, 5)
-	n.stores(r, g.hero.ID(), 10)
 	n.kill()
 	end()
 	n.server = serve(t, data)

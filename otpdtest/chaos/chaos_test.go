@@ -45,6 +45,26 @@ func TestCorrectGamePasses(t *testing.T) {
 	Run(t, test)
 }
 
+func TestEachAnsweredCallCountsAfterEveryFault(t *testing.T) {
+	earn := func(h *HeroAI, _ int64) error {
+		h.Kills++
+		h.Gold++
+		return nil
+	}
+
+	test := realm{act: earn}.test("act")
+	test.Seeds, test.Steps = 3, 200
+	test.Check = func(t testing.TB, s *Snapshot) {
+		kills := 0
+		for _, h := range All[Hero](s) {
+			kills += int(h.Kills)
+		}
+		require.GreaterOrEqual(t, kills, s.Succeeded("act"), "an answered call is lost")
+		require.Greater(t, s.Succeeded("act"), kills/2)
+	}
+	Run(t, test)
+}
+
 func TestSeedGivesTheSameRun(t *testing.T) {
 	tier.Integration(t)
 

@@ -26,6 +26,7 @@ type Snapshot struct {
 	now      time.Time
 	objects  map[do.ID]object
 	messages []messagerow.Row // by Due
+	journal  []*entry
 }
 
 // object is an object in memory, a row, or both.
@@ -46,6 +47,23 @@ type Message[T any] struct {
 
 // Now returns the time of the snapshot, by the world's clock.
 func (s *Snapshot) Now() time.Time { return s.now }
+
+// Succeeded returns how often an action has returned nil so far, for all players together. What its calls have stored
+// is in the snapshot, whatever has crashed since.
+func (s *Snapshot) Succeeded(action string) (n int) {
+	if s.cfg.Actions[action] == nil {
+		s.t.Fatalf("Succeeded: the test has no action %q, only %q", action, slices.Sorted(maps.Keys(s.cfg.Actions)))
+	}
+
+	for _, e := range s.journal {
+		for _, err := range e.outcomes {
+			if e.action == action && err == nil {
+				n++
+			}
+		}
+	}
+	return n
+}
 
 // All returns a copy of each object of T's class and its subclasses, in the order of their ids. An object that is in
 // memory has its present values, and any other has those of its row.
@@ -120,6 +138,7 @@ func Waiting[T any](s *Snapshot, kind string) []Message[T] {
 // snapshot reads the database and the daemon's memory. They may differ by the transactions that are under way.
 func (w *world) snapshot() *Snapshot {
 	s := &Snapshot{t: w.t, cfg: w.cfg, now: w.Now(), objects: map[do.ID]object{}, messages: w.messages()}
+	s.journal = w.journal
 
 	for _, class := range w.cfg.schema.Classes() {
 		for _, row := range w.rows(class) {

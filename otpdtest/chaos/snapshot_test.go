@@ -98,6 +98,7 @@ func TestMistakesInACheckAreExplained(t *testing.T) {
 		"int is not a class":         func(s *Snapshot) { All[int](s) },
 		`no message "Gain", only ["`: func(s *Snapshot) { Waiting[int64](s, "Gain") },
 		"is int64, not string":       func(s *Snapshot) { Waiting[string](s, "Hero.Gain") },
+		`no action "at", only ["act`: func(s *Snapshot) { s.Succeeded("at") },
 		"panic: oops":                func(*Snapshot) { panic("oops") },
 	} {
 		test := realm{}.test("act")
