@@ -40,7 +40,7 @@
 //   - A handler may run again after a conflict. Keep state in fields, since Go variables are not undone.
 //   - A handler may change its own object, and those that it creates or gets from [Find], [FindAll], [In] or [Near]. Pass any other object
 //     to [Repository.Change] first.
-//   - Stored fields are written in the background. Commit waits until they are on disk.
+//   - A call succeeds when its stored changes are on disk, and so does [Repository.DoWait]. Only the answer waits.
 //   - [TickEach] is the game loop. Each of its visits is a transaction, and cannot wait.
 //
 // The guide [Handlers and transactions] explains these rules.

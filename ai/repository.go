@@ -524,8 +524,11 @@ func (r *Repository) DoThen(ctx context.Context, fn func(ctx context.Context) er
 }
 
 // DoWait runs fn as a handler and waits until it has returned. It can be called on any goroutine but the loop's, where it
-// would wait for itself: in dev mode that is ErrOnLoop. When it returns nil, the changes are applied, but may not be
-// on disk: see [Repository.DoCommit]. If ctx ends after fn has begun, fn may go on, and the error matches CodeUnknown.
+// would wait for itself: in dev mode that is ErrOnLoop. When it returns nil, fn's stored changes are on disk. While the
+// database is away, it fails with [CodeAway] if there are any, and nothing is applied.
+//
+// If the error matches [CodeUnknown], the changes may have been applied, and may or may not survive a crash. That is so
+// if ctx ends after fn has begun, or if the database does not answer in time.
 func (r *Repository) DoWait(ctx context.Context, fn func(ctx context.Context) error) error {
 	return r.loop.DoWait(ctx, fn)
 }

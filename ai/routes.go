@@ -14,7 +14,7 @@ import (
 // [http.ServeMux], such as "POST /hooks/payment" or "/api/". It is an error if it is malformed, conflicts with another
 // one, or names a path of otpd. Requests arrive once the loop runs. HandleHTTP can be called on any goroutine.
 //
-// h runs on a goroutine of its own, so it uses objects only through [Repository.DoWait] and [Repository.DoCommit].
+// h runs on a goroutine of its own, so it uses objects only through [Repository.DoWait].
 // Requests and answers are buffered: a body may have 1 MiB, an answer 4 MiB, and the request's context ends after 30 s.
 // A request is never repeated, and a panic fails only its request. See
 // https://github.com/otpd/otpd/blob/main/docs/games/web.md.

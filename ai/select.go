@@ -41,7 +41,7 @@ func Prefix(field, text string) Condition { return Condition{field, wire.Prefix.
 // requests is on exactly one page.
 //
 // Select, [Count] and [Rank] wait, and read the database. They find what earlier handlers of this process have inserted and removed. Values
-// of active objects are written up to 10 ms after they were set, or when Commit is called.
+// of active objects are written up to 10 ms after they were set, and before their call is answered.
 // The daemon's setting write_every changes that time.
 //
 // All queries include the rows of registered subclasses if the class has the word subclasses: see [do.Traits].

@@ -34,9 +34,9 @@ type Shopper struct {
 
 type ShopperAI struct{ Shopper }
 
-func (s *ShopperAI) OnBuy(ctx context.Context, price int64) (left int64, err error) {
+func (s *ShopperAI) OnBuy(price int64) (left int64, err error) {
 	s.Gold -= price
-	return s.Gold, s.Commit(ctx)
+	return s.Gold, nil
 }
 
 func TestPathOfAPayment(t *testing.T) {

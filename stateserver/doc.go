@@ -106,6 +106,7 @@
 //
 //	bundle.go       the changes of one handler, applied together
 //	expect.go       what a deletion expects of its objects
+//	confirm.go      replies that wait for the database
 //	unique.go       unique values, which the database has to accept first
 //	coordinator.go  leading a two-phase commit
 //	participant.go  taking part in one

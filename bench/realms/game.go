@@ -78,7 +78,7 @@ type webhook struct{ repo *ai.Repository }
 func (h webhook) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	id, err := do.ParseID(r.PathValue("hero"))
 	if err == nil {
-		err = h.repo.DoCommit(r.Context(), func(ctx context.Context) error {
+		err = h.repo.DoWait(r.Context(), func(ctx context.Context) error {
 			return h.credit(ctx, id, r.PathValue("payment"))
 		})
 	}

@@ -42,6 +42,20 @@ func (c *cashier) pays(t *testing.T, from, to int, commit bool) {
 	require.NoError(t, err)
 }
 
+// paysUnwritten pays from the first coffer to the second as a timer would, so nothing waits for the database.
+func (c *cashier) paysUnwritten(t *testing.T) {
+	t.Helper()
+	applied := make(chan error, 1)
+	require.NoError(t, c.r.DoThen(t.Context(), func(context.Context) error {
+		payer, payee := ai.Find[Coffer](c.r, c.ids[0]), ai.Find[Coffer](c.r, c.ids[1])
+		payer.Gold--
+		payer.Count++
+		payee.Gold++
+		return nil
+	}, func(err error) { applied <- err }))
+	require.NoError(t, <-applied)
+}
+
 const (
 	allGold     = `SELECT sum("Gold")::bigint FROM "Coffer"`
 	allPayments = `SELECT sum("Count")::bigint FROM "Coffer"`
@@ -173,7 +187,7 @@ func TestClusterStopsWithALockedRow(t *testing.T) {
 	c := newCashier(t, s.joinFile(), []do.Partition{1, 1, 1, 1})
 	c.pays(t, 0, 1, true)
 	conn := sqlSession(t, s.db, "BEGIN", `SELECT FROM "Coffer" WHERE "Count" = 1 FOR UPDATE`)
-	c.pays(t, 0, 1, false)
+	c.paysUnwritten(t)
 	c.pays(t, 2, 3, true)
 	for _, d := range s.all {
 		d.signal(syscall.SIGTERM)
@@ -257,7 +271,7 @@ func TestSingleDaemonStopsWithoutItsDatabase(t *testing.T) {
 			c := newCashier(t, s.join, []do.Partition{1, 1})
 			c.pays(t, 0, 1, true)
 			require.NoError(t, pg.Kill())
-			c.pays(t, 0, 1, false)
+			c.paysUnwritten(t)
 			s.says("database: away")
 			if s.signal(syscall.SIGTERM); world == "end" {
 				s.succeeds()
@@ -284,7 +298,7 @@ func TestSlowBatchIsWritten(t *testing.T) {
 	}
 	sqlSession(t, db, "CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM pg_sleep(0.045); RETURN NEW; END $$",
 		`CREATE TRIGGER slow BEFORE UPDATE ON "Coffer" FOR EACH ROW EXECUTE FUNCTION slow()`)
-	require.NoError(t, c.r.DoWait(t.Context(), func(context.Context) error {
+	require.NoError(t, c.r.Do(func(context.Context) error {
 		for _, id := range c.ids {
 			ai.Find[Coffer](c.r, id).Count = 7
 		}

@@ -89,20 +89,6 @@ func heroOf(ctx context.Context, r *ai.Repository, who auth.Identity) ([]ai.Plac
 	return []ai.Place{{ID: id}}, err
 }
 
-// stores waits until the database has the gold of a hero, which would be lost with a killed daemon.
-func (n *inn) stores(r *ai.Repository, hero do.ID, gold int64) {
-	n.t.Helper()
-	require.Eventually(n.t, func() bool {
-		stored := int64(0)
-		err := r.DoWait(n.t.Context(), func(ctx context.Context) error {
-			row, err := ai.Load[Hero](ctx, r, hero)
-			stored = row.Object.Gold
-			return err
-		})
-		return err == nil && stored == gold
-	}, patience, 5*time.Millisecond)
-}
-
 // path returns the network between one player and the daemon. Once it is cut, it is as if the player's machine had died.
 func (n *inn) path() *linktest.Relay {
 	to, err := net.ResolveUDPAddr("udp", n.addr)

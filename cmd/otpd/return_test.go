@@ -13,10 +13,9 @@ import (
 func TestPlayerComesBackAfterARestart(t *testing.T) {
 	t.Parallel()
 	n := &inn{t: t, server: serve(t, t.TempDir(), "--listen="+linktest.FreeAddr(t))}
-	r, end := n.host()
+	_, end := n.host()
 	player := newHero(t, n.addr, n, "remy")
 	before := player.gold
-	n.stores(r, player.id, before)
 	n.kill()
 	end()
 	require.False(t, <-player.connected)

@@ -80,7 +80,7 @@ func (c *cashier) pay(ctx context.Context, from, to int, commit bool) (int64, er
 }
 
 // TestTill has 200 payers pay into one till, half of them with Commit. PostgreSQL stalls, and one of three daemons is killed. No gold is
-// made or lost, and every acknowledged Commit is in the rows.
+// made or lost, and every acknowledged payment is in the rows.
 func TestTill(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
@@ -108,7 +108,7 @@ func till(t *testing.T, shards int) {
 	for i := 1; i <= payers; i++ {
 		wg.Go(func() {
 			for commit := i/8%2 == 0; ctx.Err() == nil; time.Sleep(20 * time.Millisecond) { // leaves the daemons some CPU
-				if count, err := c.pay(ctx, i, 0, commit); err == nil && commit {
+				if count, err := c.pay(ctx, i, 0, commit); err == nil {
 					acked[i].Store(count)
 					commits.Add(1)
 				}

@@ -63,7 +63,7 @@ func (r *Receipt) merge(event *Receipt) {
 func (g *game) confirmOrder(w http.ResponseWriter, r *http.Request, event *Receipt) {
 	var err error
 	for range 5 { // a provider may take an hour to repeat, so a lost race is retried here
-		err = g.repo.DoCommit(r.Context(), func(ctx context.Context) error { return g.updateOrder(ctx, event) })
+		err = g.repo.DoWait(r.Context(), func(ctx context.Context) error { return g.updateOrder(ctx, event) })
 		if !errors.Is(err, ai.CodeUnique) && !errors.Is(err, ai.CodeConflict) {
 			break
 		}

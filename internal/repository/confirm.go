@@ -2,6 +2,7 @@ package repository
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -112,13 +113,23 @@ func (a *Handler) confirm(done func(error)) {
 	s.Spawn(wait)
 }
 
-// NotStored returns the error for changes that are applied, if the wait for their rows has failed with err. It does
-// not wrap err, whose code could say that nothing was done.
+// NotStored returns the error for changes that are applied, if the wait for their rows has failed with err. It hides a
+// code in err, which could say that nothing was done.
 func NotStored(err error) error {
 	if err == nil {
 		return nil
 	}
-	return OutcomeUnknown(fmt.Errorf("the changes are applied, but may not be on disk: %s", err.Error()))
+
+	cause := errors.New(NotDone(err).Error())
+	if refusal, ok := errors.AsType[*wire.Error](err); ok {
+		cause = errors.New(refusal.Error())
+	}
+	for _, ended := range []error{context.DeadlineExceeded, context.Canceled, ErrClosed} {
+		if errors.Is(err, ended) {
+			cause = ended
+		}
+	}
+	return OutcomeUnknown(fmt.Errorf("the changes are applied, but the database has not confirmed them: %w", cause))
 }
 
 // confirmCall answers the call of a handler that has been applied.

@@ -55,6 +55,7 @@
 //	thread.go        coroutines in a game that locks threads
 //	wait.go          waits for answers inside a run
 //	storedwait.go    which waits may follow a stored change
+//	confirm.go       answers that wait for the database
 //	context.go       a handler's context
 //	calls.go         incoming calls: checks, middleware, overload and tracing
 //	errors.go        errors, and what a caller is told of them

@@ -192,7 +192,11 @@ func TestDeleteDoesNotWaitToClearAnAlarm(t *testing.T) {
 
 	w.SetDatabaseLink(otpdtest.Link{Loss: 1})
 	before := w.Now()
-	w.Do(w.east, func(context.Context) error { return mill.Delete() })
+	outcome := errors.New("the handler has not ended")
+	remove := func(context.Context) error { return mill.Delete() }
+	require.NoError(t, w.east.DoThen(t.Context(), remove, func(err error) { outcome = err }))
+	w.Settle()
+	require.NoError(t, outcome)
 	require.Equal(t, before, w.Now())
 
 	w.SetDatabaseLink(otpdtest.Link{})

@@ -14,7 +14,7 @@ import (
 // code Denied if the token is missing, wrong, expired or revoked, or the account is banned. Any other error means
 // that the database could not be asked.
 //
-// Call it in a route, outside of DoWait and DoCommit. The process need not serve accounts, and no session is affected.
+// Call it in a route, outside of DoWait. The process need not serve accounts, and no session is affected.
 func OfRequest(r *ai.Repository, request *http.Request) (auth.Identity, error) {
 	scheme, secret, _ := strings.Cut(request.Header.Get("Authorization"), " ")
 	token := parseToken(strings.TrimSpace(secret))
