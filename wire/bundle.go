@@ -11,7 +11,8 @@ import (
 //
 // If the last step is a reply without an error, the State holds it until the database has the bundle's stored changes
 // in that State. While the database takes no writes, it refuses such a bundle. A reply without Caller asks only for
-// that refusal: its sender waits for the rows by AwaitRows.
+// that refusal: its sender waits for the rows by AwaitRows. Its Owner and Reply.Context may name the call that is
+// answered then.
 //
 // A deletion with Within spares the rows below the object that name an account, with their contents: they only lose
 // their location. With Final, too, the objects in memory below it are announced as unloaded instead of deleted.

@@ -63,6 +63,15 @@ func (a *Handler) noteUnconfirmed(ops []Op, w *Write) {
 	}
 }
 
+// LaterReply returns the last step of a write that is Refusable. It names the call for the operators' history.
+func (w *Write) LaterReply() wire.Op {
+	op := wire.Op{Kind: wire.OpReply, DO: w.Lead().ID}
+	if w.by != nil && w.by.Call != nil {
+		op.Owner, op.Reply.Context = w.by.Call.Caller, w.by.Call.Context
+	}
+	return op
+}
+
 // AwaitsRowOf has the handler's answer wait for the row of an object.
 func (a *Handler) AwaitsRowOf(id do.ID) {
 	if f := a.footprint(); f != nil {

@@ -42,28 +42,28 @@ type writes struct {
 
 // Write is what left as one message and has one answer. Everything in it is applied, or nothing.
 type Write struct {
-	Context uint32
-	number  uint64 // increasing; a State applies the writes of one object in this order
-	Ops     []Op
-	Expect  []wire.Expected // what its handler has seen of the objects that it deletes: see expect.go
-	Run     *Handler        // the handler that ends with it; nil: the handler has ended, or continues
-	Commit  *Object         // the database must have this object's changes; nil: no commit
-	Call    *Incoming       // the call that its last op replies to
-	Reply   *wire.CallReply
-	Owner   *Object // with call: the object whose State gets the bundle
-	Done    []func(error)
-	// Refusable: its handler's answer waits for its rows, so it is to be refused while the database takes no writes.
-	Refusable bool
-	Waited    bool   // a handler waits for it and learns why it was refused
-	Release   func() // called when it is settled
-	Settled   bool
-	Delivery  Delivery
-	Slow      bool    // it was not answered when askAgain last looked
-	err       error   // why it was refused
-	tick      *ticker // the game loop that has made it; nil: none
-	last      bool    // its handler has returned, so a refusal is not the error of a wait
-	sentAt    int64
+	Context  uint32
+	number   uint64 // increasing; a State applies the writes of one object in this order
+	Ops      []Op
+	Expect   []wire.Expected // what its handler has seen of the objects that it deletes: see expect.go
+	Run      *Handler        // the handler that ends with it; nil: the handler has ended, or continues
+	Commit   *Object         // the database must have this object's changes; nil: no commit
+	Call     *Incoming       // the call that its last op replies to
+	Reply    *wire.CallReply
+	Owner    *Object // with call: the object whose State gets the bundle
+	Done     []func(error)
+	Waited   bool   // a handler waits for it and learns why it was refused
+	Release  func() // called when it is settled
+	Settled  bool
+	Delivery Delivery
+	Slow     bool    // it was not answered when askAgain last looked
+	err      error   // why it was refused
+	tick     *ticker // the game loop that has made it; nil: none
+	last     bool    // its handler has returned, so a refusal is not the error of a wait
+	sentAt   int64
 	order
+
+	Refusable bool // its handler's answer will wait for its rows, so it is refused while the database takes no writes
 }
 
 // Lead returns the object whose State gets the write, or nil.

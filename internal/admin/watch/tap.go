@@ -281,8 +281,9 @@ func involves(m *wire.Message, party do.ID) bool {
 	case *wire.Prepare:
 		body = &b.Bundle
 	}
-	reply := replyOf(body)
-	return m.From.ID == party || reply != nil && reply.Caller.ID == party || slices.ContainsFunc(m.To, func(c do.Channel) bool { return c.ID == party })
+	caller, _ := callOf(body)
+	isParty := func(c do.Channel) bool { return c.ID == party }
+	return isParty(m.From) || isParty(caller) || slices.ContainsFunc(m.To, isParty)
 }
 
 // copy copies the message that was last split. Of a tick, it has only the sets that match the filter.

@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -195,22 +196,22 @@ func causeOf(sender do.Channel, body wire.Body) Cause {
 			return CauseOf(sender, b.Sets[0].Context)
 		}
 	}
-	if reply := replyOf(body); reply != nil {
-		return CauseOf(reply.Caller, reply.Reply.Context)
+	if caller, context := callOf(body); !caller.IsZero() {
+		return CauseOf(caller, context)
 	}
 	return CauseOf(sender, body.Facts().Asked())
 }
 
-// replyOf returns the step by which a bundle answers a call, or nil.
-func replyOf(body wire.Body) *wire.Op {
+// callOf returns the call whose handler has made a bundle, if the bundle names one. Its answer may follow later.
+func callOf(body wire.Body) (caller do.Channel, context uint32) {
 	if b, ok := body.(*wire.Bundle); ok {
 		for i := len(b.Ops) - 1; i >= 0; i-- {
-			if b.Ops[i].Kind == wire.OpReply && !b.Ops[i].Caller.IsZero() {
-				return &b.Ops[i]
+			if op := &b.Ops[i]; op.Kind == wire.OpReply {
+				return cmp.Or(op.Caller, op.Owner), op.Reply.Context
 			}
 		}
 	}
-	return nil
+	return do.Channel{}, 0
 }
 
 // Author says who has made a change. A State may know only a part of it: see Watch.Authors.
@@ -259,13 +260,13 @@ func (o *observer) blame(sender do.Channel) (Cause, *Author) {
 // noteCall finds the author of a bundle that answers a call, before the call is closed. If other States have a part in the bundle, they cannot
 // know the call, so the history gets a note for them.
 func (o *observer) noteCall(b *wire.Bundle) {
-	reply := replyOf(b)
-	if reply == nil || len(b.Ops) == 1 {
+	caller, context := callOf(b)
+	if caller.IsZero() || len(b.Ops) == 1 {
 		return
 	}
 	r := &o.request
-	r.author = &Author{Sender: r.sender, Caller: reply.Caller}
-	object, f, account, ok := o.state.OpenCall(reply.Caller, reply.Reply.Context)
+	r.author = &Author{Sender: r.sender, Caller: caller}
+	object, f, account, ok := o.state.OpenCall(caller, context)
 	if !ok {
 		return
 	}

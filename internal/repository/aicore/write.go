@@ -85,7 +85,7 @@ func (a *AI) SendWrite(w *repository.Write) {
 			Final: w.Call.Acted && (w.Reply.Code == wire.CodeOK || meansNotHere(w.Reply.Code)),
 		})
 	} else if w.Refusable {
-		b.Ops = append(b.Ops, wire.Op{Kind: wire.OpReply, DO: b.DO})
+		b.Ops = append(b.Ops, w.LaterReply())
 	}
 	w.DropRefusedListeners(b) // a tick's write may have been held
 	a.post(w, do.ObjectChannel(b.DO), b)
