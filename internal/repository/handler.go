@@ -276,7 +276,7 @@ func (a *Handler) finish(reply []byte, err error) {
 	if err == nil && a.generates() {
 		err = a.finishTerrain()
 	}
-	if err == nil && (a.After != nil || a.confirms()) {
+	if err == nil && a.After != nil {
 		err = a.CommitLast()
 	}
 	if err == nil {
