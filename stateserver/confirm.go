@@ -1,7 +1,6 @@
 package stateserver
 
 import (
-	"slices"
 	"time"
 
 	"github.com/otpd/otpd/do"
@@ -45,7 +44,7 @@ func (o *object) isStoredBy(op *wire.Op) bool {
 // storesAtOnce reports whether a set has a field of which the database keeps each change.
 func (k *class) storesAtOnce(set fields.Map) bool {
 	for n := range set.Numbers() {
-		if f := k.Field(n); f != nil && (persist.AtOnce(f) || slices.ContainsFunc(f.Parts, persist.AtOnce)) {
+		if f := k.Field(n); f != nil && persist.AtOnce(f) {
 			return true
 		}
 	}

@@ -3,6 +3,8 @@
 package persist
 
 import (
+	"slices"
+
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/class/bridge"
@@ -54,6 +56,9 @@ func AccountField(c *do.Class) *do.Field {
 // AtOnce reports whether the database keeps each change of a field. A game that has given a field latest, save= or
 // position has accepted that some of its changes get lost.
 func AtOnce(f *do.Field) bool {
+	if f.Kind == do.FieldMolecular {
+		return slices.ContainsFunc(f.Parts, AtOnce)
+	}
 	return f.Keywords.Has(fields.DB) && !f.Keywords.Any(fields.Latest|fields.Position) && f.Save == 0
 }
 
