@@ -1,5 +1,5 @@
 # docker build -t otpd -f deploy/Dockerfile .
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 WORKDIR /src
 COPY . .
 # The caches outlast a build, so the next one compiles only what has changed.

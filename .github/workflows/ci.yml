@@ -15,7 +15,7 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 env:
-  GO_VERSION: 1.26.x
+  GO_VERSION: 1.27.x
 
 jobs:
   test:
@@ -35,7 +35,7 @@ jobs:
     timeout-minutes: 120
     # The tests install Debian's packages, and make network namespaces.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --init --privileged
     steps:
       - uses: actions/checkout@v5

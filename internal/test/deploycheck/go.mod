@@ -1,6 +1,6 @@
 module github.com/otpd/otpd/internal/test/deploycheck
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/compose-spec/compose-go/v2 v2.15.0

@@ -147,7 +147,7 @@ func templateFiles(name string) (map[string][]byte, error) {
 
 const (
 	otpdModule = "github.com/otpd/otpd"
-	goVersion  = "1.26.0" // that of otpd's go.mod
+	goVersion  = "1.27.0" // that of otpd's go.mod
 )
 
 // source says where a game gets package otpd from: a version of the module, or a checkout.

@@ -1,7 +1,7 @@
 # go mod vendor    (the build cannot reach your clone of otpd)
 # docker build -t mygame .
 # docker run -p 443:443 -p 443:443/udp -v mygame:/data mygame --domain play.example.com
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 WORKDIR /src
 COPY . .
 # The caches outlast a build, so the next one compiles only what has changed.

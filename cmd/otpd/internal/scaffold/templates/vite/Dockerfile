@@ -9,7 +9,7 @@ RUN --mount=type=cache,target=/root/.npm npm install
 COPY . .
 RUN npm run build -- --base=./
 
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 WORKDIR /src
 COPY . .
 COPY --from=web /src/page page
