@@ -1,6 +1,7 @@
 package fields
 
 import (
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -31,7 +32,8 @@ func TestAShorterTypeKeepsTheRest(t *testing.T) {
 		"struct":     {stack, longer, "{N:1 Wear:7}", "{N:2}", "{N:2 Wear:7}"},
 		"array":      {"[2]int8", "[3]int8", "[1 2 3]", "[4 5]", "[4 5 3]"},
 		"map":        {"map " + stack, "map " + longer, `{"a":{N:1 Wear:7} "c":{N:1 Wear:8}}`, `{"b":{N:1} "c":{N:2}}`, `{"b":{N:1 Wear:0} "c":{N:2 Wear:8}}`},
-		"removal":    {"[]" + stack, "[]" + longer, "[{N:1 Wear:7} {N:2 Wear:8} {N:3 Wear:9}]", "[{N:2} {N:4}]", "[{N:2 Wear:8} {N:4 Wear:9}]"},
+		"removal":    {"[]" + stack, "[]" + longer, "[{N:1 Wear:7} {N:2 Wear:8} {N:3 Wear:9}]", "[{N:2} {N:3}]", "[{N:2 Wear:8} {N:3 Wear:9}]"},
+		"change":     {"[]" + stack, "[]" + longer, "[{N:1 Wear:7} {N:2 Wear:0}]", "[{N:1} {N:4}]", "[{N:1 Wear:7} {N:4 Wear:0}]"},
 		"insertion":  {"[]" + stack, "[]" + longer, "[{N:1 Wear:7}]", "[{N:5} {N:1}]", "[{N:5 Wear:0} {N:1 Wear:7}]"},
 		"sorted":     {"[]" + stack, "[]" + longer, "[{N:3 Wear:7} {N:2 Wear:8} {N:1 Wear:9}]", "[{N:1} {N:2} {N:3}]", "[{N:1 Wear:9} {N:2 Wear:8} {N:3 Wear:7}]"},
 		"other slot": {"[2]" + stack, "[3]" + longer, "[{N:1 Wear:7} {N:0 Wear:0} {N:3 Wear:9}]", "[{N:0} {N:1}]", "[{N:0 Wear:0} {N:1 Wear:7} {N:3 Wear:9}]"},
@@ -94,6 +96,9 @@ func TestReshapeRoundTrips(t *testing.T) {
 			require.NoError(t, err)
 			written := c.Append(nil, v.UnsafePointer())
 			whole, err := long.Reshape(short, written, stored)
+			if errors.Is(err, ErrUnknownParts) {
+				whole, err = long.Reshape(short, written, nil)
+			}
 			require.NoError(t, err)
 			require.NoError(t, long.Check(whole))
 			seen, err = short.Reshape(long, whole, nil)

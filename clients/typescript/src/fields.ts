@@ -23,7 +23,7 @@ export function encode(e: Entry, name: string, v: any, call = false): Encoded {
   const served = e.kind.served.get(f.n)
   if (!served || e.unbound) throw new ServerError(`The server's schema has no ${full}.`, served ? 23 : 4)
   if (f.send !== 'all' && !(f.send && e.owned) && !e.granted?.includes(name)) throw new ServerError(`This client may not set or send ${full}.`, 11)
-  const b = bytesOf(served.type!, f.longer ? filled(served.type!, v, f.kind ? undefined : e.o[name]) : v, full)
+  const b = bytesOf(served.type!, f.longer ? filled(f.type, v, f.kind ? undefined : e.o[name], full) : v, full)
   return { f, v: read(new Reader(b), f.type), b } // as others see it
 }
 

@@ -196,8 +196,11 @@ func (b *Behaviour) Review(
 		if err != nil {
 			return nil, err
 		}
-		value = in.widened(m, m.Codec.Append(nil, out), value)
-		if err := in.declared(m).Type.Check(value); err != nil {
+		value, err = in.declared(m).Type.Reshape(m.Type, m.Codec.Append(nil, out), value)
+		if err == nil {
+			err = in.declared(m).Type.Check(value)
+		}
+		if err != nil {
 			return nil, fmt.Errorf("do: review %s of %s: cleaned: %w", m.Field, in.ID, err)
 		}
 	}

@@ -153,14 +153,6 @@ func (in *Instance) narrowed(m *tracking.Member, value []byte) []byte {
 	return tracking.Reshaped(fieldOf(m), in.declared(m), value, nil)
 }
 
-// widened returns an encoded Go value as the cluster's field has it. What the Go type lacks is taken from before.
-func (in *Instance) widened(m *tracking.Member, value, before []byte) []byte {
-	if !in.Longer() {
-		return value
-	}
-	return tracking.Reshaped(in.declared(m), fieldOf(m), value, before)
-}
-
 // EachChanged calls fn with each state field that Changed would append. The value is valid until fn returns. err says
 // that the type refuses the value.
 func (in *Instance) EachChanged(fn func(f *do.Field, value []byte, err error)) {

@@ -1,9 +1,11 @@
 package evolve
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/class/decl"
 )
 
@@ -83,6 +85,9 @@ func grow(f, o *decl.Field) bool {
 		theirs, err := t.Reshape(o.Type, o.Initial(), nil)
 		if err == nil {
 			theirs, err = t.Reshape(f.Type, f.Initial(), theirs)
+		}
+		if errors.Is(err, fields.ErrUnknownParts) { // the two defaults have other entries
+			theirs, err = t.Reshape(f.Type, f.Initial(), nil)
 		}
 		if err != nil {
 			return false

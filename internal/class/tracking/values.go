@@ -148,6 +148,11 @@ func (vs *Values) check(i int, value []byte) error {
 
 	t := vs.declaredType(&vs.Plan.Members[i])
 	err := t.Check(value)
+	if err != nil && vs.Longer() { // widened leaves a value that it refuses as it is
+		if _, why := t.Reshape(vs.Plan.Members[i].Type, value, vs.saved(i)); errors.Is(why, fields.ErrUnknownParts) {
+			return why
+		}
+	}
 	if err != nil && t.Check(vs.saved(i)) != nil {
 		// The cluster already has a value beyond these limits, so its limits must be looser by now. Its answer decides.
 		return t.Bare().Check(value)

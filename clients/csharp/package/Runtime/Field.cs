@@ -55,7 +55,14 @@ namespace Otpd
 
         internal ReadOnlySpan<byte> Checked(TypeSpec served, TypeSpec own, ReadOnlySpan<byte> value, ReadOnlySpan<byte> before = default)
         {
-            if (Longer) value = Shapes.Reshape(served, own, value.ToArray(), before.IsEmpty ? null : before.ToArray());
+            try
+            {
+                if (Longer) value = Shapes.Reshape(served, own, value.ToArray(), before.IsEmpty ? null : before.ToArray());
+            }
+            catch (ArgumentException refusal)
+            {
+                throw new ArgumentException($"{this}: {refusal.Message}");
+            }
             if (served.Check(value) is { } wrong) throw new ArgumentException($"{this}{wrong}.");
             return value.Length <= FrameRoom ? value : throw new ArgumentException($"{this} takes {value.Length} bytes, and the limit is {FrameRoom}.");
         }

@@ -23,6 +23,7 @@ namespace Otpd
         public static bool Longer(TypeSpec? served, TypeSpec? own) => served != null && own != null && Grown(own, served) != own;
 
         /// <summary>Converts a value. Parts that <c>to</c> lacks are dropped. Parts that <c>from</c> lacks are those of before, or zero.</summary>
+        /// <exception cref="ArgumentException">An entry of a list could lose those parts, or get the parts of another.</exception>
         public static byte[] Reshape(TypeSpec to, TypeSpec from, byte[] value, byte[]? before)
         {
             if (to.Is is not ("struct" or "list" or "map")) return value;
@@ -40,45 +41,45 @@ namespace Otpd
                 return Join(to, to.Parts.Select((t, i) => i < parts.Count ? Reshape(t, from.Parts[i], parts[i], At(earlier, i)) : At(earlier, i) ?? Zero(t)));
             }
             bool array = to.Kind == "array";
-            var seen = earlier.Take(array ? parts.Count : earlier.Count).Select(e => Reshape(from.Parts[0], to.Parts[0], e, null)).ToList();
-            int[] origins = Origins(seen, parts, array);
+            var origins = Origins(to.Parts[0], from.Parts[0], earlier.Take(array ? parts.Count : earlier.Count).ToList(), parts);
             return Join(to, Enumerable.Range(0, array ? (int)to.Most : parts.Count)
-                .Select(i => i < parts.Count ? Reshape(to.Parts[0], from.Parts[0], parts[i], At(earlier, origins[i])) : At(earlier, i) ?? Zero(to.Parts[0])));
+                .Select(i => i < parts.Count ? Reshape(to.Parts[0], from.Parts[0], parts[i], origins[i]) : At(earlier, i) ?? Zero(to.Parts[0])));
         }
 
-        /// <summary>For each element of a list, the index of the earlier one that it continues, or -1: one that was equal, or else the one that it replaces.</summary>
-        private static int[] Origins(List<byte[]> earlier, List<byte[]> list, bool array)
+        /// <summary>For each entry of a list, the earlier one whose unknown parts it gets, or null. The rules are those of fields/origins.go.</summary>
+        private static byte[]?[] Origins(TypeSpec to, TypeSpec from, List<byte[]> earlier, List<byte[]> list)
         {
-            int[] origins = new int[list.Count];
-            var replaced = new List<int>();
-            var left = new List<int>();
-            int next = 0, shift = 0;
-            foreach (var (i, j, x, y) in Entries.Splices(earlier, list, array))
-            {
-                for (; next < j; next++) origins[next] = next + shift;
-                for (int k = 0; k < Math.Max(x, y); k++)
-                {
-                    if (k < y) origins[next++] = k < x ? i + k : -1;
-                    if (k < x && k < y && Entries.Same(earlier[i + k], list[j + k])) continue;
-                    if (k < x) left.Add(i + k);
-                    if (k < y) replaced.Add(j + k);
-                }
-                shift = i + x - j - y;
-            }
-            for (; next < list.Count; next++) origins[next] = next + shift;
+            var origins = new byte[]?[list.Count];
+            if (earlier.Count == 0) return origins;
 
-            var free = left.GroupBy(i => Convert.ToBase64String(earlier[i])).ToDictionary(g => g.Key, g => new Queue<int>(g));
-            var moved = new Dictionary<int, int>(); // from the old index to the new one
-            foreach (int j in replaced)
+            var looks = earlier.Select(e => Reshape(from, to, e, null)).ToList();
+            var seen = looks.Select(look => Convert.ToBase64String(look)).ToList();
+            var written = list.Select(look => Convert.ToBase64String(look)).ToList();
+            var wasAt = Enumerable.Range(0, seen.Count).ToLookup(i => seen[i]);
+            var isAt = Enumerable.Range(0, written.Count).ToLookup(j => written[j]);
+            bool adds = isAt.Any(group => group.Count() > wasAt[group.Key].Count());
+            bool keepsOrder = IsSubsequence(written, seen) || IsSubsequence(seen, written);
+
+            foreach (var group in wasAt)
             {
-                if (free.TryGetValue(Convert.ToBase64String(list[j]), out var equal) && equal.TryDequeue(out int i)) moved[i] = j;
+                List<int> before = group.ToList(), now = isAt[group.Key].ToList();
+                byte[] stripped = Reshape(to, from, looks[before[0]], null);
+                if (before.All(i => Entries.Same(earlier[i], stripped))) continue;
+
+                bool stay = before.All(i => i < written.Count && written[i] == group.Key);
+                bool differ = before.Any(i => !Entries.Same(earlier[i], earlier[before[0]]));
+                bool certain = now.Count == before.Count ? !differ || keepsOrder : !adds && (!differ || now.Count == 0);
+                if (!stay && !certain) throw new ArgumentException($"Entry {before[0]} is changed, and has members which this program does not know: update it.");
+
+                var places = stay ? before : now;
+                for (int k = 0; k < places.Count; k++) origins[places[k]] = earlier[before[k]];
             }
-            foreach (int j in replaced.Where(j => moved.ContainsKey(origins[j]))) origins[j] = -1;
-            foreach (var (i, j) in moved) origins[j] = i;
             return origins;
         }
 
-        private static byte[]? At(List<byte[]> list, int i) => i >= 0 && i < list.Count ? list[i] : null;
+        private static bool IsSubsequence(List<string> a, List<string> b) => b.Aggregate(0, (n, x) => n < a.Count && a[n] == x ? n + 1 : n) == a.Count;
+
+        private static byte[]? At(List<byte[]> list, int i) => i < list.Count ? list[i] : null;
 
         /// <summary>The members or elements of a value. Those of a row become ints.</summary>
         private static List<byte[]> Split(TypeSpec t, byte[]? value)

@@ -42,7 +42,10 @@ static func of_type(f: Schema.Field, t: Type, v: Variant, old: Variant = null) -
 	var w := Writer.new()
 	if v == null and t.form == Type.Is.STRUCT and t._known == 0:
 		v = t.make([])
-	var problem := t.write(w, Longer.filled(t, v, old) if f.longer and v != null else v)
+	var refused: Array[int] = []
+	var problem := t.write(w, Longer.filled(t, v, old, refused) if f.longer and v != null else v)
+	if refused and not problem:
+		problem = ": entry %d is changed, and has members which this program does not know: update it." % refused[0]
 	x.field = f
 	x.bytes = w.take()
 	x.error = OtpdError.new(f.title + problem, OtpdError.CONSTRAINT) if problem else too_large(f.title, x.bytes.size())

@@ -2,6 +2,7 @@ extends RefCounted
 ## The game's classes, with the numbers, types and limits that the server has for them.
 
 const Compare = preload("compare.gd")
+const Longer = preload("longer.gd")
 const Reader = preload("reader.gd")
 const Type = preload("type.gd")
 
@@ -108,6 +109,8 @@ func _update(kind: Kind, c: Dictionary, served: Dictionary) -> void:
 		f.longer = f.served and not is_same(server, own) and Compare.is_longer(served[mine.n], mine)
 		var fields: Dictionary = binding.fields
 		_describe(f, served.get(mine.n, mine), fields.get(mine.name, {}))
+		if f.longer and mine.has("type"):
+			Longer.note_lengths(f.type, mine.type)
 		if f.name:
 			kind.by_name[f.name] = f
 		if f.kind.is_empty():

@@ -66,6 +66,8 @@ var _row := false
 ## The game's class of a struct, and how many members that has. The server's struct may have more.
 var _class: GDScript = OtpdStruct
 var _known := 0
+## The length of the game's array, if the server's may be longer; else -1.
+var known_length := -1
 ## Reader.numbers can read the struct.
 var _numbers := false
 ## Of a flat struct: the Flat and the scale of each member, and room for the members and for the bits of one.
