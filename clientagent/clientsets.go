@@ -25,10 +25,15 @@ func (rq *requests) clientSet(t *session, f *wire.ClientSet) {
 			return rq.permissions.checkPosition(&to, f.Fields)
 		})
 	}
+	if v.ok() && f.Fields.Len() == 0 && !to.uberdog { // a State would take it for a barrier
+		v = excuse(wire.CodeMalformed, "no fields")
+	}
 	if !v.ok() {
 		rq.refuseFrame(t, &to, f.Context, v, f.Fields)
 		return
 	}
+
+	t.receivers.add(to.channel(), rq.now)
 	if to.uberdog {
 		// UberDOGs have no state. The client only learns that the set was sent.
 		rq.out.SendTo(to.channel(), t.channel, &wire.SendFields{DO: to.id, Fields: f.Fields})

@@ -154,7 +154,11 @@ func (s *State) closeChannel(t *session, c do.Channel) {
 func (s *State) networkAddress(m *wire.Message, b *wire.GetNetworkAddress) {
 	all := s.sessions.addressees(m)
 	if len(all) == 0 {
-		s.out.SendTo(m.From, s.self, &wire.Failed{Context: b.Context, Of: m.Body.Type(), Code: wire.CodeGone, Text: "no such session"})
+		text := "no such session"
+		if s.logouts.addressed(m.To) != nil {
+			text = wire.LoggingOut
+		}
+		s.out.SendTo(m.From, s.self, &wire.Failed{Context: b.Context, Of: b.Type(), Code: wire.CodeGone, Text: text})
 		return
 	}
 	t := all[0]

@@ -14,6 +14,7 @@ import (
 // outcome was done.
 func (s *State) linkLost(b *wire.LinkLost) {
 	s.requests.linkLost(b)
+	s.logouts.linkLost(b)
 	s.waiting.loseAsked(b)
 	s.askWhereAgain()
 	if b.Dead {

@@ -17,6 +17,7 @@ const (
 	requestMove
 	requestCall
 	requestCurrent // current values of fields, to be sent with a refusal
+	requestBarrier // of a session that has ended: see logouts.go
 )
 
 // request is a request of a client that was forwarded and is not answered.

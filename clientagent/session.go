@@ -100,6 +100,7 @@ type session struct {
 	ownerCalls   ownerCalls
 	asked        []request // that are not answered, ascending by time
 	lastAsked    uint32    // context of the last request
+	receivers    receivers
 }
 
 // closing says why a session ends with the current Step.
@@ -144,12 +145,19 @@ func (s *State) newSession(id do.ID) *session {
 
 // sessionClosed handles the end of a connection. The session ends with it if the client cannot come back.
 func (s *State) sessionClosed(b *wire.SessionClosed) {
-	if t := s.sessions.byConnection(b.Session); t != nil {
-		if b.Goodbye {
-			t.drop()
-		}
-		s.loseCarrier(t, b.Reason)
+	t := s.sessions.byConnection(b.Session)
+	if t == nil {
+		return
 	}
+	if len(t.waiting.rules) > 0 && (b.Goodbye || !t.conn.keeps) { // it ends after the frames that wait
+		t.waiting.bytes = wire.AppendFrame(t.waiting.bytes, &wire.ClientDisconnect{})
+		return
+	}
+
+	if b.Goodbye {
+		t.drop()
+	}
+	s.loseCarrier(t, b.Reason)
 }
 
 // eject ends the session at the end of this Step, and tells the client why. Only the first reason counts.
@@ -180,7 +188,7 @@ func (t *session) endWith(c closing) {
 
 // end removes a session. From then on nothing reaches it. Then calls to it are answered, its session objects are
 // deleted, its interests are answered, and its post-removes are sent last (rule 104). Session ids are never reused, so
-// late messages cannot reach another session.
+// late messages cannot reach another session. The deletions and post-removes may have to wait: see logouts.go.
 func (s *State) end(t *session) {
 	if !t.closing.silent {
 		s.stats.eject(t.closing.reason)
@@ -195,18 +203,26 @@ func (s *State) end(t *session) {
 	if t.adopted != adoptedNot || !t.will.first.IsZero() || t.gap != nil {
 		s.admitSeekers(t)
 	}
-	for _, m := range t.lastInputs() {
-		s.out.Send(m.To, m.From, m.Body)
+
+	waits := s.logouts.begin(t)
+	if !waits {
+		s.sendAll(t.lastInputs())
 	}
 	s.forget(t)
 	t.abandonOwnerCalls("the owner's session ended")
-	s.deletions.deleteAll(t)
+	if !waits {
+		s.deletions.deleteAll(t)
+	}
 	s.interests.abandonInterests(t)
 	s.openings.forgetQuestions(t)
-	for _, m := range t.postRemoves {
-		s.out.Send(m.To, m.From, m.Body)
+	if !waits {
+		s.sendAll(t.postRemoves)
 	}
 	s.hooks.tell(t, s.hooks.end, ended(t, t.closing.reason, t.closing.text))
+	if waits {
+		return
+	}
+
 	if len(t.objects)+len(t.postRemoves) > 0 || t.hooked || t.failsOver() { // last, or they would be lost with an agent that dies here
 		s.control(&wire.ClearPostRemoves{Key: t.channel})
 	}

@@ -30,6 +30,7 @@ type State struct {
 	fanout      fanout
 	requests    requests
 	deletions   deletions
+	logouts     logouts
 	waiting     waitingInputs
 
 	draining wire.Drain // Until is 0 if the agent does not drain
@@ -80,6 +81,7 @@ func New(cfg Config) (*State, error) {
 	s.requests = requests{env: e, sessions: &s.sessions, zones: &s.zones, objects: &s.objects, permissions: &s.permissions}
 	s.invitations = invitations{seats: map[do.ID]int64{}, asks: map[uint32]*session{}}
 	s.deletions = deletions{env: e}
+	s.logouts = logouts{env: e, requests: &s.requests, deletions: &s.deletions, byID: map[do.ID]*logout{}}
 	s.waiting.state, s.moving.state = s, s
 	return s, nil
 }
@@ -112,6 +114,10 @@ func (s *State) Step(m wire.Message, out *wire.Outbox) error {
 
 // step passes a message to the part that it concerns.
 func (s *State) step(m *wire.Message) error {
+	if len(s.logouts.byID) > 0 && s.logouts.takeAnswer(m) {
+		return nil
+	}
+
 	switch b := m.Body.(type) {
 	// From the agent's shell.
 	case *wire.Tick:
@@ -356,6 +362,7 @@ func (s *State) tick(unix int64) {
 	s.beginSweep()
 	s.moving.sweep()
 	s.sweepHandovers()
+	s.logouts.expire(unix)
 	s.deletions.sweep()
 	s.askAdopted()
 	if unix-s.wills.offered >= offerEvery {
@@ -516,6 +523,7 @@ func (s *State) sweepSession(t *session) {
 	t.expireHeldEvents()
 	t.endBudgetIntervals()
 	t.forgetOwnerCalls()
+	t.receivers.sweep(s.now)
 	s.requests.giveUp(t, func(q *request) bool { return q.deadline <= s.now })
 }
 

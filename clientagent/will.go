@@ -234,7 +234,7 @@ func (t *session) writeWill() wire.Message {
 		b.Session.Interests[i].Context = 0 // the client asks again
 	}
 	m := wire.Message{To: []do.Channel{t.env.self}, From: t.channel, Body: b} // a message needs a recipient, and this last one is dead by then
-	if !t.canReturnElsewhere() {
+	if !t.canReturnElsewhere() || t.closing.set {
 		return m
 	}
 	told := &wire.ClientHeirs{}

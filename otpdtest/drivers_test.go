@@ -69,9 +69,8 @@ func TestInputsEndWithTheirSendersRight(t *testing.T) {
 
 			if c.disconnect {
 				a.Disconnect("ann")
-				was := stored().X
-				a.Advance(time.Second)
-				require.Equal(t, was, stored().X)
+				a.Advance(4 * time.Second)
+				require.EqualValues(t, 128, stored().Input, "what a player has sent is handled")
 			}
 			var driver *client.Repository
 			for _, name := range c.owners {

@@ -16,8 +16,11 @@ import (
 
 type lastHandler func(ctx context.Context, w *treasury, me *Strongbox) error
 
-func unloadFirstBox(t *testing.T, last lastHandler) *treasury {
+func unloadFirstBox(t *testing.T, last lastHandler, setUp ...func(*treasury)) *treasury {
 	w := newTreasury(t)
+	for _, f := range setUp {
+		f(w)
+	}
 	w.last = func(ctx context.Context, me *Strongbox) error { return last(ctx, w, me) }
 	w.Do(w.game, func(ctx context.Context) error { return w.game.Unload(ctx, w.boxes[0]) })
 	w.Advance(time.Second)
@@ -132,6 +135,23 @@ func TestALastHandlerCannotSplitItsChangesByAWait(t *testing.T) {
 			require.NoError(t, me.Commit(ctx))
 			return transact(ctx, w)
 		}, [3]int64{99, 100, 100}},
+		"Commit, then CreateStored": {func(ctx context.Context, w *treasury, me *Strongbox) error {
+			me.Gold--
+			require.NoError(t, me.Commit(ctx))
+			_, err := w.game.CreateStored(ctx, &Strongbox{}, ai.Place{})
+			require.Error(t, err)
+			return nil
+		}, [3]int64{99, 100, 100}},
+		"CreateStored first": {func(ctx context.Context, w *treasury, me *Strongbox) error {
+			_, err := w.game.CreateStored(ctx, &Strongbox{}, ai.Place{})
+			me.Gold--
+			return err
+		}, [3]int64{100, 100, 100}},
+		"CreateStored last": {func(ctx context.Context, w *treasury, me *Strongbox) error {
+			me.Gold--
+			_, err := w.game.CreateStored(ctx, &Strongbox{}, ai.Place{})
+			return err
+		}, [3]int64{100, 100, 100}},
 		"Commit of another object first": {func(ctx context.Context, w *treasury, me *Strongbox) error {
 			w.box(1).Gold++
 			require.NoError(t, w.box(1).Commit(ctx))
@@ -191,4 +211,20 @@ func TestALastHandlerThatFailsAfterAtomicStoresNothing(t *testing.T) {
 		return errors.New("second thoughts")
 	})
 	require.Equal(t, [3]int64{100, 100, 100}, w.rows())
+}
+
+func TestCommitOfAnObjectThatHasLeftWaitsForTheWholeTransaction(t *testing.T) {
+	t.Parallel()
+
+	var took time.Duration
+	w := unloadFirstBox(t, func(ctx context.Context, w *treasury, me *Strongbox) error {
+		began := w.game.Now()
+		w.box(1).Gold++
+		err := me.Commit(ctx)
+		took = w.game.Now().Sub(began)
+		return err
+	}, func(w *treasury) { w.SetDatabaseLink(Link{RoundTrip: 100 * time.Millisecond}) })
+
+	require.GreaterOrEqual(t, took, 100*time.Millisecond)
+	require.Equal(t, [3]int64{100, 101, 100}, w.rows())
 }

@@ -110,6 +110,9 @@ func (c *call) question() wire.Body {
 	if c.set == nil {
 		return c.asked
 	}
+	if c.set.IsBarrier() {
+		return wire.BarrierCall(c.key.context, c.key.caller, c.set.DO)
+	}
 	return &wire.ReviewFields{Context: c.set.Context, DO: c.set.DO, Fields: c.object.class.parts(c.set.Fields)}
 }
 

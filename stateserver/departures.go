@@ -10,15 +10,15 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// departures keeps the objects of players who have logged out until their AI has run OnBeforeLeave.
-// docs/development/consistency.md has the steps.
+// departures keeps the objects of players who have logged out until their AI has handled what the player has sent, and
+// has run OnBeforeLeave. docs/development/consistency.md has the steps.
 //
 // A departing object is not blocked: until the AI's OpLeave, it is an object like any other. So the hook has conflicts
 // as any handler does, and its bundle is refused as a whole if the object has gone in another way.
 type departures struct {
 	state *State // removes the objects
 
-	hooks map[do.Channel]uint64 // the AIs that want to be asked, each with the turn of the process that has said so
+	hooks map[do.Channel]uint64 // the AIs with OnBeforeLeave, each with the turn of the process that has said so
 	byID  map[do.ID]*departure
 	due   agenda.List[*departure] // by the time of the next question
 
@@ -31,7 +31,7 @@ type departure struct {
 	id       do.ID
 	requests []wire.Message // DeleteRAM or Unload, never empty. The first one removes the object
 	asks     int            // how often the AI's present process was asked
-	until    int64          // when the object goes in any case
+	began    int64          // when this State has got the first request
 	queued   bool           // the State has given up, and waits for its turn in the object's line
 }
 
@@ -42,6 +42,8 @@ const (
 	maxLeaveAsks = 10
 	// maxDeparture limits the wait for the next process of a role.
 	maxDeparture = int64(time.Minute)
+	// maxDepartureWithoutHook replaces it for an AI without OnBeforeLeave, which waits 5 s for the player's handlers.
+	maxDepartureWithoutHook = int64(6 * time.Second)
 	// departureAtStop is how long a State that stops waits for its AIs. It needs the rest of its time to write rows.
 	departureAtStop = int64(2 * time.Second)
 )
@@ -50,7 +52,7 @@ func newDepartures(s *State) departures {
 	return departures{state: s, hooks: make(map[do.Channel]uint64), byID: make(map[do.ID]*departure)}
 }
 
-// hook notes that an AI wants to be asked, unless the message is from a process that has been replaced.
+// hook notes that an AI has OnBeforeLeave, unless the message is from a process that has been replaced.
 func (ds *departures) hook(ai do.Channel, b *wire.LeaveHook) {
 	if ai.Kind == do.KindAI && b.Turn >= max(ds.state.turns[ai], ds.hooks[ai]) {
 		ds.hooks[ai] = b.Turn
@@ -76,8 +78,7 @@ func (ds *departures) isLogout(m *wire.Message, o *object) bool {
 // hold reports whether a request to remove an object has to wait for the object's AI. If so, it is answered later.
 func (ds *departures) hold(m *wire.Message, o *object, out *wire.Outbox) bool {
 	s, d := ds.state, ds.byID[o.id]
-	_, hooked := ds.hooks[o.ai]
-	if (d == nil && !hooked) || !ds.isLogout(m, o) {
+	if !ds.isLogout(m, o) {
 		return false
 	}
 
@@ -100,7 +101,7 @@ func (ds *departures) hold(m *wire.Message, o *object, out *wire.Outbox) bool {
 func (ds *departures) add(id do.ID, m *wire.Message) *departure {
 	s, d := ds.state, ds.byID[id]
 	if d == nil {
-		d = &departure{id: id, until: s.now + maxDeparture}
+		d = &departure{id: id, began: s.now}
 		ds.byID[id] = d
 		ds.due.Add(s.now, d)
 	}
@@ -115,9 +116,19 @@ func (ds *departures) ask(d *departure, o *object, out *wire.Outbox) {
 	s := ds.state
 	if !s.mail.keeps(o, o.ai) {
 		d.asks++
-		out.SendTo(o.ai, o.channel(), &wire.AskLeave{DO: o.id, Version: o.version()})
+		out.SendTo(o.ai, d.player(o), &wire.AskLeave{DO: o.id, Version: o.version()})
 	}
 	ds.plan(d, s.now+askLeaveEvery)
+}
+
+// player returns the session whose object departs, or the object's channel if that is not known.
+func (d *departure) player(o *object) do.Channel {
+	for _, c := range []do.Channel{d.requests[0].From, o.owner()} {
+		if c.Kind == do.KindSession {
+			return c
+		}
+	}
+	return o.channel()
 }
 
 func (ds *departures) plan(d *departure, at int64) {
@@ -129,8 +140,29 @@ func (ds *departures) plan(d *departure, at int64) {
 func (ds *departures) nobodyAnswers(o *object) bool {
 	s := ds.state
 	_, hooked := ds.hooks[o.ai]
+	needed := hooked || s.handBacks.able[o.ai] || len(s.mail.byID[o.id]) > 0
 	stops := ds.stopAt != 0 && (s.now >= ds.stopAt || s.isGone(o.ai))
-	return !hooked || stops
+	return !needed || stops
+}
+
+// isOverdue reports whether a departure has taken too long.
+func (ds *departures) isOverdue(d *departure, o *object) bool {
+	limit := maxDepartureWithoutHook
+	if _, hooked := ds.hooks[o.ai]; hooked {
+		limit = maxDeparture
+	}
+	return d.asks >= maxLeaveAsks || ds.state.now-d.began >= limit
+}
+
+// passBarrier has the object's AI answer the barrier of a session. It is kept and returned like a set under review, so
+// it stays behind the session's calls and events when the object changes hands.
+func (ds *departures) passBarrier(m *wire.Message, b *wire.SetFields, out *wire.Outbox) error {
+	s, o := ds.state, ds.state.objects[b.DO]
+	if o == nil || (!s.handBacks.able[o.ai] && len(s.mail.byID[o.id]) == 0) {
+		s.done(requestOf(m), o, out)
+		return nil
+	}
+	return s.review(m, b, o, out)
 }
 
 // tick repeats the questions that are due, and ends the departures that have taken too long.
@@ -142,7 +174,7 @@ func (ds *departures) tick(out *wire.Outbox) {
 		switch {
 		case d.queued:
 			ds.plan(d, s.now+askLeaveEvery)
-		case ds.nobodyAnswers(o) || d.asks >= maxLeaveAsks || s.now >= d.until:
+		case ds.nobodyAnswers(o) || ds.isOverdue(d, o):
 			ds.plan(d, s.now+askLeaveEvery)
 			ds.giveUp(&wire.AskLeave{DO: o.id, Version: o.version()}, out)
 		default:
@@ -233,7 +265,7 @@ func (ds *departures) processBegan(ai do.Channel, turn uint64) {
 	}
 }
 
-// forget forgets that an AI has wanted to be asked.
+// forget forgets that an AI has OnBeforeLeave.
 func (ds *departures) forget(ai do.Channel) {
 	delete(ds.hooks, ai)
 	ds.state.note(ai.ID)

@@ -253,6 +253,9 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 	switch b := m.Body.(type) {
 	// Fields.
 	case *wire.SetFields:
+		if b.IsBarrier() && m.From.Kind == do.KindSession {
+			return s.departures.passBarrier(m, b, out)
+		}
 		return s.setFields(m, b, out)
 	case *wire.SetEach:
 		s.setEach(m, b, out)

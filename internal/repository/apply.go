@@ -103,7 +103,7 @@ func (o *Object) UpdateField(n fields.Number, value []byte, from Caller) {
 	case f.Kind == do.FieldEvent:
 		o.Event(f, value, from)
 	case f.Slot >= 0 && !o.outdated(n):
-		o.ApplyRemote(f, value, Live)
+		o.s.ApplyFor(from.Channel, func() { o.ApplyRemote(f, value, Live) })
 		o.noteSender(f, from.Channel)
 	}
 }

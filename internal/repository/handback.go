@@ -120,6 +120,7 @@ func (a *Handler) passOn() bool {
 
 	a.returnEvent()
 	a.dropStarts(&a.starts)
+	a.leaveSessionWork()
 	a.decided()
 	return true
 }

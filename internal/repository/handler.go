@@ -58,16 +58,17 @@ type Handler struct {
 	lifetime
 
 	// Its place among the other handlers.
-	number   uint64   // is new whenever it is spawned, and when it starts after a wait. No two handlers share one
-	arrival  uint64   // its number when it was first about to start, by which its line is sorted
-	received uint64   // its first number, if it could be returned for the next AI; otherwise 0
-	listedAt int      // its place in State.undecided, from 1; 0: it is not there
-	queuedAt int64    // when a write of it was first queued; 0: never
-	busy     bool     // it counts in timer.busy
-	fired    bool     // its first run has passed claimTimer
-	turn     *turn    // not nil: it is in its line, and has not started its next run
-	parking  *parking // not nil: it needs a zone that it may not wake
-	backlog  *backlog // not nil: it carries goods, and has had to wait for a zone
+	number   uint64       // is new whenever it is spawned, and when it starts after a wait. No two handlers share one
+	arrival  uint64       // its number when it was first about to start, by which its line is sorted
+	received uint64       // its first number, if it could be returned for the next AI; otherwise 0
+	listedAt int          // its place in State.undecided, from 1; 0: it is not there
+	queuedAt int64        // when a write of it was first queued; 0: never
+	busy     bool         // it counts in timer.busy
+	fired    bool         // its first run has passed claimTimer
+	work     *sessionWork // in which it counts; nil: it runs for no session
+	turn     *turn        // not nil: it is in its line, and has not started its next run
+	parking  *parking     // not nil: it needs a zone that it may not wake
+	backlog  *backlog     // not nil: it carries goods, and has had to wait for a zone
 
 	run // the present run. Between two runs it is the next one, and still empty
 
@@ -104,6 +105,7 @@ func (a *Handler) recycle() {
 	}
 	a.dropStarts(&a.starts) // those of an earlier run, if this one has not begun
 	a.leaveBacklog()
+	a.leaveSessionWork()
 	a.decided()
 	if a.leaveLine(); a.reusable && len(s.Spare) < maxSpare {
 		*a = Handler{Arg: a.Arg[:0]}
@@ -190,6 +192,7 @@ func (a *Handler) start() bool {
 	if !claimed || a.timer.orphaned() || a.tenure.isOver() || a.overheard() || a.passOn() {
 		a.setBusy(false)
 		a.dropStarts(&a.starts)
+		a.leaveSessionWork()
 		return false
 	}
 	if err := a.checkSpill(); err != nil {

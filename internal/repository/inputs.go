@@ -33,6 +33,10 @@ type inputs struct {
 
 	told toldQueue
 
+	// taken counts the handlers that have taken an input of the owner, and settled those of them that have ended.
+	taken, settled uint32
+	overdue        uint32 // taken when a logout last stopped waiting for them
+
 	queued bool   // a handler is about to run
 	awaits *gate  // after which a handler that was undone runs again; may be nil, or over
 	timer  *Timer // for the next one
@@ -218,6 +222,7 @@ type inputRun struct {
 	o       *Object
 	started bool
 	took    bool
+	counted bool // in inputs.taken
 	step
 }
 
@@ -233,6 +238,10 @@ func (r *inputRun) run(ctx context.Context) error {
 		return nil
 	}
 	if r.a.From = (Caller{}); !r.idle {
+		if !r.counted {
+			r.counted = true
+			x.taken++
+		}
 		if x.failed && x.skip == r.number || !o.admitsInput(r.arg) {
 			return nil // it counts as used, without an effect
 		}
@@ -264,6 +273,9 @@ func (r *inputRun) ended(err error) {
 	o, x := r.o, r.o.inputs
 	if !r.started {
 		x.queued = false
+	}
+	if r.counted {
+		x.settled++
 	}
 	f, _ := o.Class.Inputs()
 	kept := o.Behaviour.TakesContext(f.Number) // the game could keep a context

@@ -146,9 +146,24 @@ func (p *Op) databaseChange() string {
 	return ""
 }
 
-// MayStore is called before a request that writes rows. change completes "the handler has".
+// ChangeBy completes "the handler has" for a request of a last handler that writes another row than that of its object.
+// Otherwise it is empty.
+func (a *Handler) ChangeBy(request wire.Body) string {
+	switch request.(type) {
+	case *wire.DBCreate, *wire.DBSet, *wire.DBDelete, *wire.DeleteDisk, *wire.DeleteFields:
+		if id := request.Facts().DO; a.deadline != 0 && id != a.Object.ID {
+			return "written the row of " + id.String()
+		}
+	}
+	return ""
+}
+
+// MayRequest is called before any request of a handler.
+func (a *Handler) MayRequest(request wire.Body) error { return a.MayStore(a.ChangeBy(request)) }
+
+// MayStore is called before a request. change completes "the handler has", and is empty unless the request writes rows.
 func (a *Handler) MayStore(change string) error {
-	if a.last.object != nil {
+	if a.last.object != nil && change != "" {
 		return a.refuseSplit(a.last.own, change)
 	}
 	return nil

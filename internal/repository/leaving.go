@@ -211,17 +211,32 @@ func (o *Object) reportLeaveHook(err error) {
 	o.s.Report(&HandlerError{Handler: leaveHookName, Class: o.Class.Name(), DO: o.ID, Err: err})
 }
 
-// AskedToLeave is called for each AskLeave of the object's State, which repeats it until the object is gone.
-func (o *Object) AskedToLeave() {
+// AskedToLeave is called for each AskLeave of the object's State, which repeats it until the object is gone. from is the
+// sender of that question.
+func (o *Object) AskedToLeave(from do.Channel) {
 	if o.departing || o.isDeleting() {
 		return
 	}
+	o.departing = true
 
-	o.anyBelow(func(x *Object) bool {
-		x.GenerateNow()
-		return false
+	if o.remover != nil {
+		o.remover.leaveSessionWork()
+	}
+	if from.Kind != do.KindSession {
+		from = o.Owner
+	}
+	o.s.AfterRequests(from, o, func() {
+		o.departing = false
+		if !o.Runs || o.isDeleting() { // the State asks the next AI
+			return
+		}
+
+		o.anyBelow(func(x *Object) bool {
+			x.GenerateNow()
+			return false
+		})
+		o.depart(o.s.leaveHooks.any)
 	})
-	o.depart(true)
 }
 
 // depart starts the handler that lets the object leave memory.

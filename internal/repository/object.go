@@ -34,9 +34,10 @@ type Object struct {
 	Gone     bool              // not in the table any more
 	Deferred bool              // its OnGenerate waits for its turn
 
-	ungenerated bool // its OnGenerate or OnRunHere was parked, and has not ended
-	departing   bool // a handler lets it leave memory: see leaving.go
-	hasCrossed  bool // it has been in another location since it came here
+	ungenerated bool     // its OnGenerate or OnRunHere was parked, and has not ended
+	departing   bool     // a handler lets it leave memory: see leaving.go
+	remover     *Handler // has asked for it to leave memory; nil: none has
+	hasCrossed  bool     // it has been in another location since it came here
 
 	slow slowWalk
 

@@ -122,6 +122,7 @@ type State struct {
 	inCallback    bool              // see callBack
 
 	// Work that leaves.
+	sessions  sessionsWork
 	undecided []*Handler         // in no order: see handback.go
 	releases  map[do.ID]*release // by their tops
 	windDown  windDown
@@ -192,6 +193,7 @@ func (s *State) Setup(cfg Config, p port) {
 	s.listings, s.advised = make(map[listing]bool), make(map[string]bool)
 	s.ambiguous = binding.AmbiguousLists(s.Config.Registry)
 	s.spills = make(spills)
+	s.sessions.bySession = make(map[do.Channel]*sessionWork)
 	s.parked = make(parkedHandlers)
 	s.zoneClasses.spawned = make(map[string]bool)
 	s.transits = make(index[do.ID])
@@ -270,6 +272,7 @@ func (s *State) admit(a *Handler) Runnable {
 	s.handlers++
 	a.s, a.number = s, s.handlers
 	a.noteUndecided()
+	a.joinSessionWork()
 	return Runnable{start: a}
 }
 

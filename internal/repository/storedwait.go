@@ -64,14 +64,14 @@ func (a *Handler) gatherForWait() error {
 	a.useInherited()
 	for o := range a.involved() { // gathering writes the changes of an object that is gone
 		if f := o.storedAfterEnd(); f != nil {
-			return a.refuseWait("changed " + f.String())
+			return a.Abort(fmt.Errorf("%w. %s", a.refusedWait("changed "+f.String()), leaveHookCure))
 		}
 	}
 	if err := a.gatherToSend(); err != nil {
 		return err
 	}
 	if i := slices.IndexFunc(a.ops, Op.stores); i >= 0 {
-		return a.refuseWait(a.ops[i].storedChange())
+		return a.Abort(a.refusedWait(a.ops[i].storedChange()))
 	}
 	return nil
 }
@@ -91,13 +91,13 @@ func (o *Object) storedAfterEnd() (changed *do.Field) {
 	return changed
 }
 
-// refuseWait fails a handler that waits after a stored change.
-func (a *Handler) refuseWait(change string) error {
-	return a.Abort(Mistake("the handler has %s, and then waits%s. A wait would send that change, and a later error "+
+// refusedWait returns the error of a handler that waits after a stored change.
+func (a *Handler) refusedWait(change string) error {
+	return Mistake("the handler has %s, and then waits%s. A wait would send that change, and a later error "+
 		"could not undo it. Wait first, and then check and change. Put changes that belong to a Transact into its "+
 		"function. To charge in advance, send the refund as a message, call repo.Commit, and cancel the refund on "+
 		"success: %s. Commit without a refund only what is to stay even if the rest fails",
-		change, atGameLine(), manual+"messages.md#a-refund"))
+		change, atGameLine(), manual+"messages.md#a-refund")
 }
 
 // checkWait is for a wait that is over before it begins. It is refused like any other, or a mistake would only show

@@ -349,13 +349,15 @@ func (a *AI) handle(m wire.Message) {
 	case *wire.HeldZones:
 		a.HeldChanged(b)
 	case *wire.AskLeave:
-		a.receiveAskLeave(b)
+		a.receiveAskLeave(m.From, b)
 	case *wire.AskLastWord:
 		a.lastWrites.askLastWord(b)
 	case *wire.AIEntered:
 		a.takeovers.entered(b)
 	case *wire.Call:
-		if !a.routeCall(m, b) {
+		if b.IsBarrier() {
+			a.receiveBarrier(b)
+		} else if !a.routeCall(m, b) {
 			a.receiveCall(b)
 		}
 	case *wire.CallReply:

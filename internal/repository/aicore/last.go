@@ -140,16 +140,29 @@ func (l lastLink) Save(*do.Object) error {
 	return nil
 }
 
-// Commit is Save, and waits until the database has it. It is a save point.
+// Commit is Save, and waits until the database has that and the rest of the handler's transaction. It is a save point.
 func (l lastLink) Commit(ctx context.Context, x *do.Object) error {
-	err := l.Save(x)
-	if err == nil {
-		err = l.x.a.SendTransaction("commit " + l.o.ID.String())
+	if err := l.Save(x); err != nil {
+		return err
 	}
-	if err == nil {
-		err = l.x.Commit(ctx, l.o)
+
+	a := l.x.a
+	h, err := a.Scheduler.Handler()
+	if err != nil {
+		return fmt.Errorf("repository: commit %s: %w", l.o.ID, err)
 	}
-	return err
+	others := repository.Footprint{Losses: a.StateLosses}
+	if others.Objects, err = h.SendForCommit(); err != nil {
+		return err
+	}
+
+	if err := l.x.Commit(ctx, l.o); err != nil {
+		return err
+	}
+	if err := a.AwaitStored(ctx, others); err != nil {
+		return fmt.Errorf("repository: commit %s: %w", l.o.ID, repository.NotStored(err))
+	}
+	return nil
 }
 
 func (l lastLink) gone(verb string) error {

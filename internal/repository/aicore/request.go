@@ -47,13 +47,20 @@ func (a *AI) requestOnce(ctx context.Context, what string, to do.Channel, body f
 	x, err := a.SendRequest(ctx, what, to, a.Deadline(ctx), func(c uint32) (query bool, _ error) {
 		request = body(c)
 		if noHandler == nil {
+			if err := h.MayRequest(request); err != nil {
+				return false, err
+			}
 			h.NoteRequest(request)
 			h.Credit(request)
 		}
 
+		a.noteRemoval(request)
 		a.send(to, request)
 		return isQuery(request), nil
 	})
+	if request != nil && (err == nil || errors.Is(err, wire.CodeUnknown)) {
+		h.NoteStored(h.ChangeBy(request))
+	}
 	if err != nil {
 		return nil, fmt.Errorf("repository: %s: %w", what, err)
 	}
@@ -110,6 +117,11 @@ func (a *AI) Offline(ctx context.Context, accounts []do.ID) (offline []do.ID, er
 
 // Send sends a message without waiting. Within a handler it leaves when the handler returns nil.
 func (a *AI) Send(to do.Channel, b wire.Body) error {
+	if err := a.CheckLoop("send to", to.ID); err != nil {
+		return err
+	}
+
+	a.noteRemoval(b)
 	return a.sendLater(to, func() { a.send(to, b) })
 }
 

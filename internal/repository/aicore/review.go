@@ -92,7 +92,7 @@ func (a *AI) answerReview(o *repository.Object, in *repository.Incoming, set fie
 		p := repository.Op{Kind: repository.OpSet, Object: o, Fields: set}
 		o.EachValue(set, func(f *do.Field, value []byte) {
 			p.Old = append(p.Old, repository.OldValue{Field: f, Value: bytes.Clone(o.Values[f.Slot])})
-			o.Apply(f, value, repository.Live)
+			a.ApplyFor(in.Caller, func() { o.Apply(f, value, repository.Live) })
 		})
 		ops = append(ops, p)
 	}

@@ -214,7 +214,8 @@ func (w *world) forwarded(from *participant, session do.Channel, id do.ID, set f
 
 // forwarded checks that a set is for an object that the client meant, and that the client may set the fields.
 func (v *view) forwarded(id do.ID, set fields.Map, latest bool) {
-	if !latest && !slices.Contains(v.meant[string(set)], id) {
+	isBarrier := set.Len() == 0
+	if !latest && !isBarrier && !slices.Contains(v.meant[string(set)], id) {
 		v.c.w.problem("%s set %s, which it did not mean", v.c.who.name, v.c.w.nameOf(id))
 	}
 	secret := v.c.w.game.Schema().Class("Avatar").FieldByName("Secret").Number

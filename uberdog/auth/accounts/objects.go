@@ -259,7 +259,9 @@ func (s *clusterSessions) tenureOf(ctx context.Context, session do.Channel, id d
 		return tenure{owner: owner, here: runs == s.r.Channel()}, err
 	}
 	_, err = s.address(ctx, owner)
-	return tenure{owner: owner, ended: errors.Is(err, wire.CodeGone)}, nil // an agent that is silent may still have it
+	refusal, _ := errors.AsType[*wire.Error](err) // an agent that is silent may still have it
+	ended := refusal != nil && refusal.Code == wire.CodeGone && refusal.Text != wire.LoggingOut
+	return tenure{owner: owner, ended: ended}, nil
 }
 
 // deleteOrphan does what the end of the owner's session would have done. It looks once more, since another process may have been faster.
