@@ -162,7 +162,7 @@ func TestHandlerInTheMiddleWaitsForTheState(t *testing.T) {
 	x.tick(2 * coretest.Second)
 	require.Empty(t, x.sent())
 	x.step(x.is(get[a.ID()], 2, "Name", "Flippy", "HP", 100, "Gold", -5))
-	require.Equal(t, coretest.Values(t, x.class, "Gold", -6), x.one().(*wire.Bundle).Ops[0].Fields)
+	require.Equal(t, coretest.Values(t, x.class, "Gold", -6), x.one().(*wire.SetFields).Fields)
 }
 
 // What waits is bounded: more calls are refused, other handlers are reported. A call whose caller has given up is not run.
