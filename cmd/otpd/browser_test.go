@@ -41,13 +41,14 @@ func newStreet(t *testing.T, args ...string) *street {
 	data := t.TempDir()
 	p := start(t, nil, otpd(t), append([]string{"demo", "--data=" + data}, args...)...)
 	p.says("walk there yourself")
-	s := &street{process: p, t: t, url: pageAt.FindStringSubmatch(p.out.String())[1], admin: adminAt.FindStringSubmatch(p.out.String())[1]}
-	s.data = data
+	s := &street{process: p, t: t, data: data}
+	s.url = pageAt.FindStringSubmatch(p.out.String())[1]
+	s.admin = adminAt.FindStringSubmatch(p.out.String())[1]
 	require.NoError(t, json.Unmarshal([]byte(s.get(s.url+"/client.json")), &s.info))
 	return s
 }
 
-// permitAll lets sessions of the demo open all zones below a parent.
+// permitAll lets sessions of the demo open all zones below a parent. Only with --split can an AI join the demo.
 func permitAll(t testing.TB, data string, sessions do.Channel, parent do.ID) {
 	registry := do.NewRegistry()
 	require.NoError(t, tavern.Classes(registry))
@@ -145,7 +146,7 @@ func (s *street) showsTheTruth(page *browser.Page) {
 // A player opens the demo's page, walks to a tavern, goes in, buys a drink, comes out and rings the bell. Go clients see all of
 // that.
 func TestBrowserPlaysOnTheStreet(t *testing.T) {
-	s := newStreet(t, "--bots=0")
+	s := newStreet(t, "--bots=0", "--split")
 	b := browser.Start(t)
 	door := do.Zone(2009) // of The Lost Packet
 	outside := s.watch(tavern.StreetID(), door)
@@ -276,7 +277,7 @@ func TestBrowsersChat(t *testing.T) {
 
 // docs/games/writing-a-client.md is sufficient to write a client in another language.
 func TestPythonWalksTheStreet(t *testing.T) {
-	s := newStreet(t, "--bots=0")
+	s := newStreet(t, "--bots=0", "--split")
 	var all []do.Zone
 	for i := range do.Zone(64) {
 		all = append(all, tavern.Ground().Start+i)

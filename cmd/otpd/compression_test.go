@@ -55,7 +55,7 @@ func (o overheard) Read(p []byte) (int, error) { return o.in.Read(p) }
 // what a player gets who sees the demo's street, and deflates that as WebSocket's permessage-deflate does. One operation is one write.
 func BenchmarkCompression(b *testing.B) {
 	data := b.TempDir()
-	demo := start(b, nil, otpd(b), "demo", "--data="+data)
+	demo := start(b, nil, otpd(b), "demo", "--split", "--data="+data)
 	demo.says("walk there yourself")
 	at := regexp.MustCompile(`(?s)clients \[(\S+)\].*JSON lines: (\S+)`).FindStringSubmatch(demo.out.String())
 	var zones []do.Zone

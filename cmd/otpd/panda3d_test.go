@@ -26,7 +26,7 @@ func panda3D(t *testing.T, env []string, args ...string) *process {
 func TestPanda3DWalksTheStreet(t *testing.T) {
 	tier.Long(t)
 	env := pythonWith(buildLibrary(t))
-	s := newStreet(t, "--bots=30", "--hz=5")
+	s := newStreet(t, "--bots=30", "--hz=5", "--split")
 	var all []do.Zone
 	for i := range do.Zone(64) {
 		all = append(all, tavern.Ground().Start+i)

@@ -69,7 +69,7 @@ func startRacetrack(t *testing.T, db string) *server {
 	program, err := gameProgram(t.TempDir())
 	require.NoError(t, err)
 
-	args := clustered(db, "--shards=1", "--dev", "--data="+data,
+	args := clustered(db, "--shards=1", "--dev", "--interests=any", "--data="+data,
 		"--listen=127.0.0.1:0", "--bus=127.0.0.1:0", "--admin=127.0.0.1:0")
 	return (&server{data: data, process: start(t, []string{"RACES=1"}, program, args...)}).ready()
 }
