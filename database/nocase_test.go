@@ -7,13 +7,14 @@ import (
 	"unicode"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/internal/stored/unicode15"
 )
 
-// Keys are stored. If a new Go or x/text changes the sum, see which letters have changed: new ones do no harm, others need a migration.
 func TestAllCasesOfALetterHaveOneKey(t *testing.T) {
 	sum := sha256.New()
 	for r := range unicode.MaxRune + 1 {
-		if other := unicode.SimpleFold(r); other != r {
+		if other := unicode.SimpleFold(r); other != r && unicode15.Has(r) && unicode15.Has(other) {
 			key := Fold(string(r))
 			require.Equal(t, key, Fold(string(other)), "%U and %U", r, other)
 			if r < 0x500 { // Latin, Greek and Cyrillic
@@ -22,4 +23,16 @@ func TestAllCasesOfALetterHaveOneKey(t *testing.T) {
 		}
 	}
 	require.Equal(t, "64aaaa27bb71da0c", fmt.Sprintf("%.8x", sum.Sum(nil)))
+}
+
+// Keys are stored. The sum is that of 0.7.0, built with the tables of Unicode 15.0.
+func TestKeysStayWhenUnicodeGrows(t *testing.T) {
+	sum := sha256.New()
+	for _, span := range [][2]rune{{0, 0x20000}, {0xE0000, 0xE1000}} {
+		for r := span[0]; r < span[1]; r++ {
+			text := "A" + string(r) + "\u0323"
+			fmt.Fprintln(sum, key(text, false), key(text, true))
+		}
+	}
+	require.Equal(t, "394a1d31ebb16b95", fmt.Sprintf("%.8x", sum.Sum(nil)))
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/stored/lookalike"
+	"github.com/otpd/otpd/internal/stored/unicode15"
 	"github.com/otpd/otpd/internal/stored/valueorder"
 	"github.com/otpd/otpd/wire"
 )
@@ -187,7 +188,10 @@ func indexed(class *do.Class, n fields.Number) (f *do.Field, code wire.Code, tex
 
 // Fold returns the key of a text in a nocase field. Two texts have the same key if they are a canonical caseless match (Unicode, section
 // 3.13, D145): they differ only in case, or in how their accents are encoded. Keys are stored, so the result for a text must never change.
-func Fold(text string) string {
+// Characters that are newer than Unicode 15.0 therefore stay as they are.
+func Fold(text string) string { return unicode15.Map(text, fold) }
+
+func fold(text string) string {
 	// ToLower is for Cherokee, whose two cases cases.Fold only exchanges.
 	return norm.NFC.String(strings.ToLower(cases.Fold().String(norm.NFD.String(text))))
 }
@@ -198,7 +202,7 @@ func Key(f *do.Field, text string) string { return key(text, f.Keywords.Has(fiel
 
 func key(text string, byLooks bool) string {
 	if byLooks {
-		return lookalike.Caseless(Fold(norm.NFKD.String(text)))
+		return unicode15.Map(text, func(part string) string { return lookalike.Caseless(fold(norm.NFKD.String(part))) })
 	}
 	return Fold(text)
 }
