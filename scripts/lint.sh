@@ -35,11 +35,8 @@ find_new() {
 }
 
 lint_go() {
-	local golangci
-	golangci=$(command -v golangci-lint ||
-		bash scripts/conda.sh golangci-lint bin/golangci-lint golangci-lint=2.12 "golangci-lint 2")
-
-	"$golangci" run --allow-parallel-runners ./...
+	# It refuses code for a newer Go than built it, so this Go builds it.
+	go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.16.0 run --allow-parallel-runners ./...
 }
 
 lint_c() {

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Usage: scripts/site.sh
 #
-# Builds the manual into a website with search, in bin/site. A dead link fails the build. It needs Node.js 20.
+# Builds the manual into a website with search, in bin/site. A dead link fails the build. It needs Node.js 26.
 #
 #   SITE_BASE  the path below which the site is served, such as /otpd/. The default is /
 set -euo pipefail
@@ -16,7 +16,7 @@ pages=(
 )
 
 if ! command -v npm >/dev/null; then
-	echo "site.sh: npm is missing: install Node.js 20 or later" >&2
+	echo "site.sh: npm is missing: install Node.js 26" >&2
 	exit 1
 fi
 

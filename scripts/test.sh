@@ -7,8 +7,7 @@
 #
 #   TESTFLAGS    is passed to go test, for example -json
 #   SEEDS, SEED  how many worlds are simulated, and the first seed. With 0, the default, the seeds are fresh
-#   FUZZTIME     how long each fuzz target runs. The default is a number of inputs, because go test before 1.27
-#                sometimes fails on a busy machine when a time is over (golang.org/issue/75804)
+#   FUZZTIME     how long each fuzz target runs, as a time or as a number of inputs
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 

@@ -46,7 +46,7 @@ jobs:
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
@@ -66,7 +66,7 @@ jobs:
           go-version: ${{ env.GO_VERSION }}
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
+          node-version: 26
       - run: OTPD_TEST_ALL=1 go test -run Native ./cmd/libotpd
       - run: TARGETS=darwin/arm64 make release
       - uses: actions/upload-artifact@v4
@@ -99,5 +99,5 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
+          node-version: 26
       - run: make site

@@ -499,7 +499,7 @@ func TestBrowserSession(t *testing.T) {
 			world.on('Lodger', { async enter() { throw new Error('oops') } })
 			console.log(me.Name, await world.Desk.Echo('says hello'))
 			world.close()`
-		node := exec.CommandContext(t.Context(), "node", "--experimental-websocket", "--no-warnings", "--input-type=module", "-e", script, l.addr)
+		node := exec.CommandContext(t.Context(), "node", "--no-warnings", "--input-type=module", "-e", script, l.addr)
 		node.Dir = clientDir
 		out, err := node.CombinedOutput()
 		require.NoError(t, err, "%s", out)

@@ -1,7 +1,7 @@
 // Repeats the server's steps with a page's function step, as a predictor applies it. See clients.go.
 
 import { readFileSync, writeFileSync } from 'node:fs'
-import { createRequire, register } from 'node:module'
+import { createRequire, registerHooks } from 'node:module'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { Reader, Writer, read, write } from '@otpd/client'
@@ -15,18 +15,19 @@ const job = JSON.parse(readFileSync(join(process.argv[2], 'job.json'), 'utf8'))
 
 // A page without a bundler gets the library from the daemon, and its files are modules without a package.json.
 const library = new URL('.', import.meta.resolve('@otpd/client')).href
-const hooks = `
-export async function resolve(specifier, context, next) {
-  const served = /^[./]+(otpd(-\\w+)?\\.js)$/.exec(specifier)
-  if (specifier.startsWith('@otpd/client')) context = { ...context, parentURL: ${JSON.stringify(import.meta.url)} }
-  const found = await next(served ? ${JSON.stringify(library)} + served[1] : specifier, context)
+
+/** @type {import('node:module').ResolveHookSync} */
+function resolve(specifier, context, next) {
+  const served = /^[./]+(otpd(-\w+)?\.js)$/.exec(specifier)
+  if (specifier.startsWith('@otpd/client')) context = { ...context, parentURL: import.meta.url }
+  const found = next(served ? library + served[1] : specifier, context)
   return found.url.endsWith('.js') && !found.url.includes('/node_modules/') ? { ...found, format: 'module' } : found
-}`
+}
 
 /** @param {string} file */
 async function load(file) {
   if (!file.endsWith('.ts')) {
-    register('data:text/javascript,' + encodeURIComponent(hooks))
+    registerHooks({ resolve })
     return import(pathToFileURL(file).href)
   }
 

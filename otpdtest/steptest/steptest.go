@@ -54,7 +54,7 @@ type Rule[V, T any] struct {
 //
 // The pattern, as for [filepath.Glob], must match at least one file with a function step(value, input):
 //
-//   - A .js or .mjs module exports it, and runs in Node.js 20.6 or later. It may import otpd's library.
+//   - A .js or .mjs module exports it, and runs in Node.js 26. It may import otpd's library.
 //   - A .ts module exports it, and is loaded by the Vite in the game's node_modules.
 //   - A .gd script has it as a static function, and runs in the Godot project around it, which must have game.gd. The
 //     engine is the program that the environment variable GODOT names, or else godot.

@@ -34,7 +34,7 @@ func TestReleasedClients(t *testing.T) {
 		playEach(t, s, scenarios, udp)
 	}
 	t.Run("TypeScript", func(t *testing.T) {
-		passes(t, false, "node", "--experimental-websocket", tree+"clients/typescript/dist/conform.js")
+		passes(t, false, "node", tree+"clients/typescript/dist/conform.js")
 	})
 	if !tier.All() {
 		return

@@ -56,7 +56,7 @@ func startNode(t *testing.T, args ...string) (s *Suite, wait func()) {
 	require.FileExists(t, dist+"/conform.js") // also tells the cache of go test about the file
 	s = listen(t)
 	var log logBuffer
-	cmd := exec.CommandContext(t.Context(), "node", append([]string{"--experimental-websocket", dist + "/conform.js"}, args...)...)
+	cmd := exec.CommandContext(t.Context(), "node", append([]string{dist + "/conform.js"}, args...)...)
 	cmd.Env = append(os.Environ(), "OTPD_CONFORM="+s.URL())
 	cmd.Stdout, cmd.Stderr = &log, &log
 	require.NoError(t, cmd.Start())

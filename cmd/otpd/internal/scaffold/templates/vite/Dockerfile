@@ -1,7 +1,7 @@
 # go mod vendor    (the build cannot reach your clone of otpd)
 # docker build -t mygame .
 # docker run -p 443:443 -p 443:443/udp -v mygame:/data mygame --domain play.example.com
-FROM node:22 AS web
+FROM node:26 AS web
 WORKDIR /src
 COPY package*.json ./
 COPY gen/client gen/client
