@@ -29,7 +29,11 @@ func TestMutantsNameTheirTests(t *testing.T) {
 		require.NoError(t, err)
 		require.LessOrEqual(t, rule, 172, path)
 		if head[4] != "" {
-			require.FileExists(t, filepath.Join("../../..", head[2], "testdata", head[4]+".txt"), path)
+			folder := "testdata"
+			if head[3] == "TestStoredScenarios" {
+				folder = "testdata/stored"
+			}
+			require.FileExists(t, filepath.Join("../../..", head[2], folder, head[4]+".txt"), path)
 		}
 		require.True(t, hasTest(t, head[2], head[3]), "%s: no %s in %s", path, head[3], head[2])
 	}

@@ -57,13 +57,15 @@ func (w *world) goods() (sum int32) {
 }
 
 // give puts goods into the machine of a cell.
-func (w *world) give(zone do.Zone, n int32) {
-	w.run(func(context.Context) error {
+func (w *world) give(zone do.Zone, n int32) { w.run(w.giving(zone, n)) }
+
+func (w *world) giving(zone do.Zone, n int32) func(context.Context) error {
+	return func(context.Context) error {
 		for _, m := range ai.In[Machine](w.repo, land, zone) {
 			m.Made += n
 		}
 		return nil
-	})
+	}
 }
 
 // starters are the ways in which a machine runs some code again and again.
@@ -107,7 +109,7 @@ func TestGoodsWaitForAStalledDatabaseWithoutPilingUp(t *testing.T) {
 			w.Advance(time.Second)
 			w.give(52, 0)
 			w.SetDatabaseLink(otpdtest.Link{Loss: 1})
-			w.give(52, 1000)
+			require.NoError(t, w.repo.Do(w.giving(52, 1000))) // give would wait for the database
 			w.Advance(8 * time.Second)
 			require.InDelta(t, 1000-64, w.machine(52).Made, 1, "the machine waits until its goods have arrived")
 
