@@ -361,6 +361,9 @@ func (s *State) heedRefusals(b *batch, results []wire.DBResult) {
 			}
 		}
 	}
+	if wrote {
+		s.writes++
+	}
 	if wrote && !refused {
 		s.takesWrites()
 	}

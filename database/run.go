@@ -74,6 +74,7 @@ type Server struct {
 	outcomes chan wire.Message
 	changed  chan struct{}            // wakes complete
 	counters atomic.Pointer[Counters] // as of the last turn of run
+	writes   atomic.Uint64
 }
 
 // job is work that starts after a delay.
@@ -191,6 +192,7 @@ func (s *Server) loop(ctx context.Context, abort func()) error {
 
 // flush sends what is in the outbox.
 func (s *Server) flush() {
+	s.writes.Store(s.state.writes)
 	s.part.Route(s.out.Messages)
 	s.out.Reset()
 }
@@ -425,6 +427,10 @@ func (s *Server) complete(ctx context.Context, c Completer) {
 
 // Counters returns the counters after the last turn of Run. Any goroutine may call it.
 func (s *Server) Counters() Counters { return *s.counters.Load() }
+
+// Writes returns how many batches have stored something. A batch is counted before it is answered. Any goroutine may
+// call it.
+func (s *Server) Writes() uint64 { return s.writes.Load() }
 
 // LastSchema returns the cluster's schema as the role knew it, nil if it knew none. It may only be called after Run has returned.
 func (s *Server) LastSchema() *do.Schema { return s.state.Schema() }

@@ -48,6 +48,7 @@ type State struct {
 	refusal     refusal         // whether the database takes writes
 
 	counters Counters
+	writes   uint64 // batches that have stored something
 
 	noted int64 // the time of the last note that the role has made
 }

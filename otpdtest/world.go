@@ -315,7 +315,8 @@ func (w *World) Disconnect(name string) {
 }
 
 // RestartDaemon kills the daemon with all its roles and starts it again with the same database. Clients lose their connections.
-// Only the rows of objects survive. AIs join again, and their ai.Config.Restore creates what is missing.
+// Only the rows of objects survive, as after a power cut. AIs join again, and their ai.Config.Restore creates what is
+// missing.
 func (w *World) RestartDaemon() {
 	w.t.Helper()
 	defer w.take()()

@@ -49,6 +49,9 @@ func (bs *bundles) handle(m *wire.Message, b *wire.Bundle, out *wire.Outbox) err
 	if refusal == nil {
 		_, refusal = s.confirms(b)
 	}
+	if refusal == nil {
+		refusal = s.mayKeep(b.Ops...)
+	}
 	if refusal == nil && (d.elsewhere || len(b.Rows) > 0 || d.takesOut() || d.storesBesidesUnique()) {
 		return s.coordinator.begin(&asked, out)
 	}

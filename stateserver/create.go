@@ -29,6 +29,9 @@ func (s *State) create(m *wire.Message, b *wire.Create, out *wire.Outbox) error 
 	if refusal := s.capacity.checkOne(k, do.Location{}, b.Location); refusal != nil {
 		return s.failWith(r, refusal, out)
 	}
+	if refusal := s.mayKeep(wire.Op{Kind: wire.OpCreate, DO: b.DO, Class: b.Class}); refusal != nil {
+		return s.failWith(r, refusal, out)
+	}
 	skipped := s.counters.Skipped
 	o, code, text := s.newObject(b.DO, k, b.Fields)
 	if code != wire.CodeOK {

@@ -24,6 +24,9 @@ func (s *State) deleteRAM(m *wire.Message, b *wire.DeleteRAM, out *wire.Outbox) 
 	}
 	how := removal{tellParent: true}
 	if b.Erase {
+		if refusal := s.mayKeep(wire.Op{Kind: wire.OpDelete, DO: o.id}); refusal != nil {
+			return s.failWith(r, refusal, out)
+		}
 		how = byGame
 	}
 	s.remove(o, m.From, how, out)

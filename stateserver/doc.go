@@ -138,6 +138,7 @@
 //
 //	images.go       making images, and noting what changes
 //	imagetake.go    taking them in
+//	journal.go      what a daemon's journal gets, and what is refused while it has failed
 //	restore.go      a world that comes back from its images
 //	log.go          the records for a standby, and the outputs that wait for it
 //	logreader.go    the core of a standby

@@ -122,6 +122,11 @@ func (s *State) setFields(m *wire.Message, b *wire.SetFields, out *wire.Outbox) 
 	if code != wire.CodeOK {
 		return s.sets.refuseSet(m, b, o, code, text, out)
 	}
+	if c.any.Has(fields.DB) {
+		if refusal := s.mayKeep(wire.Op{Kind: wire.OpSet, DO: o.id, Fields: b.Fields}); refusal != nil {
+			return s.sets.refuseSet(m, b, o, refusal.Code, refusal.Text, out)
+		}
+	}
 	if c.any.Has(fields.Review) && m.From != o.ai {
 		return s.review(m, b, o, out)
 	}
@@ -376,6 +381,10 @@ func (s *State) deleteFields(m *wire.Message, b *wire.DeleteFields, out *wire.Ou
 	}
 	if code != wire.CodeOK {
 		return s.fail(r, code, text, out)
+	}
+	if refusal := s.mayKeep(wire.Op{Kind: wire.OpUnset, DO: o.id, Fields: set}); refusal != nil {
+		refusal.Version, refusal.Now, refusal.Fields = o.version(), o.serial, o.current(set)
+		return s.failWith(r, refusal, out)
 	}
 	s.sets.unset(o, set, c, m.From, true, out)
 	if b.Durable {

@@ -30,6 +30,8 @@ type changes struct {
 	known []do.ID // since before Follow, and not returned yet
 	ids   []do.ID
 	noted map[do.ID]struct{}
+
+	stepped *changes // the objects that have made plain steps: see Journal. It is nil in the log's cursors
 }
 
 // note remembers that something about id has changed, if somebody wants to know.
@@ -52,9 +54,14 @@ func (c *changes) add(id do.ID) {
 	}
 }
 
-// Follow has the State note what changes, for Changes. At first that is everything that the State knows.
+// Follow has the State note what changes, for Changes. At first that is everything that the State knows, besides the
+// changes that an earlier Follow has noted.
 func (im *Images) Follow() {
-	im.state.changed = &changes{known: distinct(im.known()), noted: make(map[do.ID]struct{})}
+	if im.state.changed == nil {
+		stepped := &changes{noted: make(map[do.ID]struct{})}
+		im.state.changed = &changes{noted: make(map[do.ID]struct{}), stepped: stepped}
+	}
+	im.state.changed.known = distinct(im.known())
 }
 
 // Unfollow ends what Follow has begun.
@@ -62,10 +69,16 @@ func (im *Images) Unfollow() { im.state.changed = nil }
 
 // Changes returns what has changed and was not returned yet, at most so many ids. nil: nothing has.
 func (im *Images) Changes(most int) *wire.Replica {
-	if c := im.state.changed; c != nil && c.left() > 0 {
-		return im.advance(c, most)
+	c := im.state.changed
+	if c == nil {
+		return nil
 	}
-	return nil
+
+	c.addSteps()
+	if c.left() == 0 {
+		return nil
+	}
+	return im.advance(c, most)
 }
 
 // advance moves a cursor over at most so many ids, and returns their images.

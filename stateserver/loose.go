@@ -67,6 +67,11 @@ func (fs *fieldSets) changesRow(o *object, c *checked) bool {
 
 // applyLone is apply for a set that is no part of a transaction: a client's latest value, a tick's set, or the step of an input.
 func (fs *fieldSets) applyLone(o *object, set fields.Map, c checked, writer do.Channel, out *wire.Outbox) {
+	if changed := fs.changed; fs.isPlainStep(o, &c) {
+		fs.changed = changed.stepped
+		defer func() { fs.changed = changed }()
+	}
+
 	l := &fs.loose
 	endsLoan := o.loan() != nil && !o.loan().expects(writer, &c)
 	if !l.on || endsLoan || !c.latest || !o.hasAll(c.found) || fs.changesRow(o, &c) {

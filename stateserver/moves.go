@@ -353,6 +353,9 @@ func (s *State) setLocation(m *wire.Message, b *wire.SetLocation, out *wire.Outb
 	if refusal := s.capacity.checkOne(o.class, o.location(), b.Location); refusal != nil {
 		return s.failWith(r, refusal, out)
 	}
+	if refusal := s.mayKeep(wire.Op{Kind: wire.OpMove, DO: o.id, Location: b.Location}); refusal != nil {
+		return s.failWith(r, refusal, out)
+	}
 	if parent := b.Location.Parent; parent != o.location().Parent {
 		if o.insideForeign() { // see takesOut
 			bundle := wire.Message{To: m.To, From: m.From, Body: &wire.Bundle{Context: b.Context, DO: b.DO, Ops: []wire.Op{{Kind: wire.OpMove, DO: b.DO, Location: b.Location}}}}

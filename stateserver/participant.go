@@ -143,6 +143,9 @@ func (ps *participant) hold(m *wire.Message, p *part, out *wire.Outbox) {
 	if refusal == nil {
 		p.confirms, refusal = ps.bundles.state.confirms(b)
 	}
+	if refusal == nil {
+		refusal = ps.bundles.state.mayKeep(b.Ops...)
+	}
 	for i := 0; i < len(p.Parts) && refusal == nil; i++ {
 		refusal = ps.checkPart(&p.Parts[i])
 	}

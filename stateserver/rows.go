@@ -28,6 +28,8 @@ type rows struct {
 	later    agenda.List[*rowWriter] // those that are behind, by when they have to be written
 	stopping bool                    // nothing is postponed any more
 
+	journalFailed bool // see wire.JournalIs
+
 	postponements uint64 // how many changes were ever postponed
 	noteBytes     int    // of all rows
 

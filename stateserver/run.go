@@ -24,8 +24,10 @@ type Options struct {
 	Now func() time.Time
 	// World has the objects of a daemon that has ended: see Remains.
 	World *wire.Replica
-	// Keep is called on the State's goroutine before anybody hears of what has changed, for Images.Follow and Images.Changes.
+	// Keep is called on the State's goroutine before anybody hears of what has changed, for Images.Follow and Images.Journal.
 	Keep func(*Images)
+	// JournalFailed reports whether Keep is losing the changes. It may be nil.
+	JournalFailed func() bool
 	// Grace limits how long Run continues after its context has ended, to write unsaved changes; 0: 5 s.
 	Grace time.Duration
 }
@@ -88,9 +90,19 @@ func newServer(log *Log, p *messagedirector.Participant, options Options) *Serve
 // Leave ends a server that will not run.
 func (s *Server) Leave() { s.participant.Leave() }
 
-// Keep calls Options.Keep on the server's goroutine, and waits for it.
+// Keep calls Options.Keep on the server's goroutine, until that has had all pages of Images.Journal. The server goes on
+// between the calls.
 func (s *Server) Keep(ctx context.Context) error {
-	return s.Inspect(ctx, func(st *State) { s.options.Keep(st.Images()) })
+	for morePages := true; morePages; {
+		err := s.Inspect(ctx, func(st *State) {
+			s.options.Keep(st.Images())
+			morePages = st.changed != nil && len(st.changed.known) > 0
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Last returns all that the State knew when Run ended, for the next daemon. It is nil if another daemon has taken over.
@@ -252,9 +264,17 @@ func (s *Server) tellLevel() {
 	}
 }
 
-// tick tells the State the time and the level.
+// tellJournal tells the State whether its journal has failed, if that has changed.
+func (s *Server) tellJournal() {
+	if failed := s.options.JournalFailed; failed != nil && failed() != s.state.rows.journalFailed {
+		s.step(wire.Message{Body: &wire.JournalIs{Failed: !s.state.rows.journalFailed}})
+	}
+}
+
+// tick tells the State the time, the level and how its journal is.
 func (s *Server) tick() {
 	s.tellLevel()
+	s.tellJournal()
 	s.step(wire.Message{Body: &wire.Tick{Unix: s.options.Now().UnixNano()}})
 }
 

@@ -78,6 +78,9 @@ func (s *State) applyPlain(o *object, set *wire.Set, from do.Channel, out *wire.
 	if c.any.Has(fields.Grid) { // it may need a trial
 		return false
 	}
+	if c.any.Has(fields.DB) && s.mayKeep(wire.Op{Kind: wire.OpSet, DO: o.id, Fields: values}) != nil {
+		return false
+	}
 	if set.Serial != 0 && !o.loan().covers(from, &c) {
 		return false
 	}

@@ -477,6 +477,8 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 		s.tick(b.Unix, out)
 	case *wire.LevelIs:
 		s.level = b.Level
+	case *wire.JournalIs:
+		s.rows.journalFailed = b.Failed
 	case *wire.SchemaRecord:
 		return s.schemaRecord(b, out)
 	case *wire.DBWentBack:

@@ -37,6 +37,7 @@ func TestStoredScenarios(t *testing.T) {
 //	db next / db late       do the oldest request; do all, and keep their answers until resume
 //	db failed Away of=chest text=why / db lost     refuse the oldest request, or drop it. With done it is carried out all the same
 //	outage / outage over    the database role tells all States that the database is away, or back
+//	journal failed / journal works                 the daemon's journal fails, or is written again
 //	holdzones #1 zones=5,6 ahead from=agent1 / awaitrows chest all from=ai1
 //	hook #1 at=#1/5 generated from=ai1             a bundle with the step that answers the zone's newest Turn, or turn=N
 //	pass 3s                 give the Ticks that the States ask for within that time
@@ -230,6 +231,8 @@ func (s *storedStage) do(cmd *scenario.Command) error {
 			news = &wire.Done{}
 		}
 		s.net.Send(wire.Message{To: []do.Channel{do.Control(do.RoleStateServer)}, From: database, Body: news})
+	case "journal":
+		s.net.Give(wire.Message{Body: &wire.JournalIs{Failed: cmd.Has("failed")}})
 	case "holdzones", "awaitrows", "hook":
 		return s.request(cmd)
 	case "pass":

@@ -19,7 +19,7 @@ import (
 // localMessages never leave their process: a shell gives them to its own core. All other messages belong to the level.
 // So does Tick, because the image of an object can contain one.
 var localMessages = strings.Fields(`
-	LevelIs SessionOpened SessionFrames SessionClosed SessionDrained Flush Drain
+	LevelIs JournalIs SessionOpened SessionFrames SessionClosed SessionDrained Flush Drain
 	Mute Maintenance LocalAIs AgentSynced`)
 
 // levelStructs returns what processes exchange, by the names that testdata/levels uses: the messages that are not

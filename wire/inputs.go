@@ -27,6 +27,17 @@ func (m *LevelIs) String() string { return text(m) }
 func (*LevelIs) Facts() Facts     { return Facts{} }
 func (m *LevelIs) code(c *coder)  { num(c, "level", &m.Level) }
 
+// JournalIs, for otpd's own packages, tells a State whether its daemon's journal has failed. While it has, the State
+// refuses the stored changes that the database would not take.
+//
+//	the shell of a State → its core
+type JournalIs struct{ Failed bool }
+
+func (*JournalIs) Type() Type       { return 5410 }
+func (m *JournalIs) String() string { return text(m) }
+func (*JournalIs) Facts() Facts     { return Facts{} }
+func (m *JournalIs) code(c *coder)  { c.bool("failed", &m.Failed) }
+
 // Flush says that an agent's core had to hand over its output. It changes nothing, but recordings contain it, because the time of
 // writing decides what a session has been told.
 //

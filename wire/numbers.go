@@ -238,6 +238,7 @@ var messages = specs[Type, Body]{
 	of[MoveSessions](),
 	of[SendSessions](),
 	of[LevelIs](),
+	of[JournalIs](),
 	of[HoldZones](),
 	of[ZoneState](),
 	of[PageZone](),

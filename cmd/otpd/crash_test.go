@@ -17,6 +17,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/rig/testpg"
 	"github.com/otpd/otpd/internal/rig/tier"
 	"github.com/otpd/otpd/wire"
@@ -51,6 +52,7 @@ type bank struct {
 	data   string
 	s      *server
 	random *rand.Rand
+	kills  int
 
 	r    *ai.Repository
 	end  func()
@@ -295,11 +297,16 @@ func (b *bank) counts() (commits, trades int) {
 	return b.commits, b.trades
 }
 
-// kill kills the daemon. The requests of the load remain without an answer.
+// kill kills the daemon. The requests of the load remain without an answer. Every other time the journal is lost, too,
+// as in a power cut.
 func (b *bank) kill() {
 	b.s.signal(syscall.SIGKILL)
 	b.s.wait()
 	b.end()
+
+	if b.kills++; b.kills%2 == 1 {
+		require.NoError(b.t, daemon.ForgetWorld(b.data))
+	}
 }
 
 // TestCrash kills the daemon, PostgreSQL, or both, at random moments under a load of commits and trades.

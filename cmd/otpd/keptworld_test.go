@@ -7,15 +7,20 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/internal/daemon/worldfile"
 )
 
-// A daemon ends, more than once, and is started again: the bell hangs where it hung, and knows how often it was rung. One that is killed
-// has to keep its world always.
+// A daemon ends, more than once, and is started again: the bell hangs where it hung, and knows how often it was rung.
 func TestWorldOutlivesTheDaemon(t *testing.T) {
 	for name, c := range map[string]struct {
 		end  syscall.Signal
 		args []string
-	}{"ended in order": {end: syscall.SIGTERM}, "killed": {syscall.SIGKILL, []string{"--world=always"}}} {
+	}{
+		"ended in order":    {end: syscall.SIGTERM},
+		"without a journal": {syscall.SIGTERM, []string{"--world=end"}},
+		"killed":            {end: syscall.SIGKILL},
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			data := t.TempDir()
@@ -42,13 +47,16 @@ func TestWorldOnAFullDisk(t *testing.T) {
 		require.Zero(t, s.wait())
 		require.NotContains(t, s.errs.String(), `"level":"ERROR"`)
 	}
-	s := serve(t, data, "--world=always")
+	s := serve(t, data)
 	start(t, nil, hello(t), "ai", "file:"+data+"/join.url")
 	s.rings("Duke", 1)
 	end(s)
 	require.Contains(t, s.errs.String(), "the next daemon will recover from the journal")
+	saved, err := worldfile.Read(filepath.Join(data, "world"))
+	require.NoError(t, err)
+	require.True(t, saved.Ended, "it survives a reboot")
 
-	s = serve(t, data)
+	s = serve(t, data, "--world=end")
 	s.rings("Duke", 2)
 	end(s) // there is room without the file of the daemon before
 	serve(t, data).rings("Duke", 3)

@@ -43,11 +43,15 @@ func TestAIOutlivesTheDaemon(t *testing.T) {
 			bell.says("the daemon has shut down")
 			bell.says("rejoined the cluster")
 			require.NotContains(t, bell.errs.String()+s.errs.String(), "WARN")
-			for range 2 {
-				s.kill()
-				s = serve(t, data, args...)
-				s.rings("Duke", 1)
-			}
+
+			s.kill()
+			s = serve(t, data, args...)
+			s.rings("Duke", 2)
+
+			s.kill()
+			require.NoError(t, daemon.ForgetWorld(data)) // as in a power cut
+			s = serve(t, data, args...)
+			s.rings("Duke", 1)
 			bell.says("WARN")
 			bell.signal(syscall.SIGINT).succeeds()
 		})

@@ -309,8 +309,5 @@ func (c *Config) Warnings() (warnings []string) {
 	if c.States != 0 {
 		warnings = append(warnings, "states: this setting has no effect: one state server has the whole world, unless shards is set")
 	}
-	if c.Cluster && c.World == "always" {
-		warnings = append(warnings, "world: always has no effect with cluster: a cluster saves its world only at an orderly end")
-	}
 	return warnings
 }

@@ -15,7 +15,7 @@ func TestASettingWithoutAValueGetsAWarning(t *testing.T) {
 		{file: "interests: # permitted", want: "interests: otpd.yaml:2 has no value"},
 		{file: "admin:", want: `admin: "" turns it off`},
 		{file: "no_relocate: null", want: "no_relocate: otpd.yaml:2 has no value"},
-		{file: "world:", want: "world: otpd.yaml:2 has no value, so the default applies, end"},
+		{file: "world:", want: "world: otpd.yaml:2 has no value, so the default applies, always"},
 		{file: "version: ${NO_SUCH_VERSION:-}", want: "version: otpd.yaml:2 has no value, because ${NO_SUCH_VERSION:-} is empty"},
 		{variable: "OTPD_NO_RELOCATE=", want: "no_relocate: the variable OTPD_NO_RELOCATE is empty"},
 

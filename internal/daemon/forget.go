@@ -8,7 +8,9 @@ import (
 )
 
 // MemoryFiles returns the names of the files in which a daemon saves its objects.
-func MemoryFiles() []string { return []string{nextWorldFile, endWorldFile, newWorldFile, worldFile} }
+func MemoryFiles() []string {
+	return []string{crashesFile, spareWorldFile, nextWorldFile, endWorldFile, newWorldFile, worldFile}
+}
 
 // ForgetWorld removes the files in which a daemon has saved its objects. They do not fit a restored database. The
 // caller has locked the directory.

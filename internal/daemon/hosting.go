@@ -158,9 +158,9 @@ func (d *Daemon) newState(epoch uint32, partitions []do.Partition, world *wire.R
 	if err != nil {
 		return hosted{}, err
 	}
-	h.Server, err = stateserver.NewServer(cfg, d.director.Join(h.name), stateserver.Options{
-		Log: d.log.With("role", h.name), Record: rec.inputErr(), World: world, Keep: d.world.journal.keeper(),
-	})
+	options := stateserver.Options{Log: d.log.With("role", h.name), Record: rec.inputErr(), World: world}
+	d.world.journal.attach(&options)
+	h.Server, err = stateserver.NewServer(cfg, d.director.Join(h.name), options)
 	return h, err
 }
 

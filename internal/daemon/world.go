@@ -31,6 +31,8 @@ const (
 	worldFile    = "world"
 	newWorldFile = "world.new"
 	endWorldFile = "world.end" // is written at an orderly end, and replaces worldFile
+
+	spareWorldFile = "world.spare" // is never read: see spare
 )
 
 // runningFile exists from the start of a daemon to its orderly end, so the next one can tell a crash.
@@ -50,7 +52,8 @@ const (
 	crashed    = "the last daemon crashed or was killed"
 
 	lostMemory  = "objects without a row, ram fields, locations of objects that are not persistent, and changes to db fields that were not written yet"
-	lostPlayers = "sessions, and what the objects of players had only in memory"
+	lostObjects = "sessions, objects without a row, ram fields, and locations of objects that are not persistent"
+	lostPlayers = "sessions, what the objects of players had only in memory, and the plain steps of the last second"
 	lostAgent   = "the outcome of its players' open calls, and sessions that no other daemon has adopted"
 )
 
@@ -63,12 +66,14 @@ type world struct {
 	left   *wire.Replica // what the daemon before has left; nil: nothing
 	serves bool          // the States have all that was left
 
-	journal journal // with worldAlways
+	partitions []do.Partition
+	journal    journal // with worldAlways
 }
 
 // prepare is called as soon as the daemon has taken over the partitions.
 func (w *world) prepare(d *Daemon, opening database.Opening) {
 	w.d, w.path, w.epoch = d, filepath.Join(d.cfg.Data, worldFile), opening.Epoch
+	w.partitions = opening.Partitions
 	w.header = worldfile.Header{Cluster: opening.Cluster.ID, Always: true, Boot: worldfile.BootID()}
 }
 
@@ -87,18 +92,23 @@ func (w *world) open(ctx context.Context) error {
 		}
 	}
 	w.reportCrash()
+	w.d.written = append(w.d.written, w.beside(spareWorldFile), w.beside(crashesFile))
 	if w.journals() {
 		w.journal.open(w)
 	}
 	return nil
 }
 
-// reportCrash says what was lost if the daemon before this one did not end in order.
+// reportCrash says what was lost if the daemon before this one did not end in order, and ends a series of crashes.
 func (w *world) reportCrash() {
 	switch d := w.d; {
 	case !d.followsCrash():
 	case w.left == nil:
 		d.log.Warn(crashed+": objects in memory are lost", "lost", "sessions, "+lostMemory)
+	case w.journals() && w.countCrash():
+		w.left = unwrittenRows(w.left)
+		d.log.Error("the daemon keeps crashing soon after its start, so it starts without its objects in memory: "+
+			"look for the cause in the logs of the last daemons", "crashes", maxCrashes, "lost", lostObjects)
 	default:
 		d.log.Warn(crashed+": the world file has its objects", "lost", lostPlayers)
 	}
@@ -262,17 +272,31 @@ func (w *world) save() bool {
 	default:
 		err = w.write()
 	}
-	if err != nil && w.journal.file.Load() != nil {
-		w.d.log.Warn("could not write the world file at shutdown: the next daemon will recover from the journal, as after a crash", "err", err)
+	if err != nil && w.journal.seal() {
+		w.d.log.Warn("could not write the world file at shutdown: the next daemon will recover from the journal", "err", err)
 		return true
 	}
-	if err != nil && w.serves && os.Remove(w.path) == nil { // the file of the daemon before: it is of no use any more, and may have the room
+
+	// A failed journal has most changes that the database lacks, so it is only given up for its room.
+	if err != nil && w.journal.removeIfOutdated() && !disk.IsFull(err) {
+		w.d.log.Error("could not write the world file at shutdown: the next daemon will have the world as it was "+
+			"when the journal failed, unless the machine reboots first", "err", err)
+		return false
+	}
+
+	if err != nil && w.serves && w.removeOlder() {
 		err = w.write()
 	}
 	if err != nil {
 		w.d.log.Error("objects in memory are lost: the next daemon will start from the database alone", "err", err)
 	}
 	return err == nil
+}
+
+// removeOlder removes the files of the last daemon or of a failed journal, and reports whether that has made room.
+func (w *world) removeOlder() bool {
+	_ = os.Remove(w.beside(newWorldFile)) // it is rarely there
+	return os.Remove(w.path) == nil
 }
 
 // lostRows returns an error if the States of a single daemon have ended with changes that the database lacks.
@@ -298,7 +322,8 @@ func (w *world) write() error {
 		w.header.Schema = string(db.LastSchema().Text())
 	}
 	w.header.Always = false
-	f, err := worldfile.Create(filepath.Join(w.d.cfg.Data, endWorldFile), w.epoch, w.headerNow())
+	w.journal.spare.giveTo(w.beside(endWorldFile))
+	f, err := worldfile.Create(w.beside(endWorldFile), w.epoch, w.headerNow())
 	if err != nil {
 		return err
 	}
@@ -307,7 +332,7 @@ func (w *world) write() error {
 		if last == nil { // another daemon has the world
 			return f.Remove()
 		}
-		if _, err := f.Add(last); err != nil {
+		if err := f.Add(last); err != nil {
 			return errors.Join(err, f.Remove())
 		}
 	}
@@ -339,7 +364,7 @@ func asleep(remains *stateserver.Remains, c *worldfile.Content, schema *do.Schem
 		}
 	}
 	if evolve.Grow(before, schema) != before {
-		if !c.Ended { // the file of a killed daemon need not name all classes and fields that it has values of
+		if c.Always { // a journal need not name all classes and fields that it has values of
 			return nil, errors.New("types have grown, and the last daemon did not shut down cleanly")
 		}
 		written = before
@@ -348,7 +373,7 @@ func asleep(remains *stateserver.Remains, c *worldfile.Content, schema *do.Schem
 		remains.Add(r)
 	}
 	left, err := remains.Asleep(written, !c.Ended)
-	if err != nil || c.Ended && written == schema {
+	if err != nil || (!c.Always && written == schema) {
 		return left, err
 	}
 	for i := range left.Images {
@@ -466,7 +491,7 @@ func (k *WorldKeeper) Save(epoch uint32, schema *do.Schema, world *migration.Wor
 	if err != nil {
 		return nil, err
 	}
-	if _, err := f.Add(all); err != nil {
+	if err := f.Add(all); err != nil {
 		return nil, errors.Join(err, f.Remove())
 	}
 	if err := f.End(); err != nil {

@@ -8,7 +8,7 @@
 //	...
 //	0, 0: the daemon has ended in order
 //
-// where numbers have 4 bytes, big endian.
+// where numbers have 4 bytes, big endian. A Replica with More counts only together with the next one.
 package worldfile
 
 import (
@@ -21,8 +21,11 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"sync"
+	"sync/atomic"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/sys/disk"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -80,27 +83,58 @@ func CheckLevel(r io.Reader, level wire.Level) error {
 	return c.checkLevel(level)
 }
 
-// File is a file that is being written. Add may be called by several goroutines.
+// File is a file that is being written. Its methods may be called by several goroutines.
 type File struct {
-	f     *os.File
-	ended bool
+	f      *os.File
+	header Header
+	size   atomic.Int64
+
+	mu  sync.Mutex
+	buf []byte
+	err error // of the write that has cut a record off, so that no other may follow
 }
 
-// Create begins a file. It replaces another one when it is complete: see Replace.
+// keptBuffer is the size up to which Add keeps its buffer for the next call.
+const keptBuffer = 1 << 20
+
+// Create begins a file. It replaces another one when it is complete: see Replace. An empty file at the path keeps the
+// room that was reserved for it.
 func Create(path string, epoch uint32, h Header) (*File, error) {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC|os.O_APPEND, 0o600)
+	flags := os.O_WRONLY | os.O_CREATE | os.O_APPEND
+	if info, err := os.Stat(path); err == nil && info.Size() > 0 {
+		flags |= os.O_TRUNC
+	}
+	f, err := os.OpenFile(path, flags, 0o600)
 	if err != nil {
 		return nil, err
 	}
-	w := &File{f: f}
+
+	w := &File{f: f, header: h}
 	text, err := json.Marshal(h)
 	if err == nil {
-		_, err = f.Write(appendRecord(prefix(epoch), text))
+		err = w.write(appendRecord(prefix(epoch), text))
 	}
 	if err != nil {
 		return nil, errors.Join(err, w.Remove())
 	}
 	return w, nil
+}
+
+// Header returns the header that the file was created with.
+func (w *File) Header() Header { return w.header }
+
+// Size returns how many bytes have been written.
+func (w *File) Size() int64 { return w.size.Load() }
+
+func (w *File) write(b []byte) error {
+	if w.err != nil {
+		return w.err
+	}
+
+	n, err := w.f.Write(b)
+	w.size.Add(int64(n))
+	w.err = err
+	return err
 }
 
 func prefix(epoch uint32) []byte {
@@ -114,24 +148,32 @@ func appendRecord(dst, record []byte) []byte {
 	return append(dst, record...)
 }
 
-// Add appends images with one system call, so that they are kept when the process is killed afterwards. It returns their size.
-func (w *File) Add(r *wire.Replica) (size int, err error) {
-	b := appendReplica(nil, r)
-	_, err = w.f.Write(b)
-	return len(b), err
+// Add appends images with one system call, so that they are kept when the process is killed afterwards. A reader gets
+// all of them or none. After an error, nothing more is added.
+func (w *File) Add(r *wire.Replica) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	b := appendReplica(w.buf[:0], r, w.header.Always)
+	if cap(b) <= keptBuffer {
+		w.buf = b
+	}
+	return w.write(b)
 }
 
 // Encode returns the bytes of a file that has one Replica, only the level in its header, and has ended in order.
 func Encode(r *wire.Replica, level wire.Level) []byte {
 	header := fmt.Appendf(nil, `{"Level":%d}`, level)
-	return append(appendReplica(appendRecord(prefix(r.Epoch), header), r), make([]byte, frameSize)...)
+	return append(appendReplica(appendRecord(prefix(r.Epoch), header), r, false), make([]byte, frameSize)...)
 }
 
-func appendReplica(b []byte, r *wire.Replica) []byte {
+// appendReplica appends one record for each chunk of the images. With linked, all but the last one have More.
+func appendReplica(b []byte, r *wire.Replica, linked bool) []byte {
 	for rest := *r; ; {
 		part := rest
 		n := min(len(rest.Images), chunk)
 		part.Images, rest.Images = rest.Images[:n], rest.Images[n:]
+		part.More = linked && len(rest.Images) > 0
 		b = appendMessage(b, &part)
 		if rest.Gone = nil; len(rest.Images) == 0 {
 			return b
@@ -147,30 +189,33 @@ func appendMessage(dst []byte, r *wire.Replica) []byte {
 	return dst
 }
 
-// Replace gives the file the name of an older one. It can still be added to, unless it has ended: then the new name survives a
-// power cut, too.
+// Replace gives the file the name of an older one, which no power cut brings back. It can still be added to.
 func (w *File) Replace(path string) error {
-	if err := os.Rename(w.f.Name(), path); err != nil || !w.ended {
+	if err := os.Rename(w.f.Name(), path); err != nil {
 		return err
 	}
-	// Not every system can sync a directory. The file is in its place all the same, and an older one is known by its epoch.
-	if dir, err := os.Open(filepath.Dir(path)); err == nil {
-		_ = dir.Sync()
-		_ = dir.Close()
-	}
+	disk.SyncDir(filepath.Dir(path))
 	return nil
 }
 
-// End ends a file in order, so that it survives a power cut. After an error there is no file.
-func (w *File) End() error {
-	_, err := w.f.Write(make([]byte, frameSize))
+// Seal ends a file in order, so that it survives a power cut, and releases the room that it has not used.
+func (w *File) Seal() error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	err := w.write(make([]byte, frameSize))
 	if err == nil {
+		_ = w.f.Truncate(w.Size()) // it is just as whole with the room
 		err = w.f.Sync()
 	}
-	if err = errors.Join(err, w.f.Close()); err != nil {
+	return errors.Join(err, w.f.Close())
+}
+
+// End is Seal for a file that has replaced none. After an error there is no file.
+func (w *File) End() error {
+	if err := w.Seal(); err != nil {
 		return errors.Join(err, os.Remove(w.f.Name()))
 	}
-	w.ended = true
 	return nil
 }
 
@@ -230,6 +275,9 @@ func Decode(b []byte) (*Content, error) {
 		record, rest, err := next(b)
 		switch {
 		case c.Always && (errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF)):
+			for len(c.Replicas) > 0 && c.Replicas[len(c.Replicas)-1].More {
+				c.Replicas = c.Replicas[:len(c.Replicas)-1]
+			}
 			return c, nil
 		case err != nil:
 			return nil, ErrDamaged

@@ -26,8 +26,7 @@ func written(t *testing.T) (path string, text []byte) {
 	f, err := Create(path+".end", 3, Header{Cluster: do.WellKnown(7), Schema: "dclass"})
 	require.NoError(t, err)
 	for _, r := range []*wire.Replica{replica(1, 2502), replica(3000, 3001)} {
-		_, err = f.Add(r)
-		require.NoError(t, err)
+		require.NoError(t, f.Add(r))
 	}
 	require.NoError(t, f.End())
 	require.NoError(t, f.Replace(path))
@@ -69,21 +68,39 @@ func TestDamageIsNoticed(t *testing.T) {
 	}
 }
 
-// A daemon that was killed may have been writing.
-func TestLastRecordMayBeCutOff(t *testing.T) {
+// A daemon that was killed may have been writing. Half of its changes could be half of a transaction.
+func TestTheLastChangesAreReadWholeOrNotAtAll(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "world")
 	f, err := Create(path, 3, Header{Always: true})
 	require.NoError(t, err)
-	_, err = f.Add(replica(1, 2))
-	require.NoError(t, err)
-	whole, err := f.Add(replica(2, 3))
-	require.NoError(t, err)
+	require.NoError(t, f.Add(replica(1, 2)))
+	before := f.Size()
+	require.NoError(t, f.Add(replica(2, 2+2*chunk+1)))
 	require.NoError(t, f.Close())
-	info, err := os.Stat(path)
+
+	text, err := os.ReadFile(path)
 	require.NoError(t, err)
-	require.NoError(t, os.Truncate(path, info.Size()-int64(whole)/2))
-	c, err := Read(path)
+	c, err := Decode(text)
 	require.NoError(t, err)
-	require.False(t, c.Ended)
-	require.Len(t, c.Replicas, 1)
+	require.Len(t, c.Replicas, 4)
+
+	for size := f.Size() - 1; size >= before; size -= 997 {
+		c, err := Decode(text[:size])
+		require.NoError(t, err)
+		require.False(t, c.Ended)
+		require.Len(t, c.Replicas, 1, "%d bytes", size)
+	}
+}
+
+// Another State's record would follow one that is cut off, and make the whole file unreadable.
+func TestNothingIsAddedAfterAnError(t *testing.T) {
+	f, err := Create(filepath.Join(t.TempDir(), "world"), 3, Header{Always: true})
+	require.NoError(t, err)
+	defer f.Close()
+
+	working := f.f
+	f.f = nil
+	require.Error(t, f.Add(replica(1, 2)))
+	f.f = working
+	require.Error(t, f.Add(replica(2, 3)))
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"syscall"
 )
 
 // ErrLocked says that a directory is locked by another process.
@@ -71,3 +72,6 @@ func (s Space) IsFull() bool { return s.Total > 0 && s.Free < 1e6 }
 
 // Size returns a number of bytes for people.
 func Size(bytes int64) string { return fmt.Sprintf("%.1f MB", float64(bytes)/1e6) }
+
+// IsFull reports whether an error says that a disk, or a user's share of it, has no room left.
+func IsFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
