@@ -31,7 +31,7 @@ const (
 	maxHeartbeats = int(5*time.Minute/idleTime) + 1
 	// goodbyeTime is how long Close waits for an agent that does not read.
 	goodbyeTime = 500 * time.Millisecond
-	// lastWordsTime is how long it waits for the agent to take the game's last sets and events.
+	// lastWordsTime is how long it waits for the agent to take the game's last requests.
 	lastWordsTime = 3 * time.Second
 )
 

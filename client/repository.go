@@ -357,11 +357,12 @@ func (r *Repository) Poll() error {
 	return r.core.Err()
 }
 
-// Goodbye ends the session. It is called in a handler or by Do. Run returns after it.
+// Goodbye ends the session. It is called in a handler or by Do, and first sends what that has changed. The server still
+// handles what was sent before. Run returns after it.
 func (r *Repository) Goodbye() { r.core.Goodbye() }
 
 // Close says goodbye and ends the repository. It is called on the loop, also in a handler, or when nothing drives the
-// repository. Run calls it at its end.
+// repository. Run calls it at its end. A function of Do that has not begun does not run any more.
 func (r *Repository) Close() {
 	if r.closing.Swap(true) {
 		return // a handler that ends because of it may call it again

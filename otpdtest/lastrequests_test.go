@@ -490,3 +490,46 @@ func TestKickEndsTheSessionWhileItsAvatarWaits(t *testing.T) {
 	w.Advance(10 * time.Second)
 	require.Equal(t, [2]int32{70, 30}, w.stored())
 }
+
+func TestAHandlersChangesAreSentBeforeItsGoodbye(t *testing.T) {
+	for _, name := range []string{"event to the avatar", "set of the avatar", "inputs", "event to an UberDOG"} {
+		t.Run(name, func(t *testing.T) {
+			w := newSavings(t, false)
+			w.send(func(ctx context.Context, w *savings, me *Saver, box *Moneybox, teller *Teller) {
+				savingRequests[name](ctx, w, me, box, teller)
+				w.player.Goodbye()
+			})
+
+			w.Advance(5 * time.Second)
+			require.False(t, w.saverIsActive())
+			require.Equal(t, [2]int32{70, 30}, w.stored())
+		})
+	}
+}
+
+func TestLogoutWhileAReplyWaitsForTheDatabase(t *testing.T) {
+	for _, name := range []string{"call to the avatar", "call to a box", "call to an UberDOG"} {
+		for _, stall := range []time.Duration{time.Second, 8 * time.Second} {
+			for _, apart := range []bool{false, true} {
+				t.Run(fmt.Sprintf("%s/%v/apart=%t", name, stall, apart), func(t *testing.T) {
+					w := newSavings(t, apart)
+					w.SetDatabaseLink(Link{Loss: 1})
+					w.send(savingRequests[name])
+					w.player.Close()
+
+					w.Advance(stall)
+					w.Do(w.bank, func(context.Context) error {
+						saver := ai.Find[Saver](w.bank.Repository, w.saver)
+						require.Equal(t, stall < 5*time.Second, saver != nil)
+						return nil
+					})
+
+					w.SetDatabaseLink(Link{})
+					w.Advance(3 * time.Second)
+					require.False(t, w.saverIsActive())
+					require.Equal(t, [2]int32{70, 30}, w.stored())
+				})
+			}
+		}
+	}
+}

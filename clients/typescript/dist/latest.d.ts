@@ -14,6 +14,8 @@ export declare class Latest {
     set(e: Entry, list: Encoded[]): void;
     private latest;
     stream(e: Entry, x: Sent): void;
+    /** Repeats on the stream what has no acknowledgement, because the session is about to end. */
+    flush(): void;
     /** Repeats the values that a dead daemon has not acknowledged. */
     failOver(): void;
     /** Sends again on the stream what may have been lost. */

@@ -3,6 +3,7 @@ import { ServerError } from './errors.js';
 import type { Gate, Run } from './gate.js';
 import type { Grids } from './grid.js';
 import type { Interests } from './interests.js';
+import type { Latest } from './latest.js';
 import type { Line } from './line.js';
 import type { OptionsFor } from './options.js';
 import { type Requests } from './requests.js';
@@ -18,6 +19,7 @@ export interface Parts {
     view: View;
     grids: Grids;
     interests: Interests;
+    latest: Latest;
 }
 export declare class Life {
     private given;

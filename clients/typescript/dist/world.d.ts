@@ -72,7 +72,7 @@ export declare class Session<G extends Game = Game> {
     move<O extends Thing>(o: O, parent: string, zone: number, values?: Values<O>): Promise<void>;
     /** Says that the game has let this client set fields of an object that it otherwise may not. Returns it with a type that allows that. */
     allow<O extends Thing, K extends string>(o: O, ...names: K[]): Allowed<O, K>;
-    /** Ends the session, and starts no other. All objects leave, and what waits for an answer fails. */
+    /** Ends the session, and starts no other. All objects leave, and what waits for an answer fails, though the server still handles it. */
     close(): void;
     /** Calls the game's login. After the first session the game has the world, too, so the login gets a stand-in: see Gate. */
     private login;

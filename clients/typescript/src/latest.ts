@@ -56,6 +56,11 @@ export class Latest {
     this.latest(this.line.frame(F.SetLatest, 4), e, x)
   }
 
+  /** Repeats on the stream what has no acknowledgement, because the session is about to end. */
+  flush(): void {
+    for (const e of this.view.objects.values()) for (const x of e.sent) if (!x.past && !x.streamed) this.stream(e, x)
+  }
+
   /** Repeats the values that a dead daemon has not acknowledged. */
   failOver(): void {
     for (const e of this.view.objects.values()) for (const x of e.sent) x.streamed = false

@@ -6,6 +6,7 @@ import { F } from './frames.js'
 import type { Gate, Run } from './gate.js'
 import type { Grids } from './grid.js'
 import type { Interests } from './interests.js'
+import type { Latest } from './latest.js'
 import type { Line } from './line.js'
 import type { OptionsFor } from './options.js'
 import { sleep, type Requests } from './requests.js'
@@ -51,6 +52,7 @@ export interface Parts {
   view: View
   grids: Grids
   interests: Interests
+  latest: Latest
 }
 
 export class Life {
@@ -95,11 +97,12 @@ export class Life {
 
   /** Ends the session for good. */
   close(why = new ServerError('The world was closed.', 0)): void {
-    const { line, requests, gate } = this.parts
+    const { line, requests, gate, latest } = this.parts
     if (requests.over) return
     requests.over = why
     this.listening.abort()
     if (this.left) remove(this.left)
+    latest.flush()
     line.frame(F.Disconnect, 0) // or else the server keeps the session for a while
     line.close()
     this.refuse(why)

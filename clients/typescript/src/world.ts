@@ -74,7 +74,7 @@ export class Session<G extends Game = Game> {
     this.writes = new Writes(this.line, this.requests, this.view, this.grids, this.latest)
     this.calls = new Calls(this.line, this.requests, this.view, this.listeners)
     const { line, gate, requests, classes, view, grids, interests } = this
-    this.life = new Life(addresses, options, { line, gate, requests, classes, view, grids, interests }, (attempt, first) => this.login(attempt, first))
+    this.life = new Life(addresses, options, { line, gate, requests, classes, view, grids, interests, latest: this.latest }, (attempt, first) => this.login(attempt, first))
     this.closed = this.life.closed
     this.adopt(schema)
   }
@@ -221,7 +221,7 @@ export class Session<G extends Game = Game> {
     run(fn)
   }
 
-  /** Ends the session, and starts no other. All objects leave, and what waits for an answer fails. */
+  /** Ends the session, and starts no other. All objects leave, and what waits for an answer fails, though the server still handles it. */
   close(): void {
     this.life.close()
   }

@@ -141,19 +141,35 @@ func (c *Client) hello(early bool) {
 	c.link.send(&wire.ClientHello{Version: c.cc.Version, Schema: sum[:], Meta: c.cc.Meta, Early: early, Enters: true, Reads: reads})
 }
 
-// Goodbye ends the session. The connection is to be closed after the next output was written.
+// Goodbye ends the session, after what the running handler has changed so far. The connection is to be closed after the
+// next output was written.
 func (c *Client) Goodbye() {
-	if c.failure == nil {
-		c.link.send(&wire.ClientDisconnect{})
-		for _, o := range c.Objects {
-			c.lastWords = c.lastWords || o.SetsOnStream > 0 && !c.link.away() && !c.link.doubtful
+	if _, err := c.Scheduler.Handler(); err == nil && c.failure == nil {
+		if err := c.SendTransaction("goodbye"); err != nil {
+			c.Report(err)
 		}
+	}
+
+	if c.failure == nil {
+		for _, o := range c.latest.unacknowledged {
+			if !o.Gone {
+				c.latest.useStream(o) // nothing could repeat a lost datagram later
+			}
+		}
+		c.link.send(&wire.ClientDisconnect{})
+		c.lastWords = c.awaitsAgent() && !c.link.away() && !c.link.doubtful
 	}
 	c.fail(repository.ErrClosed)
 }
 
-// LastWords reports whether sets or events were on their way at Goodbye. They may be lost if the client closes the connection before
-// the agent does.
+// awaitsAgent reports whether a request or a latest value has no answer yet.
+func (c *Client) awaitsAgent() bool {
+	inFlight := func(o *repository.Object) bool { return len(o.LatestOut.Sent) > 0 }
+	return len(c.Requests.Open) > 0 || slices.ContainsFunc(c.latest.unacknowledged, inFlight)
+}
+
+// LastWords reports whether requests were on their way at Goodbye. They may be lost if the client closes the connection
+// before the agent does.
 func (c *Client) LastWords() bool { return c.lastWords }
 
 // fail ends the session: all open requests fail, and all objects leave the view.

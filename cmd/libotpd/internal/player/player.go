@@ -163,7 +163,10 @@ func (p *player) takeCommands() {
 	for {
 		text, ok := p.box.Take()
 		if !ok {
-			p.loop.Post(p.core.Goodbye)
+			p.loop.Post(func() {
+				p.core.Scheduler.Drain() // the handler of a last call has yet to send it
+				p.core.Goodbye()
+			})
 			return
 		}
 

@@ -150,6 +150,22 @@ func TestLastWriteArrivesAfterClose(t *testing.T) {
 	require.JSONEq(t, `{"saw":"update","id":"#3","values":{"Level":9},"changed":["Level"]}`, watcher.next("update"))
 }
 
+func TestLastCallArrivesAfterClose(t *testing.T) {
+	w := newWorld(t)
+	for range 20 { // the library may take the two commands together, or one by one
+		g := w.enter()
+		w.do(func(context.Context) error { w.session = do.Channel{}; return nil })
+
+		g.Send([]byte(`{"do":"call","id":"Door","field":"Enter"}`))
+		g.Close()
+		g.Wait()
+		require.Eventually(t, func() (called bool) {
+			w.do(func(context.Context) error { called = !w.session.IsZero(); return nil })
+			return called
+		}, 10*time.Second, time.Millisecond)
+	}
+}
+
 func TestSlowLoginDoesNotActInTheNextSession(t *testing.T) {
 	w := newWorld(t)
 	g := w.open(mailbox.Options{Login: true})
