@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"testing"
 	"time"
@@ -75,7 +76,11 @@ func TestMiddlewareRunsAroundHandlers(t *testing.T) {
 	w := otpdtest.New(t, hookClasses(t))
 	kiosk := do.New[KioskAI]()
 	var seen []string
-	w.AI("game", func(_ context.Context, r *ai.Repository) error {
+	var logged strings.Builder
+	cfg := ai.Config{Registry: hookClasses(t), Name: "game", Log: slog.New(slog.NewTextHandler(&logged, nil))}
+	r, err := ai.Connect(w.Context("game"), cfg)
+	require.NoError(t, err)
+	w.Do(r, func(context.Context) error {
 		r.Use(func(ctx context.Context, in ai.Invocation, next ai.Next) (any, error) {
 			if in.Arg == "dynamite" {
 				return nil, errors.New("not for sale")
@@ -116,13 +121,14 @@ func TestMiddlewareRunsAroundHandlers(t *testing.T) {
 	require.Equal(t, []string{"Kiosk.Sell #1 TEA: one tea, please", "Kiosk.Knock #1 ANN: <nil>"}, seen)
 
 	for item, want := range map[string]string{
-		"dynamite": "not for sale", "regret": "taken back",
-		"number": "the argument has type int, want string", "nothing": "the reply has type <nil>, want string",
+		"dynamite": "not for sale", "regret": "taken back", "number": "internal error", "nothing": "internal error",
 	} {
 		_, err := otpdtest.Call(buyer, &remote.Sell, item)
 		require.ErrorContains(t, err, want)
 		require.EqualValues(t, 1, kiosk.Sold, "what the method did is undone")
 	}
+	require.Contains(t, logged.String(), "the argument has type int, want string")
+	require.Contains(t, logged.String(), "the reply has type <nil>, want string")
 }
 
 // T14.

@@ -111,11 +111,7 @@ func (rq *requests) answeredDone(m *wire.Message, b *wire.Done) {
 
 // refused passes a refusal on to the client.
 func (rq *requests) refused(t *session, b *wire.Failed) {
-	if isDatabaseFailure(b.Code) {
-		plain := *b
-		plain.Text = ""
-		b = &plain
-	}
+	b = forPlayer(b)
 	if b.Latest && b.Context == 0 {
 		return // an input, which the agent has acknowledged
 	}
@@ -138,6 +134,17 @@ func (rq *requests) refused(t *session, b *wire.Failed) {
 	default:
 		rq.refuse(t, q.client, q.alias, excuse(b.Code, b.Text), b)
 	}
+}
+
+// forPlayer returns a refusal without a text that a player must not read.
+func forPlayer(b *wire.Failed) *wire.Failed {
+	if !isDatabaseFailure(b.Code) {
+		return b
+	}
+
+	plain := *b
+	plain.Text = ""
+	return &plain
 }
 
 // isDatabaseFailure reports whether the text of a refusal may quote the database's driver, with its hosts, files and tables. That is
@@ -222,7 +229,7 @@ func (s *State) failedOpening(b *wire.Failed) {
 		return
 	}
 	s.openings.setAbsent(o, b.Code == wire.CodeNoParent)
-	s.openings.loaded(o, b.Code, b.Text)
+	s.openings.loaded(o, b.Code, forPlayer(b).Text)
 	if o.place != nil && (b.Code == wire.CodeNoParent || b.Code == wire.CodeNoObject) {
 		s.interests.closeBelow(o.parent)
 	}

@@ -65,8 +65,12 @@ type Knight struct {
 // KnightAI has the handlers of a Knight.
 type KnightAI struct{ Knight }
 
-// OnBuy sells any item for 3 gold, and returns what is left.
+// OnBuy sells any item for 3 gold, and returns what is left. The atlas needs a file that is missing.
 func (k *KnightAI) OnBuy(_ context.Context, item string) (int64, error) {
+	if item == "atlas" {
+		_, err := os.Open("/srv/missing/atlas.json")
+		return 0, fmt.Errorf("out of stock: %w", err)
+	}
 	if k.Gold < 3 {
 		return 0, errors.New("too poor")
 	}

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -154,6 +155,34 @@ func (b *Bus) Ask(ctx context.Context, to do.Channel, build func(context uint32)
 
 // Call calls a field of an object or UberDOG at its channel, and returns the encoded result.
 func (b *Bus) Call(ctx context.Context, to do.Channel, f *do.Field, args []byte) ([]byte, error) {
+	reply, err := b.call(ctx, to, f, args)
+	if err != nil {
+		return nil, err
+	}
+	if reply.Code == wire.CodeHandler || reply.Text == "" { // other texts are made for people, and complete
+		reply.Text = cmp.Or(reply.Details(), reply.Text)
+	}
+	return resultOf(reply)
+}
+
+// callGame is Call for a handler of the game, of whose error nothing is left out.
+func (b *Bus) callGame(ctx context.Context, to do.Channel, f *do.Field, args []byte) ([]byte, error) {
+	reply, err := b.call(ctx, to, f, args)
+	if err != nil {
+		return nil, err
+	}
+	reply.Text = cmp.Or(reply.Details(), reply.Text)
+	return resultOf(reply)
+}
+
+func resultOf(reply wire.CallReply) ([]byte, error) {
+	if reply.Code != wire.CodeOK {
+		return nil, reply.Code.Err(reply.Text)
+	}
+	return reply.Result, nil
+}
+
+func (b *Bus) call(ctx context.Context, to do.Channel, f *do.Field, args []byte) (wire.CallReply, error) {
 	const usual = 10 * time.Second
 	limit := usual
 	if f.Timeout > 0 {
@@ -167,16 +196,13 @@ func (b *Bus) Call(ctx context.Context, to do.Channel, f *do.Field, args []byte)
 		return &wire.Call{Context: context, Caller: b.self, DO: to.ID, Field: f.Number, Args: args, Deadline: deadline}
 	})
 	if err != nil {
-		return nil, err
+		return wire.CallReply{}, err
 	}
 	reply, ok := answer.(*wire.CallReply)
 	if !ok {
-		return nil, fmt.Errorf("a call was answered with %s", answer.Type())
+		return wire.CallReply{}, fmt.Errorf("a call was answered with %s", answer.Type())
 	}
-	if reply.Code != wire.CodeOK {
-		return nil, reply.Code.Err(reply.Text)
-	}
-	return reply.Result, nil
+	return *reply, nil
 }
 
 // operatorPartition marks the channels of operators. No object and no AI has it in its id.
@@ -252,7 +278,7 @@ func (s *Server) call(r *Request) (any, error) {
 	}
 	err = r.Audit(change, func(*Change) (err error) {
 		if f.Kind == do.FieldCall {
-			result, err = r.Bus().Call(r.Context(), to, f, args)
+			result, err = r.Bus().callGame(r.Context(), to, f, args)
 		} else {
 			_, err = r.Bus().Ask(r.Context(), to, func(context uint32) wire.Body { return event(context, to, f, args) })
 		}

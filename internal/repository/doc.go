@@ -84,6 +84,7 @@
 //	link.go          Save, Commit, Move, Delete, events and calls
 //	op.go            ops, and how changed fields become ops
 //	rows.go          inserted and removed rows
+//	sessionwork.go   the handlers for which a logout waits
 //	lasthandler.go   what may still change on an object that is gone
 //	copies.go        copies, which a handler must not change
 //	failedcalls.go   a transaction that goes on after a call has failed
@@ -94,6 +95,7 @@
 //	lastvalues.go    the values with which OnDisable and OnDelete begin
 //	expect.go        what a deletion expects of its objects
 //	strays.go        untracked changes
+//	publicreply.go   which part of an error a caller is told
 //	torn.go          transactions that have lost a change
 //	write.go         writes, and their answers
 //	order.go         which earlier writes a write follows

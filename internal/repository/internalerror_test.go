@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"io"
 	"net/url"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/wire"
 )
@@ -32,6 +34,8 @@ func TestCallersAreToldTheGamesErrorsButNotOurs(t *testing.T) {
 		{refusal(wire.CodeUnique, "Hero.Name"), wire.CodeUnique, "Hero.Name", false},
 		{refusal(wire.CodeAway, "dial tcp 192.0.2.1:5432"), wire.CodeAway, "", true},
 		{save, wire.CodeHandler, "internal error", true},
+		{errors.New("ai: store #5: Hero.Pin is unset"), wire.CodeHandler, "internal error", true},
+		{fmt.Errorf("buy: %w", errors.New("do: Hero has no Pin")), wire.CodeHandler, "buy: internal error", true},
 		{fmt.Errorf("ai: load #5: %w", ErrSchema), wire.CodeHandler, "internal error", true},
 		{fmt.Errorf("buy: %w, try again", save), wire.CodeHandler, "buy: internal error, try again", true},
 		{errors.Join(errors.New("sold out"), save), wire.CodeHandler, "sold out\ninternal error", true},
@@ -49,5 +53,18 @@ func TestCallersAreToldTheGamesErrorsButNotOurs(t *testing.T) {
 		r, concealed := PublicReply(&Incoming{}, c.err)
 		require.Equal(t, wire.CallReply{Code: c.code, Text: c.text}, r, c.err)
 		require.Equal(t, c.concealed, concealed, c.err)
+	}
+}
+
+func TestOnlyAProcessGetsTheDetails(t *testing.T) {
+	first, _ := PublicReply(&Incoming{Caller: do.Channel{Kind: do.KindAI}}, errors.New("buy: dial tcp 192.0.2.1:80"))
+	require.Equal(t, "buy: internal error", first.Text)
+
+	passedOn := fmt.Errorf("relay: %w", ReplyError(&first))
+	for kind, told := range map[do.Kind]bool{do.KindAI: true, do.KindSession: false} {
+		r, _ := PublicReply(&Incoming{Caller: do.Channel{Kind: kind}}, passedOn)
+		require.Equal(t, "buy: internal error", r.Text)
+		require.Equal(t, told, strings.Contains(r.Details(), "192.0.2.1:80"))
+		require.Equal(t, told, r.Result != nil)
 	}
 }

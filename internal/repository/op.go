@@ -411,7 +411,7 @@ func (ws *writes) EmitReply(ops []Op, in *Incoming, reply wire.CallReply, o *Obj
 	}
 	whenSettled(ws.Emit(ops, &Write{}), func(err error) {
 		if err != nil {
-			reply = errorReply(in, err)
+			reply, _ = PublicReply(in, err)
 		}
 		ws.s.port.AnswerCall(in, reply)
 	})

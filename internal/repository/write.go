@@ -287,7 +287,8 @@ func (ws *writes) refuse(w *Write, r Refusal) {
 	ws.loans.refused(w)
 	w.revert(r)
 	if w.Run == nil && w.Call != nil && w.Reply.Code == wire.CodeOK {
-		ws.EmitReply(nil, w.Call, errorReply(w.Call, r.Err), w.Owner)
+		reply, _ := PublicReply(w.Call, r.Err)
+		ws.EmitReply(nil, w.Call, reply, w.Owner)
 	}
 	switch {
 	case w.tick == &ws.loans.reporter: // the game has made no mistake

@@ -205,7 +205,10 @@ func (o *observer) splitBundle(b *wire.Bundle) {
 }
 
 func (p *part) reply(r *wire.CallReply) {
-	p.call, p.result, p.field, p.value = true, true, r.Field, r.Result
+	p.call, p.result, p.field = true, true, r.Field
+	if r.Code == wire.CodeOK { // otherwise it may have the details of the error
+		p.value = r.Result
+	}
 }
 
 func (o *observer) addPart(id do.ID) *part {

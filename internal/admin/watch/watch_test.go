@@ -276,3 +276,12 @@ func BenchmarkSet(b *testing.B) {
 		}
 	}
 }
+
+func TestTheDetailsOfAnErrorAreNotShownAsAResult(t *testing.T) {
+	reply := &wire.CallReply{Code: wire.CodeHandler}
+	reply.SetDetails("open /srv/prices.json")
+
+	var p part
+	p.reply(reply)
+	require.Empty(t, p.value)
+}

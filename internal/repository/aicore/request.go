@@ -121,6 +121,10 @@ func (a *AI) Send(to do.Channel, b wire.Body) error {
 		return err
 	}
 
+	if eject, ok := b.(*wire.Eject); ok {
+		b = a.PublicEject(eject)
+	}
+
 	a.noteRemoval(b)
 	return a.sendLater(to, func() { a.send(to, b) })
 }

@@ -155,5 +155,5 @@ func (a *AI) receiveReply(m wire.Message, b *wire.CallReply) {
 		a.send(m.To[0], b)
 		return
 	}
-	a.Answer(b.Context, bytes.Clone(b.Result), repository.CallError(b.Code, b.Text))
+	a.Answer(b.Context, bytes.Clone(b.Result), repository.ReplyError(b))
 }

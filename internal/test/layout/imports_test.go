@@ -26,7 +26,7 @@ internal/tiledmap/...        : tiles                    # reads maps with the st
 internal/rules/...           : internal/class/... internal/sys/... wire do fields # what several roles agree on, and no role
 internal/stored/...          : internal/rules/... internal/messagekind internal/class/... internal/sys/... wire do fields # the meaning of rows, in any database
 internal/transport/...       : internal/sys/... wire do fields # frames, no session
-internal/web/...             : messagedirector internal/sys/... wire do # HTTP, also between daemons and AI processes
+internal/web/...             : messagedirector internal/rules/... internal/sys/... wire do # HTTP, also between daemons and AI processes
 internal/repository/...      : internal/stored/... internal/rules/... internal/messagekind internal/class/... internal/sys/... wire do fields # pure cores: no transport, no role
 internal/operator/...        : database internal/stored/... internal/rules/... internal/class/... internal/sys/... wire do fields # works without a daemon
 internal/admin/...           : stateserver clientagent database/... uberdog/auth internal/operator/... internal/transport messagedirector internal/stored/... internal/rules/... internal/class/... internal/sys/... wire do do/dc fields # looks into every role

@@ -89,15 +89,21 @@ func appendHeader(b []byte, header http.Header) []byte {
 	return append(out.Bytes(), "\r\n"...)
 }
 
+// parseHeader reads what appendHeader has written.
+func parseHeader(b []byte) (http.Header, error) {
+	header, err := textproto.NewReader(bufio.NewReader(bytes.NewReader(b))).ReadMIMEHeader()
+	return http.Header(header), err
+}
+
 // writeResponse sends the answer of a route to its client.
 func writeResponse(w http.ResponseWriter, r *http.Request, m *wire.HTTPResponse) {
-	header, err := textproto.NewReader(bufio.NewReader(bytes.NewReader(m.Header))).ReadMIMEHeader()
+	header, err := parseHeader(m.Header)
 	if err != nil || m.Status < http.StatusOK || m.Status > 999 {
 		http.Error(w, "the route has answered with an invalid status or header", http.StatusInternalServerError)
 		return
 	}
 
-	maps.Copy(w.Header(), http.Header(header))
+	maps.Copy(w.Header(), header)
 	if r.Method != http.MethodHead || len(m.Body) > 0 {
 		w.Header().Set("Content-Length", strconv.Itoa(len(m.Body)))
 	}

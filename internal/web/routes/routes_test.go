@@ -102,6 +102,17 @@ func TestAFailureCostsOneRequest(t *testing.T) {
 	})
 }
 
+func TestAnErrorAnswerHasNoErrorOfALibrary(t *testing.T) {
+	withRig(t, func(t *testing.T, r rig) {
+		const text = "buy: open /srv/game/prices.json: permission denied"
+		r.serve("a", func(w http.ResponseWriter, _ *http.Request) { http.Error(w, text, 500) }, "/fails")
+		r.serve("b", says(text), "/says")
+
+		require.Equal(t, "buy: internal error\n", r.post("/fails").Body.String())
+		require.Equal(t, text, r.post("/says").Body.String())
+	})
+}
+
 func TestWrongPatternsAreErrors(t *testing.T) {
 	s := NewServer("game", quiet)
 	require.NoError(t, s.Handle("/taken", says("")))

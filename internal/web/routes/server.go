@@ -13,6 +13,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/otpd/otpd/internal/rules/errortext"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
 )
@@ -180,7 +181,25 @@ func (s *Server) serve(m *wire.HTTPRequest, left time.Duration, reply func(conte
 		s.log.Warn("ai: an HTTP route has answered too late", "route", pattern, "limit", Timeout)
 		response = refusal(http.StatusServiceUnavailable, late)
 	}
+	s.conceal(pattern, response)
 	reply(ctx, response)
+}
+
+// conceal takes the errors of otpd and of libraries out of an answer that http.Error has written.
+func (s *Server) conceal(pattern string, response *wire.HTTPResponse) {
+	if response.Status < http.StatusBadRequest {
+		return
+	}
+	header, err := parseHeader(response.Header)
+	if err != nil || !strings.HasPrefix(header.Get("Content-Type"), "text/plain") {
+		return
+	}
+
+	text := string(response.Body)
+	if public := errortext.Cut(text); public != text {
+		s.log.Info("ai: the caller of an HTTP route was not told the details", "route", pattern, "err", text)
+		response.Body = []byte(public + "\n")
+	}
 }
 
 // run calls the game's handler. Its panic is an error.

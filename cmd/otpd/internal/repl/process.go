@@ -1,6 +1,7 @@
 package repl
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -234,7 +235,7 @@ func (p *process) step(body wire.Body) {
 	case *wire.Done:
 		p.tell(&wire.ClientDone{Context: b.Context})
 	case *wire.CallReply:
-		p.tell(&wire.ClientReply{Call: b.Context, Code: b.Code, Text: b.Text, Result: b.Result})
+		p.tell(&wire.ClientReply{Call: b.Context, Code: b.Code, Text: cmp.Or(b.Details(), b.Text), Result: b.Result})
 	case *wire.Failed:
 		if p.asked[b.Context] != nil {
 			p.opened(b.Context, b.Code, b.Text)

@@ -77,6 +77,10 @@ type (
 func (r *RunnerAI) OnStick(in Stick) { r.Body.X += int32(in.X) }
 
 func (r *RunnerAI) OnPay(_ context.Context, n int64) (int64, error) {
+	if n == 404 {
+		_, err := os.Open("/srv/missing/prices.json")
+		return 0, fmt.Errorf("no prices: %w", err)
+	}
 	if n > r.Gold {
 		return 0, wire.CodeDenied.Err("too poor")
 	}
@@ -262,6 +266,16 @@ func TestAI(t *testing.T) {
 			require.Equal(t, 3, strings.Count(out, "error: "), out)
 		})
 	}
+}
+
+func TestOnlyAnOperatorReadsTheWholeError(t *testing.T) {
+	w := newWorld(t)
+	_, err := w.run(Config{}, login+"call me.Pay 404")
+	require.ErrorContains(t, err, "no prices: internal error")
+	require.NotContains(t, err.Error(), "missing")
+
+	_, err = w.run(Config{Join: "file:" + w.file(w.JoinURL())}, "open #2\nfind Runner as statue\ncall statue.Pay 404")
+	require.ErrorContains(t, err, "no prices: open /srv/missing/prices.json: ")
 }
 
 func TestMistakesNameTheirLine(t *testing.T) {
