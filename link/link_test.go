@@ -264,7 +264,10 @@ func TestBrowsersAreServed(t *testing.T) {
 	conf := s.pinned.Clone()
 	conf.NextProtos = []string{"h3"}
 	dialer := &webtransport.Transport{
-		TLSClientConfig: conf, QUICConfig: &quic.Config{EnableDatagrams: true, EnableStreamResetPartialDelivery: true},
+		TLSClientConfig: conf,
+		QUICConfig: &quic.Config{
+			EnableDatagrams: true, EnableStreamResetPartialDelivery: true, RequireStreamCreditRelease: true,
+		},
 	}
 	defer dialer.Close()
 	_, session, err := dialer.Dial(t.Context(), "https://"+s.Addrs()[2]+"/", nil)

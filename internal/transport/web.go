@@ -201,6 +201,7 @@ func allowWebTransport(tlsConf *tls.Config, conf *quic.Config) {
 	tlsConf.NextProtos = append(tlsConf.NextProtos, http3.NextProtoH3)
 	conf.MaxIncomingStreams, conf.MaxIncomingUniStreams = 2, 3
 	conf.EnableStreamResetPartialDelivery = true
+	conf.RequireStreamCreditRelease = true // or the WebTransport server refuses each connection
 }
 
 // noSessionLimit is the highest limit for streams that a WebTransport session can announce.

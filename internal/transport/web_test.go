@@ -36,6 +36,7 @@ func serveWeb(t testing.TB, web WebConfig, change func(*ListenConfig)) (Listener
 func dialWebTransport(t testing.TB, l Listener, cert tls.Certificate, origin string) (*http.Response, *webtransport.Session, *quic.Conn, error) {
 	conf := quicConfig(0)
 	conf.EnableStreamResetPartialDelivery = true
+	conf.RequireStreamCreditRelease = true
 	conf.MaxIncomingUniStreams = 3
 	tlsConf := Pinned(Pin(cert))
 	tlsConf.NextProtos = []string{http3.NextProtoH3}
