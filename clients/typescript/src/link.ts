@@ -101,7 +101,7 @@ const closeCode = 4000
 
 function webSocket(url: string, at: string, ears: Ears, signal: AbortSignal): Promise<Link> {
   return new Promise((resolve, reject) => {
-    if (!globalThis.WebSocket) throw new Error('This runtime has no WebSocket. Use Node.js 22, or Node.js 20 with --experimental-websocket.')
+    if (!globalThis.WebSocket) throw new Error('This runtime has no WebSocket. Use a browser, or Node.js 26.')
     const socket = new WebSocket(at)
     socket.binaryType = 'arraybuffer'
     socket.onmessage = m => ears.stream(new Uint8Array(m.data))
