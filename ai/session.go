@@ -29,9 +29,18 @@ func (s Session) ask(ctx context.Context, body func(c uint32) wire.Body) error {
 	return err
 }
 
+// withdraw is ask for an order that only takes rights away. It goes ahead of the handler's changes.
+func (s Session) withdraw(ctx context.Context, body func(c uint32) wire.Body) error {
+	return s.r.core.Withdraw(ctx, "request to "+s.channel.String(), s.channel, body)
+}
+
 // SetState changes the session's state. Lowering it closes the session's interests.
 func (s Session) SetState(ctx context.Context, state wire.SessionState) error {
-	return s.ask(ctx, func(c uint32) wire.Body { return &wire.SetState{Context: c, State: state} })
+	order := func(c uint32) wire.Body { return &wire.SetState{Context: c, State: state} }
+	if state < wire.StateEstablished {
+		return s.withdraw(ctx, order)
+	}
+	return s.ask(ctx, order)
 }
 
 // SetClientID binds the session to an account, by which calls identify it.
@@ -100,7 +109,11 @@ func (s Session) Follow(ctx context.Context, handle uint16, id do.ID, outer uint
 // PermitInterest replaces the zones below one parent that this session may open and move its objects into, besides
 // those that are open to all. The client's interests close if they have a zone that it may no longer open.
 func (s Session) PermitInterest(ctx context.Context, parent do.ID, zones ...do.Zone) error {
-	return s.ask(ctx, func(c uint32) wire.Body { return &wire.PermitInterest{Context: c, Parent: parent, Zones: zones} })
+	order := func(c uint32) wire.Body { return &wire.PermitInterest{Context: c, Parent: parent, Zones: zones} }
+	if len(zones) == 0 {
+		return s.withdraw(ctx, order)
+	}
+	return s.ask(ctx, order)
 }
 
 // PermitAllInterest permits all zones below the parent.
@@ -110,7 +123,7 @@ func (s Session) PermitAllInterest(ctx context.Context, parent do.ID) error {
 
 // RemoveInterest closes an interest.
 func (s Session) RemoveInterest(ctx context.Context, handle uint16) error {
-	return s.ask(ctx, func(c uint32) wire.Body { return &wire.RemoveSessionInterest{Context: c, Handle: handle} })
+	return s.withdraw(ctx, func(c uint32) wire.Body { return &wire.RemoveSessionInterest{Context: c, Handle: handle} })
 }
 
 // Subscribe makes the session receive a channel's messages.

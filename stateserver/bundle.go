@@ -90,7 +90,9 @@ func (bs *bundles) apply(m *wire.Message, b *wire.Bundle, written *object, out *
 	confirms, _ := s.confirms(b)
 	ops := s.hideFirst(b.Ops)
 	calls, passes := s.calls.take(ops), passing(ops)
+	s.withdrawals.begin(ops, m.From, nil)
 	for i := range ops {
+		s.withdrawals.step(i, out)
 		if ops[i].Kind == wire.OpReply && confirms && len(calls) == 1 { // it follows below
 			continue
 		}
@@ -104,6 +106,7 @@ func (bs *bundles) apply(m *wire.Message, b *wire.Bundle, written *object, out *
 		}
 	}
 	s.sets.leaving = nil
+	s.withdrawals.end(out)
 	writers = s.rows.tieAll(writers)
 	s.rows.bind(writers, postponements)
 	bs.writers = writers
@@ -144,6 +147,10 @@ func (bs *bundles) doStep(op *wire.Op, o *object, onward bool, from do.Channel, 
 	s := bs.state
 	switch op.Kind {
 	case wire.OpSet:
+		if len(s.withheld) > 0 && s.withdrawals.keepsEvent(o, op) {
+			return nil
+		}
+
 		set := op.Fields
 		c, _, _ := s.sets.check(o.class, set)
 		if c.molecular {
@@ -159,6 +166,10 @@ func (bs *bundles) doStep(op *wire.Op, o *object, onward bool, from do.Channel, 
 		s.sets.unset(o, set, c, from, true, out)
 		return o.row()
 	case wire.OpMove:
+		if op.Final && op.Location == o.location() && o.entered { // see publication.rest
+			s.enter(o, out)
+		}
+		onward = onward || s.withdrawals.keepsAI(o)
 		if s.move(o, op.Location, onward, from, out); o.persistent() {
 			return o.row()
 		}

@@ -154,6 +154,7 @@ type env struct {
 	changed  *changes                // the cursor of Images.Follow, for the world file; nil: there is none
 	unlogged *changes                // the cursor of the log; nil: there is no standby
 	loose    loose                   // objects whose latest fields may be ahead of the standbys
+	withheld map[do.ID]*withheld     // objects whose values and entries wait for a withdrawal
 	deposed  bool                    // the partitions have a newer owner: see depose
 	reading  *zoneReads              // see touch
 	observer Observer                // nil: none

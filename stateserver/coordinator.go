@@ -44,6 +44,7 @@ type transaction struct {
 	// Of the present attempt.
 	left  []do.ID // an object of each partition that has not voted
 	votes []*wire.Vote
+	first firstDecisions
 }
 
 // phase says what a transaction waits for.
@@ -356,6 +357,7 @@ func (c *coordinator) commit(t *transaction, rows []wire.DBRow, out *wire.Outbox
 	if own := c.participant.open[attempt{c.self, t.Prepare.Context}]; own != nil {
 		t.confirms = own.confirms
 	}
+	t.findWithdrawals(rows)
 	c.tell(t, rows, out)
 	c.births.add(b.Ops)
 	for _, ai := range t.Died {
@@ -371,6 +373,10 @@ func (c *coordinator) tell(t *transaction, rows []wire.DBRow, out *wire.Outbox) 
 	if t.awaitsRows() {
 		d.Await = bundleObjects(&p.Bundle)
 	}
+	if told := c.tellFirst(t, d, out); told {
+		return
+	}
+
 	c.enter(t, applying, c.now+int64(c.cfg.AnswerTimeout))
 	c.post.send(d, out, t.awaited()...)
 }
@@ -397,6 +403,7 @@ func (c *coordinator) applied(m *wire.Message, b *wire.DecisionDone, out *wire.O
 			t.Voters[i].Answered = true
 		}
 	}
+	c.withdrawn(t, b, out)
 	c.finish(t, out)
 }
 

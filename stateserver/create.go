@@ -204,6 +204,12 @@ func (s *State) wakeChildren(o *object, from do.Channel, out *wire.Outbox) {
 // enter sends the object to the watchers of its location (rule 32).
 func (e *env) enter(o *object, out *wire.Outbox) {
 	o.entered = true
+	if h := e.withheld[o.id]; h != nil {
+		h.keepEntry()
+		e.note(o.id)
+		return
+	}
+
 	e.published(o)
 	to := o.place.to
 	if o.hasWatchers() {

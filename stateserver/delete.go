@@ -54,6 +54,7 @@ var byGame = removal{tellParent: true, rows: wire.RowsErased, named: true}
 // the same way (rule 75). Deleted also goes to the children's channel, because an interest below the object has to close even if
 // the session does not see the object itself (rule 123). States ignore it there.
 func (s *State) remove(o *object, from do.Channel, how removal, out *wire.Outbox) {
+	s.withdrawals.publishObject(o.id, out)
 	s.handBacks.end(s.handBacks.byID[o.id], out) // what was sent before the removal comes before it
 	at, below := o.location(), removal{unloaded: how.unloaded}
 	if below.rows = s.settleRow(o, &how); s.observer != nil {

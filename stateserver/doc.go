@@ -84,6 +84,8 @@
 // Secrets:
 //
 //	hidden.go       hiding an object first, and showing it again
+//	withdrawals.go  publishing what withdraws rights ahead of the rest
+//	withdrawnfirst.go  the same between the States of a transaction
 //	listeners.go    the events of an object that was just revealed
 //
 // Who runs an object:

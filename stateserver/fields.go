@@ -234,6 +234,13 @@ func (fs *fieldSets) store(o *object, w *rowWriter, f *do.Field, v []byte) {
 // announce sends the Update of a set that was stored, with its writer as the sender. If knows is the AI or the owner, it is not a
 // recipient: it gets its own reply.
 func (fs *fieldSets) announce(o *object, set fields.Map, c checked, writer, knows do.Channel, out *wire.Outbox) {
+	if len(fs.withheld) > 0 && fs.withheld[o.id] != nil {
+		if set, c = fs.withheld[o.id].keepValues(o, set, c, knows); set == nil {
+			fs.note(o.id)
+			return
+		}
+	}
+
 	rise := 1 + c.skips
 	if l := o.loan(); c.report {
 		fs.loans.publish(l, set, c.to, out)

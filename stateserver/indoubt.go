@@ -47,6 +47,10 @@ func (ps *participant) orphan(p *part, dead func(do.ID) bool, out *wire.Outbox) 
 		ps.release(p)
 		return
 	}
+	if p.publication != nil { // it is applied already
+		ps.finish(p, out)
+		return
+	}
 	if !p.orphaned {
 		p.orphaned, p.unheard = true, onePerPartition(objectsOf(&p.Prepare))[1:] // the first is the coordinator's
 	}
@@ -162,7 +166,9 @@ func (ps *participant) reload(p *part, out *wire.Outbox) {
 			return
 		}
 	}
-	ps.post.send(ps.commit(p, nil, out), out, p.key.coordinator)
+	if done := ps.commit(p, nil, out); done != nil {
+		ps.post.send(done, out, p.key.coordinator)
+	}
 }
 
 // reloaded replaces what a DBTransact sets of an object by what its row has and the object has not.
@@ -311,8 +317,10 @@ func (c *coordinator) resume(b *wire.OpenTransaction, out *wire.Outbox) {
 	case t.Committed:
 		t.calls = c.calls.take(t.Prepare.Bundle.Ops)
 		t.confirms = true // no image says what the applied steps have changed
+		t.assumeWithdrawals()
 		c.tell(t, nil, out)
 	case t.Submitted: // the answer is on its way here, unless the State before has died with the request
+		t.assumeWithdrawals()
 		c.enter(t, committing, c.now+askAgain)
 	default:
 		c.abort(t, out)

@@ -411,18 +411,24 @@ func (s *State) move(o *object, to do.Location, passing bool, from do.Channel, o
 		s.moved(o, old)
 	}
 	s.paging.arrived(to, o.class.number, out)
-	inherits := !o.explicit && !passing
-	if o.place == nil {
-		if inherits {
-			s.changeAI(o, do.Channel{}, from, out)
-		}
+	if !passing {
+		s.inheritAfterMove(o, from, out)
+	}
+	if o.place != nil && o.place.family.parent != nil {
+		s.enter(o, out)
+	}
+}
+
+// inheritAfterMove gives an object the AI of its new parent, if that is known, unless it has its own.
+func (s *State) inheritAfterMove(o *object, from do.Channel, out *wire.Outbox) {
+	if o.explicit {
 		return
 	}
-	if ai, known := s.parentsAI(o.place.family); known && inherits {
+
+	if o.place == nil {
+		s.changeAI(o, do.Channel{}, from, out)
+	} else if ai, known := s.parentsAI(o.place.family); known {
 		s.changeAI(o, ai, from, out)
-	}
-	if o.place.family.parent != nil {
-		s.enter(o, out)
 	}
 }
 

@@ -56,6 +56,10 @@ type part struct {
 	died         []do.Channel // AIs, since it was prepared
 	confirms     bool         // the reply of its bundle has to wait for rows of this State
 
+	allParts    []wire.DBPart // those of other States, too
+	elsewhere   []do.ID       // its objects that withdraw rights in other States, if this one has to wait for them
+	publication *publication  // not nil: it is applied, and this waits for these withdrawals
+
 	orphaned bool    // the coordinator is dead, and is not listened to any more
 	unheard  []do.ID // with orphaned: an object of each partition that has not said what it has heard
 	question uint32  // the context of the last question to the database
@@ -113,7 +117,7 @@ func (p *part) usesRow(id do.ID) bool {
 // add makes the record of a Prepare.
 func (ps *participant) add(m *wire.Message, at do.ID) *part {
 	b := m.Body.(*wire.Prepare)
-	p := &part{Prepare: *b, key: attempt{m.From, b.Context}, at: at}
+	p := &part{Prepare: *b, key: attempt{m.From, b.Context}, at: at, allParts: b.Parts}
 	p.ids = slices.DeleteFunc(objectsOf(b), func(id do.ID) bool { return !ps.world.mine(id) })
 	p.Parts = slices.DeleteFunc(slices.Clone(b.Parts), func(part wire.DBPart) bool { return !ps.world.mine(part.DO) })
 	ps.open[p.key] = p
@@ -177,6 +181,7 @@ func (ps *participant) hold(m *wire.Message, p *part, out *wire.Outbox) {
 		return
 	}
 	v := ps.vote(&p.Prepare, nil)
+	v.Unseen = ps.withdrawers(p)
 	v.Stores, v.Unique = len(p.Writes) > 0, d.unique != nil || d.takesOut()
 	for i := 0; i < len(p.Writes) && v.Unwritable == wire.CodeOK; i++ {
 		if code, text := ps.rows.mayWrite(p.Writes[i].Class); text != wire.NoDatabaseRole { // a role that moves is soon back
@@ -336,6 +341,7 @@ func (ps *participant) flush(p *part, out *wire.Outbox) {
 			ps.refuse(p, refused(code, text), out)
 		default:
 			v := ps.vote(&p.Prepare, nil)
+			v.Unseen = ps.withdrawers(p)
 			v.Writes = slices.Clone(p.Writes)
 			v.Notes = ps.explain(p)
 			for i := range v.Writes {
@@ -397,8 +403,14 @@ func (ps *participant) intact(key attempt) bool {
 
 // decided handles a Decision. One that is repeated is answered again.
 func (ps *participant) decided(m *wire.Message, b *wire.Decision, out *wire.Outbox) {
+	if first := ps.decidedFirst(m, b, out); first {
+		return
+	}
+
 	key := attempt{m.From, b.Context}
 	switch p := ps.open[key]; {
+	case p != nil && p.publication != nil:
+		ps.answer(m, ps.finish(p, out), out)
 	case p == nil && b.Committed:
 		ps.answer(m, &wire.DecisionDone{Context: b.Context, DOs: ps.world.addressed(m)}, out)
 	case p == nil || p.orphaned:
@@ -436,7 +448,12 @@ func (ps *participant) answer(m *wire.Message, done *wire.DecisionDone, out *wir
 }
 
 // commit does a part and releases its objects. rows has the versions of the rows that the database has written, as far as they are known.
+// It returns nil if the part has to wait for the withdrawals of other States.
 func (ps *participant) commit(p *part, rows []wire.DBRow, out *wire.Outbox) *wire.DecisionDone {
+	if p.publication != nil {
+		return ps.finish(p, out)
+	}
+
 	ps.handles(p.Writer, &p.Bundle)
 	if ps.causes.wanted {
 		ps.causes.present = originOfPart(&p.Prepare)
@@ -454,12 +471,23 @@ func (ps *participant) commit(p *part, rows []wire.DBRow, out *wire.Outbox) *wir
 	} else if len(onePerPartition(objectsOf(&p.Prepare))) > 2 { // there may be a participant besides this one and the coordinator
 		ps.remember(p.key)
 	}
-	for i := range p.Parts {
-		ps.applyPart(&p.Parts[i], p.Writer, out)
-	}
+	ps.applyParts(p, out)
 	ps.deleteOrphans(p, out)
 	ps.applySteps(p, out)
 	ps.bundles.state.paging.rowsInserted(&p.Bundle, out)
+	if p.publication != nil {
+		p.publication.imagedIn = p.at
+		p.publication.noteImage()
+		return nil
+	}
+	return ps.finish(p, out)
+}
+
+// finish publishes what an applied part has withheld, and releases its objects.
+func (ps *participant) finish(p *part, out *wire.Outbox) *wire.DecisionDone {
+	if p.publication != nil {
+		ps.bundles.state.withdrawals.publish(p.publication, out)
+	}
 	ps.release(p)
 	return &wire.DecisionDone{Context: p.Context, DOs: []do.ID{p.at}, Changed: ps.world.changedBy(&p.Bundle, false)}
 }
@@ -500,7 +528,9 @@ func (ps *participant) applySteps(p *part, out *wire.Outbox) {
 	}
 	ops := s.hideFirst(p.Bundle.Ops)
 	passes := passing(ops)
+	s.withdrawals.begin(ops, p.Writer, p.elsewhere)
 	for i := range ops {
+		s.withdrawals.step(i, out)
 		op := &ops[i]
 		o := ps.world.objects[op.DO]
 		switch {
@@ -525,7 +555,31 @@ func (ps *participant) applySteps(p *part, out *wire.Outbox) {
 		}
 	}
 	s.sets.leaving = nil
+	p.publication = cmp.Or(p.publication, s.withdrawals.end(out))
 	ps.rows.bind(ps.rows.tieAll(writers), postponements)
+}
+
+// applyParts sets in memory what a DBTransact has set in the rows of this State.
+func (ps *participant) applyParts(p *part, out *wire.Outbox) {
+	if len(p.Parts) == 0 {
+		return
+	}
+
+	var ops []wire.Op
+	for _, id := range p.elsewhere {
+		ops = append(ops, wire.Op{Kind: wire.OpSet, DO: id})
+	}
+	for _, x := range p.Parts {
+		ops = append(ops, wire.Op{Kind: wire.OpSet, DO: x.DO, Fields: x.Fields})
+	}
+
+	ws := &ps.bundles.state.withdrawals
+	ws.begin(ops, p.Writer, p.elsewhere)
+	for i := range p.Parts {
+		ws.step(len(p.elsewhere)+i, out)
+		ps.applyPart(&p.Parts[i], p.Writer, out)
+	}
+	p.publication = ws.end(out)
 }
 
 // applyPart sets in memory what a DBTransact has set in a row. Its writer is told, too: the answer may come before the object enters there.
@@ -574,6 +628,11 @@ func (ps *participant) deleteOrphans(p *part, out *wire.Outbox) {
 func (p *part) image() wire.Message {
 	b := p.Prepare
 	b.Parts = slices.Clone(b.Parts)
+	if p.publication != nil {
+		b.Bundle = p.publication.rest(&p.Prepare)
+		b.Parts = nil
+		b.Writes = nil
+	}
 	return wire.Message{To: []do.Channel{do.ObjectChannel(p.at)}, From: p.key.coordinator, Body: &b}
 }
 

@@ -19,9 +19,10 @@ const (
 // queries answers questions about objects and zones. It does not change them.
 type queries struct {
 	*world
-	inactives  *inactives
-	paging     *paging
-	prefetched uint32 // keeps the compiler from removing the reads in prefetch
+	inactives   *inactives
+	paging      *paging
+	participant *participant
+	prefetched  uint32 // keeps the compiler from removing the reads in prefetch
 }
 
 // getZonesObjects returns a snapshot of zones: the list of all children, and the entries of the children in this State, both in
@@ -35,6 +36,13 @@ func (q *queries) getZonesObjects(m *wire.Message, b *wire.GetZonesObjects, out 
 	if q.paging.park(m, b.Parent, b.Zones, false, out) {
 		return nil
 	}
+	isThere := func(o *object) bool {
+		return o.location().Parent == b.Parent && slices.Contains(b.Zones, o.location().Zone)
+	}
+	if q.participant.awaitsGrant(m, isThere) {
+		return nil
+	}
+
 	here, away := q.inZones(b.Parent, b.Zones)
 	a := answer{
 		out: out, to: m.From, from: parent.channel(),
@@ -157,6 +165,10 @@ func (q *queries) askEntries(m *wire.Message, b *wire.AskEntries, out *wire.Outb
 	if b.Asker.IsZero() || len(b.DOs) == 0 {
 		return q.fail(request{From: m.From, Context: b.Context, Of: b.Type(), DO: b.Parent}, wire.CodeMalformed, "no asker, or nothing asked", out)
 	}
+	if q.participant.awaitsGrant(m, func(o *object) bool { return slices.Contains(b.DOs, o.id) }) {
+		return nil
+	}
+
 	var members []*object // the remaining members, if there is only one zone
 	if len(b.Zones) == 1 && len(b.DOs) > 1 {
 		if p := q.places[do.Location{Parent: b.Parent, Zone: b.Zones[0]}]; p != nil {

@@ -19,25 +19,26 @@ type State struct {
 	lives    uint32 // incarnations given in this epoch
 	nextIdle int64  // when to look for unused objects
 
-	moves     moves     // objects on their way below another parent
-	remotes   remotes   // parents and children in different States
-	waits     waits     // messages that cannot be handled yet
-	rows      rows      // what is written to the database
-	requests  requests  // what else is asked of the database
-	rewrite   rewrite   // rows that the database may have lost
-	revivals  revivals  // active objects that lack the values of fields that have come back
-	inactives inactives // stored objects that are not in memory
-	sets      fieldSets // changes of fields
-	loans     loans     // fields whose steps go straight to the agents
-	bundles   bundles   // changes of several objects
-	uniques   uniques   // those with a value that the database has to accept first
-	queries   queries   // questions about objects and zones
-	calls     calls     // questions to AIs and owners
-	roles     roles     // which process each role has
-	passes    passings  // instances that their heirs are fetching
-	handBacks handBacks // objects whose last AI may still return calls and events
-	images    Images    // let another State go on where this one ends
-	restorer  restorer  // objects of an earlier daemon that wait for their AIs
+	moves       moves     // objects on their way below another parent
+	remotes     remotes   // parents and children in different States
+	waits       waits     // messages that cannot be handled yet
+	rows        rows      // what is written to the database
+	requests    requests  // what else is asked of the database
+	rewrite     rewrite   // rows that the database may have lost
+	revivals    revivals  // active objects that lack the values of fields that have come back
+	inactives   inactives // stored objects that are not in memory
+	sets        fieldSets // changes of fields
+	loans       loans     // fields whose steps go straight to the agents
+	bundles     bundles   // changes of several objects
+	withdrawals withdrawals
+	uniques     uniques   // those with a value that the database has to accept first
+	queries     queries   // questions about objects and zones
+	calls       calls     // questions to AIs and owners
+	roles       roles     // which process each role has
+	passes      passings  // instances that their heirs are fetching
+	handBacks   handBacks // objects whose last AI may still return calls and events
+	images      Images    // let another State go on where this one ends
+	restorer    restorer  // objects of an earlier daemon that wait for their AIs
 
 	departures  departures  // objects of players who have left, which wait for their AI
 	autoDeletes autoDeletes // objects that go when their last player has left
@@ -105,11 +106,13 @@ func New(cfg Config) (*State, error) {
 	s.remotes = remotes{world: &s.world, state: s, awaited: make(map[do.ID]map[do.ID]struct{})}
 	s.inactives = inactives{state: s}
 	s.bundles = bundles{state: s}
+	s.withheld = make(map[do.ID]*withheld)
+	s.withdrawals = withdrawals{state: s, barriers: make(map[uint32]func(*wire.Outbox))}
 	s.grids = grids{state: s, queued: make(map[do.ID]bool)}
 	s.sets = fieldSets{env: &s.env, rows: &s.rows, grids: &s.grids, loans: &s.loans}
 	s.loans = loans{env: &s.env, sets: &s.sets, waits: &s.waits, all: make(map[do.ID]*loan)}
 	s.uniques = uniques{env: &s.env, state: s}
-	s.queries = queries{world: &s.world, inactives: &s.inactives}
+	s.queries = queries{world: &s.world, inactives: &s.inactives, participant: &s.participant}
 	s.calls = calls{env: &s.env, state: s, open: make(map[callKey]*call)}
 	s.causes = causes{env: &s.env, calls: &s.calls}
 	s.roles = roles{state: s, all: make(map[do.Channel]*roleState), uberdogs: make(map[do.ID]*uberdog)}
@@ -265,6 +268,8 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 		s.loans.returned(m.From, b, out)
 	case *wire.Bundle:
 		return s.bundles.handle(m, b, out)
+	case *wire.ChannelsAdded:
+		s.withdrawals.agentsHave(b, out)
 	case *wire.AskShard:
 		out.SendTo(m.From, s.self, &wire.Shard{
 			Protocol: uint64(s.level), Partitions: s.cfg.Partitions, Reasons: !s.cfg.NoDatabase,

@@ -114,6 +114,9 @@ func (p *pairs) take(from int, out *wire.Outbox) {
 			for _, c := range b.Channels {
 				p.children[c] = append(p.children[c], from)
 			}
+			if b.Context != 0 {
+				p.put(outside, from, wire.Message{To: []do.Channel{m.From}, Body: &wire.ChannelsAdded{Context: b.Context}})
+			}
 			continue
 		case *wire.RemoveChannels:
 			for _, c := range b.Channels {

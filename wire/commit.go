@@ -57,7 +57,7 @@ type Vote struct {
 	Moves      []uint32       // steps that give an object another parent, whose ancestors have to be checked
 	Classes    []uint32       // of the objects in Moves
 	Writes     []DBWrite      // with Recorded: what the bundle sets in its rows
-	Unseen     []do.ID        // with CodeNotReady: children in other States, which the next attempt has to expect
+	Unseen     []do.ID        // with CodeNotReady: children in other States, which the next attempt has to expect. Without a refusal: the objects whose steps withdraw rights
 	Notes      []Note         // for the ledger
 }
 
@@ -95,7 +95,7 @@ type Decision struct {
 	Committed bool
 	Unused    uint32  // world files of the previous release have a number here, and end with an empty list
 	Rows      []DBRow // the versions of the rows that the database has written with the outcome record, if they are known
-	Await     []do.ID // the answer has to wait until the rows of these objects are written
+	Await     []do.ID // the answer has to wait until the rows of these objects are written. Behind a zero id: the objects that withdraw rights, whose States get the decision first. If none follows, any object may
 }
 
 func (*Decision) Type() Type       { return 5052 }

@@ -90,7 +90,7 @@ func (h *hearing) mustFollow(p Op) bool {
 	case OpCreate:
 		return slices.Contains(h.lineage, p.Object)
 	case OpMove:
-		return related && !p.staysInSight()
+		return related && !p.StaysInSight()
 	case OpDelete, OpLeave:
 		return p.Object.ownedByClient() && p.Object.Class.Marks().Any(sightWords)
 	}
@@ -104,13 +104,16 @@ func (h *hearing) mustFollow(p Op) bool {
 	})
 }
 
-// staysInSight reports whether a move ends in a cell that can be seen from the one where it begins.
-func (p *Op) staysInSight() bool {
+// StaysInSight reports whether a move ends in a cell that can be seen from the one where it begins.
+func (p *Op) StaysInSight() bool {
 	if p.Reparents() || p.To.Parent != p.Object.At.Parent {
 		return false
 	}
 
-	g, _ := p.Object.s.gridAround(p.Object)
+	g, known := p.Object.s.GridBelow(p.To.Parent)
+	if !known && p.walked { // to ask for the grid would move any other object to the cell of its position
+		g, _ = p.Object.s.gridAround(p.Object)
+	}
 	cells, ok := g.Distance(p.from.Zone, p.To.Zone)
 	return ok && cells <= g.Radius
 }

@@ -32,21 +32,22 @@ type Handler struct {
 	OwnerView *ownerView // not nil: it is a handler of the owner view of Object
 
 	// What has started it. Call, timer and zone exclude each other.
-	Call     *Incoming       // the call that it answers
-	timer    *timerOfGame    // the timer that has fired
-	zone     *wire.ZoneState // the zone whose hook it is
-	tick     *ticker         // the game loop whose tick it is. A tick never waits, and has one run
-	tenure   *tenure         // with which its timers end; nil: it is neither OnRunHere nor one of its timers
-	starter  *starter        // the run that has started it by a timer or by Do; nil: none has
-	From     Caller
-	cause    cause // on whose behalf it wakes zones; zero: that follows from the rest, see origin
-	visit    bool  // it is a visit of TickEach, which is a transaction
-	steps    bool  // it handles an input, so its change may take the lane
-	forAI    bool  // it handles an event that this side was sent as the object's AI
-	missed   bool  // it handles a value that was set earlier, when this side was not told
-	AtStart  bool  // it runs at every start of the game: it is Restore, or Start has asked for it
-	Durable  bool  // its work is stored, so another process does it if this one is cut off
-	reusable bool  // its method takes no context, so the game cannot have kept a reference to it
+	Call      *Incoming       // the call that it answers
+	timer     *timerOfGame    // the timer that has fired
+	zone      *wire.ZoneState // the zone whose hook it is
+	tick      *ticker         // the game loop whose tick it is. A tick never waits, and has one run
+	tenure    *tenure         // with which its timers end; nil: it is neither OnRunHere nor one of its timers
+	starter   *starter        // the run that has started it by a timer or by Do; nil: none has
+	From      Caller
+	cause     cause // on whose behalf it wakes zones; zero: that follows from the rest, see origin
+	visit     bool  // it is a visit of TickEach, which is a transaction
+	steps     bool  // it handles an input, so its change may take the lane
+	forAI     bool  // it handles an event that this side was sent as the object's AI
+	missed    bool  // it handles a value that was set earlier, when this side was not told
+	AtStart   bool  // it runs at every start of the game: it is Restore, or Start has asked for it
+	Durable   bool  // its work is stored, so another process does it if this one is cut off
+	overtakes bool  // its requests do not wait for the writes of their object: see SaveAfter
+	reusable  bool  // its method takes no context, so the game cannot have kept a reference to it
 
 	// Who is told of its end.
 	After   func(error)     // is called once, when no other run follows
@@ -656,6 +657,7 @@ func (a *Handler) take() []Op {
 		a.s.zoneClasses.noteSpawned(a.ops)
 	}
 	a.noteSending(a.ops)
+	a.ops = delayEvents(a.ops)
 	a.s.orderEvents(a.ops)
 	ops := deletionsOf(a.ops).setsFirst(a.s.setsBeforeTransit(a.ops))
 	a.ops, a.failedCalls = nil, nil
@@ -692,8 +694,11 @@ func (a *Handler) savePoint(gather func() error, request bool, to do.Channel) er
 		return nil
 	}
 	w := a.newWrite(true)
-	if to.Kind == do.KindObject {
+	if to.Kind == do.KindObject && !a.overtakes {
 		w.about = a.s.Objects[to.ID]
+	}
+	if a.beforeWrite != nil {
+		a.beforeWrite(w)
 	}
 	if len(ops) == 0 && len(a.s.Writes.predecessorsOf(w)) == 0 {
 		return nil

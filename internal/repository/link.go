@@ -222,7 +222,8 @@ func (s *State) SendEvent(x *do.Object, f *do.Field, arg []byte, to do.Channel) 
 	if err != nil {
 		return err
 	}
-	s.AddOps(o, append(ops, Op{Kind: OpEvent, Object: o, Fields: m, hearing: s.hearingOf(o, f)})...)
+	checked := s.saveWithdrawals(o)
+	s.AddOps(o, append(ops, Op{Kind: OpEvent, Object: o, Fields: m, hearing: s.hearingOf(o, f), unchecked: !checked})...)
 	return nil
 }
 

@@ -112,18 +112,25 @@ func (h *hearing) lookAt(x *Object) {
 			conceals = conceals || h.concealedBy(x, f, old, now)
 		}
 	}
-
-	// The handler may yet correct a value that its field refuses.
-	if conceals && x.Instance.Changed(new(fields.MapBuilder)) == nil {
-		ops, err := x.TakeChanges()
-		if err != nil {
-			x.s.running().tear(err)
-		}
-		for i := range ops {
-			ops[i].early = true
-		}
-		x.s.AddOps(x, ops...)
+	if conceals {
+		x.saveEarly()
 	}
+}
+
+// saveEarly makes ops of the object's changes, so that they precede an event of another object.
+func (o *Object) saveEarly() {
+	if o.Instance.Changed(new(fields.MapBuilder)) != nil {
+		return // the handler may yet correct a value that its field refuses
+	}
+
+	ops, err := o.TakeChanges()
+	if err != nil {
+		o.s.running().tear(err)
+	}
+	for i := range ops {
+		ops[i].early = true
+	}
+	o.s.AddOps(o, ops...)
 }
 
 // concealedBy reports whether the change of a field takes the event from somebody.

@@ -50,6 +50,7 @@ type Op struct {
 
 	hearing     *hearing // OpEvent; nil: no secret can matter
 	early       bool     // an event has had it saved, perhaps with half a list, so the next set joins it in any case
+	unchecked   bool     // OpEvent: an assignment before it may hide it, see saveWithdrawals
 	behindEvent bool     // it must not join an earlier op of its object, which would take it past an event
 }
 

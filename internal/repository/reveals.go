@@ -8,6 +8,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/rules/rights"
 )
 
 // revealedFor is for how long, at least, agents are taken to be loading what was revealed.
@@ -85,7 +86,7 @@ func (o *Object) noteReveal(f *do.Field, value []byte) {
 }
 
 func (o *Object) ownedByClient() bool {
-	return o.Owner.Kind == do.KindSession || o.Owner.Kind == do.KindAccount
+	return rights.Owner(o.Owner)
 }
 
 func isTrue(value []byte) bool {

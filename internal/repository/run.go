@@ -28,6 +28,9 @@ type run struct {
 	queried bool      // it has read the database, or asked another process
 	looks   int       // how often its events have looked at an object: see maxLooks
 
+	withdrawalLooks int          // the same for saveWithdrawals
+	beforeWrite     func(*Write) // is told of the write of a save point: see SaveAfter
+
 	// Its present transaction.
 	ops         []Op           // what it has done since the last save point, in order
 	rows        rowIndex       // finds those of the ops that insert or remove rows

@@ -386,11 +386,14 @@ func (a *Handler) sendByObject(objects []*Object) {
 		if !onlyMoves(ops) {
 			ws.loans.beforeEffect(a)
 		}
-		if sent := ws.sendInLane(a, ops); !sent {
+		if slices.ContainsFunc(ops[1:], func(p Op) bool { return p.Object != ops[0].Object }) {
+			ws.send(&Write{Ops: ops, tick: a.tick})
+		} else if sent := ws.sendInLane(a, ops); !sent {
 			ws.sendOrHold(&Write{Ops: ops, tick: a.tick})
 		}
 	}
 	var last map[*Object]*Write
+	a.gatherWithdrawals(objects)
 	if len(a.ops) > 0 {
 		a.gatherDeleted()
 		a.gatherForEvents()
@@ -402,7 +405,7 @@ func (a *Handler) sendByObject(objects []*Object) {
 				w.Ops = append(w.Ops, ops...)
 			}
 		}
-		for _, w := range writes {
+		for _, w := range joinWithdrawals(writes) {
 			send(w.Ops)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/rules/rights"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -141,11 +142,36 @@ func (a *AI) sendLater(to do.Channel, send func()) error {
 	return nil
 }
 
-// SetOwner gives an object another owner, such as a session, and waits.
+// Withdraw is Request for an order that only takes rights from clients. The handler's changes leave behind it.
+func (a *AI) Withdraw(ctx context.Context, what string, to do.Channel, body func(context uint32) wire.Body) error {
+	ran, err := a.SaveAfter(what, func(ctx context.Context) error { return a.ask(ctx, what, to, body) })
+	if ran || err != nil {
+		return err
+	}
+	return a.ask(ctx, what, to, body)
+}
+
+// SetOwner gives an object another owner, such as a session, and waits. A client loses the object before the handler's
+// changes are sent, and the next owner gets it afterwards.
 func (a *AI) SetOwner(ctx context.Context, id do.ID, owner do.Channel) error {
-	return a.ask(ctx, "set owner of "+id.String(), do.ObjectChannel(id), func(c uint32) wire.Body {
-		return &wire.SetOwner{Context: c, DO: id, Owner: owner}
-	})
+	what, to := "set owner of "+id.String(), do.ObjectChannel(id)
+	giveTo := func(owner do.Channel) func(uint32) wire.Body {
+		return func(c uint32) wire.Body { return &wire.SetOwner{Context: c, DO: id, Owner: owner} }
+	}
+
+	if o := a.Objects[id]; o != nil && o.Creating == nil && rights.Owner(o.Owner) && o.Owner != owner {
+		before := o.Owner
+		taken, err := a.SaveAfter(what, func(ctx context.Context) error {
+			return a.ask(ctx, what, to, giveTo(do.Channel{}))
+		})
+		if err != nil && taken {
+			a.send(to, giveTo(before)(0))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return a.ask(ctx, what, to, giveTo(owner))
 }
 
 // SetAI gives an object another AI, and waits.

@@ -56,7 +56,7 @@ func (a *AI) SendWrite(w *repository.Write) {
 			step.Kind, step.Fields = wire.OpUnset, nothing(p.Numbers)
 			step.Had = had(p, step.Fields)
 		case repository.OpMove:
-			step.Kind, step.Location = wire.OpMove, p.To
+			step.Kind, step.Location, step.Final = wire.OpMove, p.To, p.StaysInSight()
 		case repository.OpDelete:
 			step.Kind = wire.OpDelete
 		case repository.OpLeave:

@@ -76,6 +76,7 @@ type Part struct {
 type delivery struct {
 	from, to *Part
 	m        wire.Message
+	last     bool // it waits until all has arrived that from has sent before
 }
 
 // New starts the roles on a database.
@@ -228,7 +229,9 @@ func (c *Cluster) Route(from *Part, messages []wire.Message) {
 			continue
 		}
 		if context := asksToKnow(m.Body); context != 0 {
-			c.queue = append(c.queue, delivery{from, from, wire.Message{To: []do.Channel{m.From}, From: m.To[0], Body: &wire.ChannelsAdded{Context: context}}})
+			answer := wire.Message{To: []do.Channel{m.From}, From: m.To[0], Body: &wire.ChannelsAdded{Context: context}}
+			add, _ := m.Body.(*wire.AddChannels)
+			c.queue = append(c.queue, delivery{from, from, answer, add != nil && len(add.Channels) == 0})
 		}
 	}
 }
@@ -257,11 +260,11 @@ func (c *Cluster) send(from *Part, m wire.Message) {
 		m, found = kept, c.table.Receivers(&kept, nil)
 	}
 	if answer, ok := messagedirector.Nobody(&m); ok && len(found) == 0 {
-		c.queue = append(c.queue, delivery{from, from, answer})
+		c.queue = append(c.queue, delivery{from: from, to: from, m: answer})
 	}
 	for _, p := range c.parts {
 		if slices.Contains(found, p.member) {
-			c.queue = append(c.queue, delivery{from, p, m})
+			c.queue = append(c.queue, delivery{from: from, to: p, m: m})
 		}
 	}
 }
@@ -288,6 +291,9 @@ func (c *Cluster) next() delivery {
 	if c.cfg.Pick != nil && len(c.queue) > 1 {
 		d := c.queue[c.cfg.Pick(min(len(c.queue), 1024))] // a choice among all would take quadratic time
 		i = slices.IndexFunc(c.queue, func(x delivery) bool { return x.from == d.from && x.to == d.to })
+		if c.queue[i].last {
+			i = slices.IndexFunc(c.queue, func(x delivery) bool { return x.from == d.from })
+		}
 	}
 	d := c.queue[i]
 	copy(c.queue[1:], c.queue[:i]) // the older messages close the gap, since there are usually far fewer of them
@@ -354,7 +360,7 @@ func (c *Cluster) collect(sender *messagedirector.Participant) {
 			panic(fmt.Sprintf("cluster: %s: %v", p.Name, err))
 		}
 		for _, m := range batch {
-			c.queue = append(c.queue, delivery{nil, p, m})
+			c.queue = append(c.queue, delivery{from: nil, to: p, m: m})
 		}
 	}
 }

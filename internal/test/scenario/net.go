@@ -183,9 +183,18 @@ func (n *Net) take(from *Member, out *wire.Outbox) {
 		}
 		if len(m.To) == 1 && m.To[0] == do.Control(do.RoleDirector) {
 			from.control(m)
+			n.answerBarrier(m)
 			continue
 		}
 		n.put(m, from)
+	}
+}
+
+// answerBarrier answers a State that asks whether the agents have what it has sent.
+func (n *Net) answerBarrier(m wire.Message) {
+	b, ok := m.Body.(*wire.AddChannels)
+	if ok && len(b.Channels) == 0 && m.From == do.ControlOf(do.RoleStateServer, m.From.ID) {
+		n.put(wire.Message{To: []do.Channel{m.From}, From: m.To[0], Body: &wire.ChannelsAdded{Context: b.Context}}, nil)
 	}
 }
 

@@ -110,6 +110,9 @@ func (n *network) control(from *participant, m wire.Message) {
 		own := n.link(from, from)
 		for _, q := range n.all {
 			own.last = max(own.last, n.link(q, from).last)
+			if b, ok := m.Body.(*wire.AddChannels); ok && len(b.Channels) == 0 && len(b.Wills) == 0 {
+				own.last = max(own.last, n.link(from, q).last)
+			}
 		}
 		n.carry(from, from, answer, nil)
 	}
