@@ -55,6 +55,11 @@ func (bs *bundles) handle(m *wire.Message, b *wire.Bundle, out *wire.Outbox) err
 	if refusal == nil && (d.elsewhere || len(b.Rows) > 0 || d.takesOut() || d.storesBesidesUnique()) {
 		return s.coordinator.begin(&asked, out)
 	}
+	if refusal == nil && len(d.moves) > 0 {
+		if waits := s.loans.holdMoves(&asked, nil, b.Ops, out); waits {
+			return nil
+		}
+	}
 	if refusal == nil && len(d.grids) > 0 {
 		var waits bool
 		if refusal, waits = s.grids.admit(&asked, nil, d.grids); waits {

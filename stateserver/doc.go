@@ -80,6 +80,7 @@
 //	serials.go      the serial of an object's latest fields
 //	loans.go        lending a field to its AI, whose steps then bypass the State
 //	reports.go      what the AI reports during a loan
+//	passengers.go   moves that wait for the loans below their objects
 //
 // Secrets:
 //

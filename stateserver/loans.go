@@ -38,7 +38,8 @@ type loan struct {
 	reported uint16 // the serial of the last report; 0: there was none
 	silent   uint8  // sweeps since the last report, or since the recall
 	routed   bool   // the owner's agent was told to send inputs to the AI, and has sent none here since
-	block    *block // holds the object's messages until the loan ends; may be nil
+
+	blocks []*block // hold messages until the loan ends
 }
 
 // loanStage says how near a loan is to its end. It only rises.
@@ -116,6 +117,8 @@ func (ls *loans) lend(o *object, ai do.Channel, set *wire.Set, out *wire.Outbox)
 	switch l := o.loan(); {
 	case f == nil, !ls.allows(o, ai, f, set.Paced):
 		return false
+	case l == nil && ls.isCarriedOff(o):
+		return false
 	case l == nil:
 		ls.add(&loan{o: o, ai: ai, field: f.Number, number: set.Borrow, paced: set.Paced})
 		return true
@@ -165,16 +168,24 @@ func (ls *loans) holdFor(m *wire.Message, out *wire.Outbox) {
 
 	id := m.Body.Facts().DO
 	if l := ls.all[id]; l != nil && ls.waits.lines[id] == nil {
-		ls.recall(l, loanRecalled, out)
-		l.block = &block{ids: []do.ID{id}, until: untilReturned}
-		ls.waits.block(l.block)
+		b := &block{ids: []do.ID{id}, until: untilReturned}
+		ls.waits.block(b)
+		ls.await(l, b, out)
 	}
 }
 
-// holds reports whether an object is blocked until its loan ends. Reports and the return pass its line then.
+// await recalls a loan, and has a block last until it has ended.
+func (ls *loans) await(l *loan, b *block, out *wire.Outbox) {
+	ls.recall(l, loanRecalled, out)
+	l.blocks = append(l.blocks, b)
+	b.loans++
+}
+
+// holds reports whether messages wait until an object's loan ends. Reports and the return pass its line then, unless
+// the object is blocked for another reason.
 func (ls *loans) holds(id do.ID) bool {
-	b := ls.waits.blockOf(id)
-	return b != nil && b.until == untilReturned
+	l, b := ls.all[id], ls.waits.blockOf(id)
+	return l != nil && len(l.blocks) > 0 && (b == nil || b.until == untilReturned)
 }
 
 // returned ends a loan at its AI's word.
@@ -238,8 +249,11 @@ func (ls *loans) forget(l *loan) {
 	delete(ls.all, l.o.id)
 	l.o.extra.loan = nil
 	ls.note(l.o.id)
-	if l.block != nil {
-		ls.waits.unblock(l.block)
+	for _, b := range l.blocks {
+		b.loans--
+		if b.loans == 0 {
+			ls.waits.unblock(b)
+		}
 	}
 }
 

@@ -117,12 +117,12 @@ func TestAIOfAnEarlierReleaseBorrowsNothingInAGameThatHides(t *testing.T) {
 
 func TestLoanIsRecalledOnceAnAncestorCanHide(t *testing.T) {
 	l := newLender(t, hidingClasses)
-	ship, cart := l.stack(do.ID{}, "Ship"), l.stack(do.ID{}, "Cart")
-	crab := l.stack(cart, "Crab")
+	root := do.WellKnown(10)
+	crab := l.stack(root, "Cart", "Crab")
 	require.True(t, l.lends(crab, true))
 	require.False(t, l.recallsAtReport(crab))
 
-	step(t, l.State, &wire.SetLocation{DO: cart, Location: do.Location{Parent: ship, Zone: 1}})
+	step(t, l.State, &wire.Create{DO: root, Class: l.schema.Class("Ship").Number(), Fields: fields.EmptyMap()})
 	require.True(t, l.recallsAtReport(crab))
 }
 

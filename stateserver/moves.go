@@ -361,6 +361,10 @@ func (s *State) setLocation(m *wire.Message, b *wire.SetLocation, out *wire.Outb
 			bundle := wire.Message{To: m.To, From: m.From, Body: &wire.Bundle{Context: b.Context, DO: b.DO, Ops: []wire.Op{{Kind: wire.OpMove, DO: b.DO, Location: b.Location}}}}
 			return s.bundles.handle(&bundle, bundle.Body.(*wire.Bundle), out)
 		}
+		move := []wire.Op{{Kind: wire.OpMove, DO: o.id, Location: b.Location}}
+		if waits := s.loans.holdMoves(m, nil, move, out); waits {
+			return nil
+		}
 		if refusal, waits := s.moves.mayCome(m, nil, out, planned{id: o.id, parent: parent, class: o.class.number, step: -1}); waits {
 			return nil
 		} else if refusal != nil {

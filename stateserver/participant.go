@@ -163,6 +163,9 @@ func (ps *participant) hold(m *wire.Message, p *part, out *wire.Outbox) {
 		ps.refuse(p, refusal, out)
 		return
 	}
+	if waits := ps.sets.loans.holdMoves(m, p.ids, b.Ops, out); waits {
+		return
+	}
 	if !ps.admitGrids(m, p, d.grids, out) {
 		return
 	}

@@ -115,7 +115,8 @@ func (p *pairs) take(from int, out *wire.Outbox) {
 				p.children[c] = append(p.children[c], from)
 			}
 			if b.Context != 0 {
-				p.put(outside, from, wire.Message{To: []do.Channel{m.From}, Body: &wire.ChannelsAdded{Context: b.Context}})
+				added := &wire.ChannelsAdded{Context: b.Context}
+				p.put(outside, from, wire.Message{To: []do.Channel{m.From}, Body: added})
 			}
 			continue
 		case *wire.RemoveChannels:

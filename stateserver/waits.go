@@ -53,6 +53,7 @@ type block struct {
 	until  blockEnd
 	class  uint32 // untilSchema: the class that is not known
 	needs  uint32 // untilSchema: the context of a SchemaGet that was sent after it began to wait
+	loans  int    // untilReturned: how many have yet to end
 	served *waiting
 
 	inactive *inactive    // an object that is not in memory
@@ -74,7 +75,7 @@ const (
 	untilDecided                 // the decision about a transaction
 
 	untilGridTried // the answer to DBGrid
-	untilReturned  // the end of a loan
+	untilReturned  // the end of some loans
 )
 
 // wait makes m wait for its objects, or refuses it.

@@ -45,8 +45,8 @@ func (t *transaction) assumeWithdrawals() {
 	}
 }
 
-// tellFirst sends a decision to commit to the participants that withdraw rights. It reports false if the agents have all
-// withdrawals, or these participants have died.
+// tellFirst sends a decision to commit to the participants that withdraw rights. It reports false if the agents have
+// all withdrawals, or these participants have died.
 func (c *coordinator) tellFirst(t *transaction, d *wire.Decision, out *wire.Outbox) bool {
 	if d.Rows == nil {
 		d.Rows = t.first.rows

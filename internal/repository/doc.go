@@ -78,7 +78,7 @@
 //	grants.go        an event follows the writes that have made its listeners
 //	eventorder.go    events among the changes that hide or reveal
 //	secrecy.go       events that a later reveal must not overtake
-//	sight.go       withdrawals, which leave ahead of what they hide
+//	sight.go         withdrawals, which leave ahead of what they hide
 //
 // What a handler does, and how that is sent:
 //
