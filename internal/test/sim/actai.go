@@ -24,6 +24,8 @@ func (a *process) actAI() {
 		switch n := a.w.rand.IntN(100); {
 		case a.w.opts.Secrets && a.w.opts.Bypass && a.w.chance(35):
 			a.runMules()
+		case a.w.opts.Dismissals && a.w.chance(30):
+			a.try("dismiss", func(context.Context) error { return a.dismiss() })
 		case a.w.opts.Secrets && a.w.chance(80):
 			a.runSpies()
 		case a.w.opts.Dungeons:

@@ -83,7 +83,7 @@ func (w *world) observeBypass(from *participant, m wire.Message) {
 			} else {
 				w.count.StepsDirect++
 				w.tellings.numbered(step.DO, step.Version, step.Serial, step.Fields)
-				w.observeTrail(step)
+				w.observeTrail(from, step)
 			}
 		}
 	case *wire.Inputs:

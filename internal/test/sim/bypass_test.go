@@ -45,7 +45,8 @@ func TestBypassAmongSecretsInMoreWorlds(t *testing.T) {
 
 func simulateMules(t *testing.T, worlds uint64) {
 	var sum Counters
-	for s := uint64(1); s <= worlds || min(sum.TrailsDirect, sum.InputsDirect, sum.HiddenShown) == 0; s++ {
+	rarest := func() int { return min(sum.TrailsDirect, sum.InputsDirect, sum.HiddenShown, sum.StaleSteps) }
+	for s := uint64(1); s <= worlds || rarest() == 0; s++ {
 		require.Less(t, s, uint64(200), "one of them never happens")
 
 		opts := Options{Bypass: true, Secrets: true, Calm: s%4 < 2}

@@ -16,17 +16,23 @@ import (
 // there must have been a moment at which the spy had that value and the session was allowed to see it.
 //
 // That is exact for the spy's own fields, whose changes have one order. Its ancestors and the session's rights are
-// other objects, of which an agent hears a little earlier or later.
+// other objects, of which an agent hears a little earlier or later. dismissals.go and mules.go check the cases in
+// which it must have heard of them.
 type leaks struct {
 	w       *world
 	markers int
 	lives   map[do.ID][]*phase // of all objects, ascending by time; only looked up
 	owned   map[do.Channel][]*phase
 	shown   map[string][]showing // by marker
+
+	dismissals map[string]dismissal // by marker
 }
 
 func newLeaks(w *world) *leaks {
-	return &leaks{w: w, lives: map[do.ID][]*phase{}, owned: map[do.Channel][]*phase{}, shown: map[string][]showing{}}
+	return &leaks{
+		w: w, lives: map[do.ID][]*phase{}, owned: map[do.Channel][]*phase{}, shown: map[string][]showing{},
+		dismissals: map[string]dismissal{},
+	}
 }
 
 // phase is an object between two of its changes.
@@ -113,7 +119,7 @@ func (l *leaks) search(c *conn, b []byte) {
 
 	for _, marker := range markerPattern.FindAll(b, -1) {
 		all := l.shown[string(marker)]
-		i := slices.IndexFunc(all, func(s showing) bool { return l.allows(c, s) })
+		i := slices.IndexFunc(all, func(s showing) bool { return l.allows(c, s, l.dismissals[string(marker)]) })
 		switch {
 		case len(all) == 0:
 			l.w.problem("%s was sent %s, which no State has published", c.who.name, marker)
@@ -128,11 +134,13 @@ func (l *leaks) search(c *conn, b []byte) {
 	}
 }
 
-// allows reports whether a session may have a value that a field had in one phase.
-func (l *leaks) allows(c *conn, s showing) bool {
+// allows reports whether a session may have a value that a field had in one phase. d may be zero.
+func (l *leaks) allows(c *conn, s showing, d dismissal) bool {
 	view := clearance{leaks: l, session: do.Session(c.session), since: s.from - arriving, visited: map[do.ID]bool{}}
 	if c.agent.astray(s.from) {
 		view.since = 0
+	} else {
+		view.dismissal = d
 	}
 
 	words := s.field.Keywords
@@ -149,12 +157,14 @@ type clearance struct {
 	session do.Channel
 	since   int64
 	visited map[do.ID]bool
+
+	dismissal dismissal
 }
 
 func (c clearance) had(kind string, to any) bool {
 	wanted := right(kind, to)
 	return slices.ContainsFunc(c.owned[c.session], func(p *phase) bool {
-		return p.until >= c.since && slices.Contains(p.rights, wanted)
+		return p.until >= c.since && slices.Contains(p.rights, wanted) && !c.dismissal.voids(c.leaks, p, wanted)
 	})
 }
 

@@ -33,6 +33,8 @@ type Options struct {
 	Dungeons bool
 	// Secrets adds objects that hide and have watched fields, and searches all output for what must not be in it.
 	Secrets bool
+	// Dismissals is Secrets with handlers that take a right from a session, and change what it has revealed.
+	Dismissals bool
 	// Silences has the database fall silent for more than a second while handlers wait for it, so that others give way.
 	Silences bool
 	// Beats has players steer more, and agents work in beats after any input.
@@ -61,6 +63,7 @@ func (o *Options) Flags(set *flag.FlagSet) {
 	set.BoolVar(&o.Payments, "payments", false, "only payments, while whole machines die")
 	set.BoolVar(&o.Dungeons, "dungeons", false, "private parents that go by autodelete, and watched objects")
 	set.BoolVar(&o.Secrets, "secrets", false, "hidden objects and watched fields")
+	set.BoolVar(&o.Dismissals, "dismissals", false, "-secrets with handlers that withdraw a right and change the secret")
 	set.BoolVar(&o.Silences, "silences", false, "the database falls silent while handlers wait for it")
 	set.BoolVar(&o.Beats, "beats", false, "agents work in beats after any input")
 	set.BoolVar(&o.Crowds, "crowds", false, "small values, detail by distance and budgets")
@@ -94,6 +97,7 @@ func Run(seed uint64, opts Options) (Report, error) {
 	if opts.Bypass {
 		opts.Steps = cmp.Or(opts.Steps, 6000)
 	}
+	opts.Secrets = opts.Secrets || opts.Dismissals
 	opts.Steps = cmp.Or(opts.Steps, 2500)
 	opts.Rough = max(opts.Rough, 1)
 	w, err := newWorld(seed, opts)
@@ -266,6 +270,8 @@ type Counters struct {
 	InputsUnanswered     int `count:"inputs that agents acknowledged themselves"`
 	Corrections          int `count:"predictions corrected"`
 	HiddenShown          int `count:"values of hidden objects revealed,rare"`
+	Dismissals           int `count:"secrets changed while a right to them was withdrawn,rare"`
+	StaleSteps           int `count:"steps without a loan,rare"`
 	WatchedShown         int `count:"values of watched fields revealed,rare"`
 	DungeonsDeleted      int `count:"dungeons deleted by autodelete,rare"`
 	DungeonsMissed       int `count:"moves too late for a dungeon,rare"`

@@ -45,3 +45,20 @@ func TestHeldEventWaitsForItsListenersRight(t *testing.T) {
 	_, err := Run(638518991785, Options{Secrets: true, Steps: 5000})
 	require.NoError(t, err)
 }
+
+// TestDismissals simulates worlds in which handlers withdraw a right and change the secret, in one to three shards.
+func TestDismissals(t *testing.T) {
+	tier.Integration(t)
+
+	var sum Counters
+	for s := uint64(1); s <= 24; s++ {
+		opts := Options{Dismissals: true, Calm: s%2 == 0, Shards: 1 + int(s%3), Steps: 5000}
+		r, err := Run(s, opts)
+		require.NoError(t, err,
+			"go run ./internal/test/sim/cmd/simulate -dismissals -calm=%t -shards %d -steps 5000 -seed %d",
+			opts.Calm, opts.Shards, s)
+		sum.Add(r.Counters)
+	}
+
+	require.NotZero(t, sum.Dismissals)
+}
