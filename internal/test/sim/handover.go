@@ -179,6 +179,8 @@ func (h *handover) trouble(next *agent) {
 func (h *handover) end() {
 	a := h.old
 	a.step(wire.Message{To: []do.Channel{do.AllClients()}, Body: &wire.Eject{Reason: wire.ReasonShutdown, Text: "shutting down"}})
+	a.state.EndLogouts(&a.out)
+	a.flush()
 	h.w.net.leave(a.participant)
 	h.w.replaceAgent(a.place)
 	h.w.after(3*second, func() { // connections that it had not accepted yet end with its process
