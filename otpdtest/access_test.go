@@ -180,8 +180,9 @@ func TestRefusedInterestsDoNotFloodTheLog(t *testing.T) {
 	}
 	require.Equal(t, 1, log.lines)
 
-	for i := range uint64(500) {
-		_, err := w.open(do.Location{Parent: do.WellKnown(1000 + i), Zone: 1})
+	refused := []do.Location{{Parent: do.WellKnown(1000), Zone: 1}, w.in(keepVault)} // for different reasons
+	for i := range 500 {
+		_, err := w.open(refused[i%2])
 		require.Error(t, err)
 	}
 	require.Equal(t, 10, log.lines)
