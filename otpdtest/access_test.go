@@ -217,11 +217,12 @@ func TestALoginWaitsForTheParentOfAnOpenZone(t *testing.T) {
 	t.Parallel()
 	w := newKeepWorld(t, false)
 	hall := do.Location{Parent: do.WellKnown(7), Zone: keepHall}
-	restore := func() {
-		w.Do(w.game, func(context.Context) error { return w.game.CreateAs(do.New[Keep](), ai.Place{ID: hall.Parent}) })
-		w.putParcel(hall)
-		w.Advance(time.Second)
-	}
+	w.game.After(2*time.Second, func(context.Context) error {
+		if err := w.game.CreateAs(do.New[Keep](), ai.Place{ID: hall.Parent}); err != nil {
+			return err
+		}
+		return w.game.Create(do.New[Parcel](), hall)
+	})
 
 	login := func(ctx context.Context, c *client.Repository) error {
 		if err := w.LetIn(ctx, c); err != nil {
@@ -233,17 +234,10 @@ func TestALoginWaitsForTheParentOfAnOpenZone(t *testing.T) {
 		}
 		return view.Wait(ctx)
 	}
-	restore()
 	var err error
 	w.player, err = client.Dial(w.Context("ann"), "", client.Config{Registry: w.registry, Login: login})
 	require.NoError(t, err)
-	w.Advance(time.Second)
-	require.True(t, w.seesParcel())
-
-	w.RestartDaemon()
-	w.Advance(5 * time.Second)
-	require.False(t, w.seesParcel())
-	restore()
+	w.Advance(3 * time.Second)
 	require.True(t, w.seesParcel())
 }
 
