@@ -268,6 +268,7 @@ func (sv *servers) buildAgent(i int) error {
 	}
 	if w.town != nil {
 		cfg = clientagent.Config{Instance: id, Address: addr(i), Daemon: nodeOf(len(w.net.all)), Linger: time.Duration(linger)}
+		cfg.Interests = clientagent.InterestAny // the residents of forests and mines look into every zone
 	}
 	if w.opts.Handovers {
 		cfg.Daemon = nodeOf(len(w.net.all))
