@@ -2,9 +2,11 @@ package transport
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/url"
 	"os"
 	"strconv"
@@ -202,6 +204,7 @@ type translator struct {
 	schema func() *do.Schema
 	every  time.Duration // between two heartbeats
 	tag    string        // the route tag; empty: the default
+	log    *slog.Logger
 
 	frames []byte // Owned by the reader. To be read
 
@@ -218,6 +221,7 @@ type translator struct {
 // begin starts a session. The options are the game's version, the route tag, and resume, with which the client sends the first message itself.
 func (t *translator) begin(to messenger, options url.Values, web *WebConfig) {
 	t.to, t.schema, t.every, t.tag = to, web.Schema, beatEvery, options.Get("tag")
+	t.log = cmp.Or(web.Log, slog.New(slog.DiscardHandler))
 	t.whole = NewReader(&t.given, wire.MaxFrame)
 	t.json = wire.JSON{Schema: web.Schema(), NoRelocate: web.NoRelocate}
 	if options.Has("resume") {
@@ -262,7 +266,8 @@ func (t *translator) translate(text []byte) {
 func (t *translator) parse(text []byte) (frame, answer []byte) {
 	defer func() {
 		if r := recover(); r != nil {
-			_ = t.to.Close(wire.ReasonInternal, fmt.Sprint("internal error: ", r))
+			t.log.Error("transport: a client's JSON message has caused a panic: please report this bug", "err", r)
+			_ = t.to.Close(wire.ReasonInternal, "internal error")
 		}
 	}()
 	if t.tag != "" {

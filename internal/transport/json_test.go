@@ -2,6 +2,7 @@ package transport
 
 import (
 	"context"
+	"log/slog"
 	"strings"
 	"sync"
 	"testing"
@@ -115,12 +116,15 @@ func TestMistakesInJSONHaveAPrice(t *testing.T) {
 // A bug in the translation ends that session, and not the agent with all others.
 func TestPanicInJSONEndsTheSession(t *testing.T) {
 	s := newJSONSession(t, "")
+	var logged strings.Builder
+	s.server.log = slog.New(slog.NewTextHandler(&logged, nil))
 	s.server.schema = func() *do.Schema { panic("a bug") }
 	s.says(websocket.MessageText, "{}")
 	_, err := s.frames.Next()
 	var closed *ClosedError
 	require.ErrorAs(t, err, &closed)
-	require.Equal(t, &ClosedError{Reason: wire.ReasonInternal, Text: "internal error: a bug"}, closed)
+	require.Equal(t, &ClosedError{Reason: wire.ReasonInternal, Text: "internal error"}, closed)
+	require.Contains(t, logged.String(), "a bug")
 }
 
 // A client in JSON is pinged often enough for a heartbeat that is shorter than the usual time between pings.

@@ -48,7 +48,8 @@ type WebConfig struct {
 	// BesideProxy is for a server with Plain that both its developer and a public proxy may reach. This machine need
 	// not name a client although it is in Proxies, and a page on a forwarded client's localhost counts as foreign.
 	BesideProxy bool
-	// Log gets a warning when a proxy is refused, at a bounded rate. nil: nothing is logged.
+	// Log gets a warning when a proxy is refused, at a bounded rate, and the panics of JSON sessions. nil: nothing is
+	// logged.
 	Log *slog.Logger
 	// Pages answers what is no WebSocket. nil: 404.
 	Pages http.Handler
