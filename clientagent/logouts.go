@@ -9,9 +9,9 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// What a player has sent is handled before the player leaves. So when a session ends, its client is cut off at once, but
-// its objects stay until its open requests are answered. Sets, events and inputs get no answer from their handlers, so
-// the agent sends a barrier after them, which does. docs/development/consistency.md has the steps.
+// What a player has sent is handled before the player leaves. So when a session ends, its client is cut off at once,
+// but its objects stay until its open requests are answered. Sets, events and inputs get no answer from their handlers,
+// so the agent sends a barrier after them, which does. docs/development/consistency.md has the steps.
 
 const (
 	// logoutWait is how long the objects of an ended session wait for those answers.

@@ -45,8 +45,8 @@ func (t *Type) hasMember(m Member) bool {
 // Reshape converts a value of the type from into one of t. Apart from limits, the two types may differ only as in Grown. Parts that t
 // lacks are dropped. Parts that from lacks are taken from before, an earlier value of t, or are zero if that is nil or lacks them.
 //
-// An entry of a map gets those parts from the entry with the same key. An entry of a list gets them from the entry that was equal to it,
-// wherever that was. If that is not certain, the error wraps ErrUnknownParts.
+// An entry of a map gets those parts from the entry with the same key. An entry of a list gets them from the entry
+// that was equal to it, wherever that was. If that is not certain, the error wraps ErrUnknownParts.
 //
 // The result is not checked against limits, and is value itself if the types have the same shape.
 func (t *Type) Reshape(from *Type, value, before []byte) ([]byte, error) {

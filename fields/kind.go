@@ -172,8 +172,8 @@ var (
 	ErrDepth = errors.New("nested too deep")
 	// ErrOrder says that the keys of a map are not strictly ascending.
 	ErrOrder = errors.New("keys not in ascending order")
-	// ErrUnknownParts means that a program with a shorter type has edited a list in a way that could lose the parts which
-	// it does not know, or give them to another entry.
+	// ErrUnknownParts means that a program with a shorter type has edited a list in a way that could lose the parts
+	// which it does not know, or give them to another entry.
 	ErrUnknownParts = errors.New("an entry that is changed has members which this program does not know: update it")
 )
 

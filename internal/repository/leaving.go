@@ -211,8 +211,8 @@ func (o *Object) reportLeaveHook(err error) {
 	o.s.Report(&HandlerError{Handler: leaveHookName, Class: o.Class.Name(), DO: o.ID, Err: err})
 }
 
-// AskedToLeave is called for each AskLeave of the object's State, which repeats it until the object is gone. from is the
-// sender of that question.
+// AskedToLeave is called for each AskLeave of the object's State, which repeats it until the object is gone. from is
+// the sender of that question.
 func (o *Object) AskedToLeave(from do.Channel) {
 	if o.departing || o.isDeleting() {
 		return

@@ -37,7 +37,8 @@ func TestErrorsOfLibrariesAreReplacedHoweverTheyAreWrapped(t *testing.T) {
 		&fs.PathError{Op: "open", Path: `C:\secret\prices.json`, Err: errors.New("Access is denied.")},
 		&os.LinkError{Op: "rename", Old: "/srv/secret", New: "/srv/b", Err: syscall.EXDEV},
 		&net.OpError{
-			Op: "dial", Net: "tcp", Addr: &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 5432}, Err: syscall.ECONNREFUSED,
+			Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED,
+			Addr: &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 5432},
 		},
 		&net.DNSError{Name: "secret.internal", Server: "192.0.2.53:53", Err: "no such host"},
 		&url.Error{Op: "Get", URL: "https://shop.example/?key=secret", Err: io.EOF},
