@@ -1,10 +1,12 @@
 package clientagent
 
 import (
+	"bytes"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/test/scenario"
 	"github.com/otpd/otpd/wire"
 )
@@ -32,5 +34,19 @@ func TestClientsAreNotToldTheErrorsOfTheDatabase(t *testing.T) {
 		} else {
 			require.NotContains(t, out, "details")
 		}
+	}
+}
+
+func TestAFailedOpeningTellsNoErrorOfTheDatabase(t *testing.T) {
+	for code, shown := range map[wire.Code]bool{wire.CodeAway: false, wire.CodeOverload: true} {
+		s, ids := fanned(t, 1)
+		context := opened(t, s, ids[0], 30)
+		refusal := &wire.Failed{Context: context, Of: wire.TypeGetZonesObjects, Code: code, Text: "details"}
+
+		var out wire.Outbox
+		require.NoError(t, s.Step(wire.Message{To: []do.Channel{s.self}, Body: refusal}, &out))
+		var told []byte
+		s.Flush(func(o *Out) { told = append(told, o.Stream...) })
+		require.Equal(t, shown, bytes.Contains(told, []byte("details")), code)
 	}
 }
