@@ -64,7 +64,8 @@ func (p *pantry) open(data string) {
 	registry := do.NewRegistry()
 	require.NoError(p.t, registry.Class(Jar{}))
 	require.NoError(p.t, registry.Class(Crumb{}))
-	cfg := ai.Config{URL: p.join, Registry: registry, Role: "pantry", Log: slog.New(slog.DiscardHandler)}
+	cfg := ai.Config{URL: p.join, Registry: registry, Role: "pantry", Timeout: patience}
+	cfg.Log = slog.New(slog.DiscardHandler)
 	repo, err := ai.Connect(p.t.Context(), cfg)
 	require.NoError(p.t, err)
 
@@ -224,25 +225,27 @@ func TestAFailedJournalUndoesNothingThatTheDatabaseHas(t *testing.T) {
 func TestAKillKeepsAWorldOfManyPages(t *testing.T) {
 	tier.Integration(t)
 	t.Parallel()
-	const crumbs = 20_000
-	p := newPantry(t, t.TempDir(), "--shards=2")
-	p.handle(func(ctx context.Context) error {
-		for range crumbs - 1 {
-			if err := p.repo.CreateAs(new(Crumb), ai.Place{}); err != nil {
-				return err
+	const handlers, each = 40, 250
+	p := newPantry(t, t.TempDir())
+	for range handlers {
+		p.handle(func(ctx context.Context) error {
+			for range each - 1 {
+				if err := p.repo.CreateAs(new(Crumb), ai.Place{}); err != nil {
+					return err
+				}
 			}
-		}
-		return p.repo.CreateWait(ctx, new(Crumb), ai.Place{})
-	})
-
-	for range 2 { // the second daemon has written a journal of its own
-		p.kill()
-		p.open(p.data)
-		p.handle(func(context.Context) error {
-			assert.Equal(t, crumbs, len(ai.FindAll[Crumb](p.repo)))
-			return nil
+			return p.repo.CreateWait(ctx, new(Crumb), ai.Place{})
 		})
 	}
+	p.kill()
+	p.stop()
+
+	serve(t, p.data).kill() // no game has made it write an object again
+	p.open(p.data)
+	p.handle(func(context.Context) error {
+		assert.Equal(t, handlers*each, len(ai.FindAll[Crumb](p.repo)))
+		return nil
+	})
 }
 
 func TestAKillKeepsPositionsThatAreASecondOld(t *testing.T) {
