@@ -40,7 +40,7 @@ func (s *service) OnGuest(ctx context.Context, r auth.Resumption) (auth.GuestLog
 	defer end()
 
 	token := parseToken(r.Secret)
-	a, err = s.accountOfToken(ctx, token)
+	a, err = s.claimedAccount(ctx, token)
 	if err != nil {
 		return auth.GuestLogin{}, err
 	}
@@ -90,7 +90,7 @@ func (s *service) guestAgain(ctx context.Context, a *account, secret string) (au
 		return s.guestLogin(a, secret), nil
 	}
 
-	named, err := s.accountOfToken(ctx, token)
+	named, err := s.claimedAccount(ctx, token)
 	if err != nil {
 		return auth.GuestLogin{}, err
 	}

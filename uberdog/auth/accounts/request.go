@@ -25,14 +25,14 @@ func OfRequest(r *ai.Repository, request *http.Request) (auth.Identity, error) {
 	var found *account
 	reader := &service{store: &accountRows{r: r}, now: r.Now}
 	err := r.DoWait(request.Context(), func(ctx context.Context) (err error) {
-		found, err = reader.accountOfToken(ctx, token)
+		found, err = reader.claimedAccount(ctx, token)
 		return err
 	})
 
 	switch {
 	case err != nil:
 		return auth.Identity{}, err
-	case found == nil:
+	case found == nil || reader.findToken(found, token) == nil:
 		return auth.Identity{}, wrongToken()
 	case found.identity().Has(auth.RoleBanned):
 		return auth.Identity{}, refused(wire.CodeDenied, found.ban.Message())

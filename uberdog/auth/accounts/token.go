@@ -129,7 +129,7 @@ func (s *service) OnResume(ctx context.Context, r auth.Resumption) (auth.Identit
 	}
 	defer end()
 
-	a, err := s.accountOfToken(ctx, token)
+	a, err := s.claimedAccount(ctx, token)
 	if err != nil {
 		return auth.Identity{}, err
 	}
@@ -179,8 +179,9 @@ func (s *service) findToken(a *account, token presentedToken) *auth.StoredToken 
 	return nil
 }
 
-// accountOfToken returns the account that a token names, or nil if there is none. The token need not be valid.
-func (s *service) accountOfToken(ctx context.Context, token presentedToken) (*account, error) {
+// claimedAccount returns the account that a token names, or nil if there is none. It does not check the secret:
+// findToken does.
+func (s *service) claimedAccount(ctx context.Context, token presentedToken) (*account, error) {
 	if token.account.IsZero() {
 		return nil, nil
 	}
