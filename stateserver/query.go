@@ -165,6 +165,9 @@ func (q *queries) askEntries(m *wire.Message, b *wire.AskEntries, out *wire.Outb
 	if b.Asker.IsZero() || len(b.DOs) == 0 {
 		return q.fail(request{From: m.From, Context: b.Context, Of: b.Type(), DO: b.Parent}, wire.CodeMalformed, "no asker, or nothing asked", out)
 	}
+	if q.participant.awaitsCreation(m, b.DOs) {
+		return nil
+	}
 	if q.participant.awaitsGrant(m, func(o *object) bool { return slices.Contains(b.DOs, o.id) }) {
 		return nil
 	}

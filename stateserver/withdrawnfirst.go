@@ -223,6 +223,21 @@ func (ps *participant) awaitsGrant(m *wire.Message, asksFor func(*object) bool) 
 	return len(held) > 0
 }
 
+// awaitsCreation has a question for entries wait, and reports true, if a prepared transaction creates one of their
+// objects. A State that got the decision first may have moved something there, which a missing parent would hide.
+func (ps *participant) awaitsCreation(m *wire.Message, ids []do.ID) bool {
+	i := slices.IndexFunc(ids, func(id do.ID) bool {
+		b := ps.waits.blockOf(id)
+		return b != nil && b.part != nil && ps.world.objects[id] == nil && has(b.part.Bundle.Ops, wire.OpCreate, id) &&
+			len(ps.waits.lines[id].queue) < ps.cfg.MaxParked
+	})
+
+	if i >= 0 {
+		ps.waits.queue(m, []do.ID{ids[i]}, false)
+	}
+	return i >= 0
+}
+
 // mayGrant reports whether a step in another State may let a client see more. Only that State knows the class of the
 // step's object, so a field counts if it gives rights in any class.
 func (ps *participant) mayGrant(op wire.Op) bool {
