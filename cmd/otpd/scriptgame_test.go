@@ -125,6 +125,7 @@ func scriptGame() whole.Game {
 func runScriptGame() {
 	switch filepath.Base(os.Args[0]) {
 	case "game":
+		_ = os.Setenv("OTPD_INTERESTS", "any") // the players open their zones themselves
 		game := scriptGame()
 		if os.Getenv("TOWN") != "" {
 			game = withTown(game)
