@@ -228,3 +228,27 @@ func TestCommitOfAnObjectThatHasLeftWaitsForTheWholeTransaction(t *testing.T) {
 	require.GreaterOrEqual(t, took, 100*time.Millisecond)
 	require.Equal(t, [3]int64{100, 101, 100}, w.rows())
 }
+
+// Otherwise a crash could keep what they deliver, and lose what the object has paid.
+func TestWhatALastHandlerStartsWaitsForItsRow(t *testing.T) {
+	t.Parallel()
+
+	for name, start := range map[string]func(*ai.Repository, func(context.Context) error){
+		"Do":    func(r *ai.Repository, f func(context.Context) error) { _ = r.Do(f) },
+		"After": func(r *ai.Repository, f func(context.Context) error) { r.After(time.Millisecond, f) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := unloadFirstBox(t, func(_ context.Context, w *treasury, me *Strongbox) error {
+				w.SetDatabaseLink(Link{RoundTrip: 4 * time.Second})
+				me.Gold -= 7
+				start(w.game, func(context.Context) error { w.box(1).Gold += 7; return nil })
+				return nil
+			})
+			require.EqualValues(t, 100, w.box(1).Gold)
+
+			w.SetDatabaseLink(Link{})
+			w.Advance(10 * time.Second)
+			require.Equal(t, [3]int64{93, 107, 100}, w.rows())
+		})
+	}
+}

@@ -25,6 +25,9 @@ type lastWriter interface {
 	Take(o *Object) (queue func())               // marks its changes as saved, and returns what queues them
 	Commit(ctx context.Context, o *Object) error // waits until the database has them
 	End(o *Object)                               // its last handler has ended
+
+	// WhenWritten calls then as soon as no change of o is queued. The error is that of one that was refused meanwhile.
+	WhenWritten(o *Object, then func(error))
 }
 
 // gatherLast writes what the handler changed on an object that is gone. It fails where nobody would write that: the AI did not run the
@@ -127,6 +130,21 @@ func (a *Handler) takeLastWrites() (writes []Op, err error) {
 	a.last = changes
 	a.ops = slices.DeleteFunc(a.ops, Op.isLastWrite)
 	return writes, nil
+}
+
+// startAfterLastWrite lets the starts of a last handler begin when the database has its change of the object's row.
+// They may deliver what the object has paid, and a crash must not keep only that.
+func (a *Handler) startAfterLastWrite() {
+	s, held := a.s, a.starts
+	held.variables = nil // other handlers may change them meanwhile
+	a.starts = starts{cleared: held.cleared + 1}
+
+	s.LastWriter.WhenWritten(a.last.object, func(err error) {
+		if err != nil {
+			err = OutcomeUnknown(err) // so they may still clean up
+		}
+		held.end(s, err)
+	})
 }
 
 // databaseChange completes "the handler has" for an op that changes anything in the database. Otherwise it is empty.

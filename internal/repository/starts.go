@@ -385,7 +385,11 @@ func (a *Handler) endStarts(err error) {
 	st := &a.starts
 	if len(st.list) > 0 {
 		a.sealStarts()
-		st.end(a.s, err)
+		if err == nil && a.last.object != nil {
+			a.startAfterLastWrite()
+		} else {
+			st.end(a.s, err)
+		}
 		a.forgetVariables()
 	} else if len(st.variables) > keptVariables { // a flag may be set before a wait, and its timer be started after it
 		*st = starts{cleared: st.cleared + 1}

@@ -207,6 +207,7 @@ type objectWrites struct {
 	unconfirmed bool                // the AI was cut off since: the row is loaded before anything else is written
 	written     fields.Map          // what was written since the life ended
 	waiting     repository.Waitlist // handlers that commit, or that activate the object
+	afterwards  []func()            // see WhenWritten
 	failures    int
 	err         error // of the last failure
 }
@@ -281,6 +282,13 @@ func (x *lastWrites) sendNext(w *objectWrites) {
 		}
 		x.a.send(do.ObjectChannel(w.id), body)
 		w.timer = x.a.Timers.After(x.a.Config.Timeout, func() { x.answered(w, 0, wire.CodeTimeout) })
+	case len(w.afterwards) > 0:
+		then := w.afterwards
+		w.afterwards = nil
+		for _, f := range then {
+			f()
+		}
+		x.sendNext(w)
 	default:
 		if w.handlers <= 0 {
 			delete(x.byID, w.id)
@@ -365,6 +373,24 @@ func (x *lastWrites) Commit(ctx context.Context, o *repository.Object) error {
 	return nil
 }
 
+// WhenWritten is Commit for a caller that does not wait. An object without a row has nothing to write.
+func (x *lastWrites) WhenWritten(o *repository.Object, then func(error)) {
+	w := x.byID[o.ID]
+	if w == nil || len(w.queue) == 0 {
+		then(nil)
+		return
+	}
+
+	failures := w.failures
+	w.afterwards = append(w.afterwards, func() {
+		if w.failures > failures && !errors.Is(w.err, wire.CodeNoObject) {
+			then(w.err)
+			return
+		}
+		then(nil)
+	})
+}
+
 // wait waits until an earlier life of an object has no more to write. It is a save point if it waits.
 func (x *lastWrites) wait(ctx context.Context, id do.ID) error {
 	w := x.byID[id]
@@ -409,6 +435,11 @@ func (x *lastWrites) fail(err error) {
 func (x *lastWrites) close() {
 	for _, id := range slices.SortedFunc(maps.Keys(x.byID), do.ID.Compare) {
 		w := x.byID[id]
+		if len(w.queue) > 0 && w.pause > 0 {
+			x.a.Report(fmt.Errorf("repository: last write of %s: it may be lost, since the process ends before the "+
+				"database has taken it", w.id))
+		}
+
 		rest := w.queue
 		if w.context != 0 {
 			rest = rest[1:]
