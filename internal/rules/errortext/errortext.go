@@ -171,7 +171,8 @@ var copied = regexp.MustCompile(strings.Join([]string{
 	"\\bfailed to connect to `",
 	`\b(ERROR|FATAL|PANIC): [^\n]*\(SQLSTATE `,
 	`\b(json: (cannot|unsupported|unknown|invalid|error)|x509: |tls: |sql: |exec: \\?"|strconv\.\w+: )`,
-	`\binvalid character '.{1,6}' (looking|after|in) |\bunexpected end of JSON input|\bno rows in result set`,
+	`\binvalid character '.{1,6}' (looking for|after (top-level|object|array|decimal)|in (\w+ )?literal|in exponent)`,
+	`\bunexpected end of JSON input|\bno rows in result set`,
 	`(?m:^|: )repository: `,
 }, "|"))
 
@@ -188,6 +189,15 @@ func Cut(text string) string {
 	return text[:at[0]] + Internal
 }
 
-// pathOrAddress matches an absolute path with a folder, or an IP address with a port, and the character before it.
-var pathOrAddress = regexp.MustCompile(`(^|[\s"'(=])(?:(?:/[\w.@~-]+){2,}|[A-Za-z]:\\[^\s"':]+|` +
-	`(?:\d{1,3}(?:\.\d{1,3}){3}|\[[0-9a-fA-F:]*:[0-9a-fA-F:]*\]):\d+)`)
+// pathOrAddress matches what a text of the game must not show, and the character before it.
+var pathOrAddress = regexp.MustCompile(`(^|[\s"'(=])(?:` + strings.Join([]string{
+	`(?:/[\w.@~-]+){2,}`,
+	`[A-Za-z]:\\[^\s"':]+`,
+	`\w+://[^\s/@]+@[^\s"')]+`, // a URL with a user, and perhaps a password
+	`\w+://` + hostAndPort + `[^\s"')]*`,
+	hostAndPort,
+}, "|") + `)`)
+
+// hostAndPort needs four digits after a name, which may also be that of an item with its count.
+const hostAndPort = `(?:(?:\d{1,3}(?:\.\d{1,3}){3}|\[[0-9a-fA-F:]*:[0-9a-fA-F:]*\]):\d+|` +
+	`(?:localhost|[a-z][a-z0-9-]*(?:\.[a-z][a-z0-9-]*)+):\d{4,5}\b)`

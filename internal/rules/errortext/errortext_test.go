@@ -68,6 +68,10 @@ func TestPathsAndAddressesAreHiddenInTheGamesText(t *testing.T) {
 		`no map in "C:\game\maps"`:       `no map in "(hidden)"`,
 		"cache 192.0.2.1:6379 is down":   "cache (hidden) is down",
 		"cache [2001:db8::1]:80 is down": "cache (hidden) is down",
+
+		"cannot use postgres://otpd:hunter2@db/game now": "cannot use (hidden) now",
+		"cannot use redis://192.0.2.1:6379/0":            "cannot use (hidden)",
+		"no answer from db.internal:5432":                "no answer from (hidden)",
 	} {
 		require.Equal(t, want, public(errors.New(text)))
 	}
@@ -78,6 +82,7 @@ func TestTheGamesOwnTextsStay(t *testing.T) {
 		"open the door: it is locked", "open 24/7: come back with gold", "open chest: permission denied",
 		"type /help", "3/4 done, back at 12:30", "see https://game.example/rules/trading", "update to 1.2.3.4",
 		"lookup failed: no such player", "invalid character name", "this repository: of wisdom is closed",
+		"bad name: invalid character '$' in your name", "you have 1.5:20 odds", "item.sword:3 is sold out",
 	} {
 		require.Equal(t, text, public(errors.New(text)))
 		require.Equal(t, "sold out ("+text+")", public(&soldOut{errors.New(text)}))
