@@ -101,7 +101,7 @@ type Auth struct {
 	// Notice is a message from an operator to one player or to all: see otpd say.
 	Notice do.Event[string] `do:"broadcast,max=1000"`
 	// Ban keeps an account from logging in, and ends its sessions with reason 154. The player is told why, and until when. It replaces an
-	// earlier ban. Moderators may call it, and processes of the cluster.
+	// earlier ban, unless that ends later. Moderators may call it, and processes of the cluster.
 	Ban do.Call[BanRequest, Identity] `do:"clsend,rate=5"`
 	// Unban lifts the ban of the account with that name, if it has one.
 	Unban do.Call[string, Identity] `do:"clsend,rate=5,max=255"`

@@ -120,6 +120,11 @@ func WriteRoles(roles []string, ban Ban) []string {
 	return append(slices.Clip(roles), Banned+" "+until+" "+ban.Reason)
 }
 
+// EndsBefore reports whether the ban ends earlier than another one.
+func (b Ban) EndsBefore(other Ban) bool {
+	return !b.Until.IsZero() && (other.Until.IsZero() || b.Until.Before(other.Until))
+}
+
 // Message is what the player is told.
 func (b Ban) Message() string {
 	text := "this account is banned"

@@ -110,13 +110,15 @@ func (s *service) impose(ctx context.Context, a *account, ban accountrow.Ban) er
 			}
 		}
 
-		a.roles, a.ban = distinct(append(slices.Clip(a.roles), auth.RoleBanned)), ban
+		if !a.identity().Has(auth.RoleBanned) || !ban.EndsBefore(a.ban) {
+			a.roles, a.ban = distinct(append(slices.Clip(a.roles), auth.RoleBanned)), ban
+		}
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	return s.kick(a, ban.Message())
+	return s.kick(a, a.ban.Message())
 }
 
 func distinct(roles []string) []string { return slices.Compact(slices.Sorted(slices.Values(roles))) }

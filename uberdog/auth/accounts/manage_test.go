@@ -134,7 +134,9 @@ func TestBansByPlayers(t *testing.T) {
 	_, err = g.player().resume(token)
 	require.ErrorContains(t, err, "this account is banned: "+reason)
 
-	// Another ban replaces it, and ends by itself.
+	// A ban with a time ends by itself.
+	_, err = call(warden, func(a *auth.Auth) *do.Call[string, auth.Identity] { return &a.Unban }, "flippy")
+	require.NoError(t, err)
 	require.NoError(t, warden.ban(auth.BanRequest{Name: "flippy", Reason: "cool down", For: time.Millisecond}))
 	flippy = g.player()
 	who, err := flippy.resume(token)

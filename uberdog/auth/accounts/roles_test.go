@@ -2,10 +2,12 @@ package accounts
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/stored/accountrow"
 	"github.com/otpd/otpd/uberdog"
 	"github.com/otpd/otpd/uberdog/auth"
 )
@@ -24,7 +26,9 @@ func TestOnlyUnbanLiftsABan(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []string{auth.RoleBanned, "vip"}, set("vip"))
 	require.Equal(t, []string{auth.RoleBanned}, set())
-	require.Equal(t, "selling gold", w.rows.list[0].ban.Reason)
+	_, err = w.OnBan(t.Context(), auth.BanRequest{Name: name, Reason: "spam", For: time.Second})
+	require.NoError(t, err)
+	require.Equal(t, accountrow.Ban{Reason: "selling gold"}, w.rows.list[0].ban)
 
 	_, err = w.OnUnban(t.Context(), name)
 	require.NoError(t, err)
