@@ -48,7 +48,8 @@ func (s Session) SetClientID(ctx context.Context, account do.ID) error {
 	return s.ask(ctx, func(c uint32) wire.Body { return &wire.SetClientID{Context: c, Account: account} })
 }
 
-// Eject ends the session and tells the client why. It does not wait.
+// Eject ends the session and tells the client why. It does not wait. The client still gets the handler's changes,
+// unless SetState has lowered its state.
 func (s Session) Eject(reason wire.Reason, text string) error {
 	return s.r.Send(s.channel, &wire.Eject{Reason: reason, Text: text})
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/otpdtest"
+	"github.com/otpd/otpd/wire"
 )
 
 // secrets.md: a handler withdraws rights before its other changes are sent.
@@ -237,6 +238,18 @@ var cardRights = map[string]cardRight{
 			return g.session().Interest(ctx, 2, g.casino.ID(), tableZone)
 		},
 		withdraw: func(ctx context.Context, g *cardGame) error { return g.session().RemoveInterest(ctx, 2) },
+	},
+	"SetState and Eject": {
+		field: openField, waits: true,
+		grant: func(ctx context.Context, g *cardGame) error {
+			return g.session().Interest(ctx, 2, g.casino.ID(), tableZone)
+		},
+		withdraw: func(ctx context.Context, g *cardGame) error {
+			if err := g.session().SetState(ctx, wire.StateAnonymous); err != nil {
+				return err
+			}
+			return g.session().Eject(500, "dismissed")
+		},
 	},
 	"SetOwner": {
 		field: func(x *Gambler) *string { return &x.Own }, waits: true,
