@@ -159,7 +159,10 @@ func (b *Bus) Call(ctx context.Context, to do.Channel, f *do.Field, args []byte)
 	if err != nil {
 		return nil, err
 	}
-	if reply.Code == wire.CodeHandler || reply.Text == "" { // other texts are made for people, and complete
+
+	// Other texts are made for people, and complete. What is wrong with a stored value may quote a secret one.
+	aboutValue := reply.Code == wire.CodeValue || reply.Code == wire.CodeConstraint
+	if reply.Code == wire.CodeHandler || (reply.Text == "" && !aboutValue) {
 		reply.Text = cmp.Or(reply.Details(), reply.Text)
 	}
 	return resultOf(reply)

@@ -133,6 +133,8 @@ func isPlumbing(body wire.Body) bool {
 	switch body.(type) {
 	case nil, *wire.Tick, *wire.TickEnd, *wire.SlowSteps, *wire.AddChannels, *wire.RemoveChannels, *wire.Replica:
 		return true
+	case *wire.DBWriteAll: // an idle State sends it in the Step of a call, and a busy one in that of a Tick
+		return true
 	}
 	return false
 }
