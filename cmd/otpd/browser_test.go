@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -39,6 +40,12 @@ type street struct {
 
 func newStreet(t *testing.T, args ...string) *street {
 	data := t.TempDir()
+	for _, arg := range args {
+		if dir, ok := strings.CutPrefix(arg, "--data="); ok {
+			data = dir
+		}
+	}
+
 	p := start(t, nil, otpd(t), append([]string{"demo", "--data=" + data}, args...)...)
 	p.says("walk there yourself")
 	s := &street{process: p, t: t, data: data}

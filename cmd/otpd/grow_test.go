@@ -112,9 +112,13 @@ func TestTypesGrow(t *testing.T) {
 	require.NoError(t, e.on(modern, func() error { return wear(modern, id) }))
 	e.shows(old, id, map[string]string{"Bag": "[{Count:1 Wear:7} {Count:2 Wear:0} {Count:3 Wear:9}]", "Hand": "{Count:5 Wear:0}"})
 
+	require.ErrorContains(t, old.DoWait(t.Context(), func(context.Context) error {
+		client.Find[Porter](old, id).Bag[0].Count = 4 // it could be another item, which must not get that wear
+		return nil
+	}), "has members which this program does not know")
 	require.NoError(t, old.DoWait(t.Context(), func(ctx context.Context) error {
 		p := client.Find[Porter](old, id)
-		p.Bag[0].Count = 4
+		p.Bag[1].Count = 4
 		hand, err := p.Give.Call(ctx, Stack{1})
 		if err == nil && hand != (Stack{6}) {
 			err = fmt.Errorf("the answer is %v", hand)
@@ -133,5 +137,5 @@ func TestTypesGrow(t *testing.T) {
 		}
 		return err
 	}))
-	e.shows(modern, id, map[string]string{"Bag": "[{Count:2 Wear:0} {Count:4 Wear:7} {Count:3 Wear:9}]", "Hand": "{Count:6 Wear:0}"})
+	e.shows(modern, id, map[string]string{"Bag": "[{Count:4 Wear:0} {Count:1 Wear:7} {Count:3 Wear:9}]", "Hand": "{Count:6 Wear:0}"})
 }

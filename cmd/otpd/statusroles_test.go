@@ -134,11 +134,11 @@ func TestStatusShowsPoolsAndFailedStarts(t *testing.T) {
 	pool := gameserver.Game{
 		Name: "caves", AI: ai.Config{Pool: true}, Classes: func(r *do.Registry) error { return r.Class(Square{}) },
 		Restore: func(ctx context.Context, repo *ai.Repository) error {
-			root := new(Square)
+			root := do.New[Square]()
 			if err := repo.CreateWait(ctx, root, ai.Place{}); err != nil {
 				return err
 			}
-			return repo.Create(new(Square), do.Location{Parent: root.ID(), Zone: 1})
+			return repo.Create(do.New[Square](), do.Location{Parent: root.ID(), Zone: 1})
 		},
 	}
 	alpha := whole("alpha", pool)

@@ -81,6 +81,8 @@ func Prepare(data string, more func() error) (err error) {
 
 // clearFiles removes the files of a killed daemon, so that nobody takes them for those of this one.
 func clearFiles(data string, more ...string) error {
+	_ = os.Remove(filepath.Join(data, clockFile+".new")) // nobody reads it
+
 	for _, name := range append([]string{ReadyFile, PinFile, AdminFile, AdminKeyFile}, more...) {
 		for _, path := range []string{name, name + ".new"} {
 			if err := os.Remove(filepath.Join(data, path)); err != nil && !errors.Is(err, os.ErrNotExist) {
