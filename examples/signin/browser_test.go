@@ -99,8 +99,10 @@ func TestAGuestSignsInWithOpenIDConnect(t *testing.T) {
 	p = b.Open(address)
 	p.Shows("#status", "the token is invalid")
 	p.Click("#actions", "Start as a guest")
-	require.NotEqual(t, first, guest())
+	second := guest()
+	require.NotEqual(t, first, second)
 	p = b.Open(address) // the refusal is in the console of the last page
+	require.Equal(t, second, guest())
 
 	t.Log("a third one takes the login, and unlinks it")
 	third := newDevice()
