@@ -49,8 +49,10 @@ func TestTheJournalHasEachStoredLatestValue(t *testing.T) {
 
 func TestNoStepIsNewerThanTheJournalsVersion(t *testing.T) {
 	s, id := journaledAvatar(t)
-	s.give(tester, id, &wire.Create{DO: do.NewID(1, 9, 9), Class: s.schema.Class("Place").Number(),
-		Fields: fieldsOf(s.field("Place", "Title"), `""`)})
+	s.give(tester, id, &wire.Create{
+		DO: do.NewID(1, 9, 9), Class: s.schema.Class("Place").Number(),
+		Fields: fieldsOf(s.field("Place", "Title"), `""`),
+	})
 	s.give(tester, id, &wire.SetLocation{DO: id, Location: do.Location{Parent: do.NewID(1, 9, 9), Zone: 1}})
 
 	var journaled do.Version
