@@ -101,11 +101,22 @@ func bothLevels(t *testing.T, args []string) *upgrade {
 // restart replaces the daemon, and checks that the objects in memory are the same.
 func (u *upgrade) restart(s side) {
 	u.t.Helper()
-	want := u.objects()
+	want := u.objectsWithoutPlayers()
 	u.daemon.end()
 	u.start(s)
 	u.daemon.until("all objects", func() bool { return len(u.objects()) >= len(want) })
 	require.ElementsMatch(u.t, want, u.objects())
+}
+
+// objectsWithoutPlayers returns the objects as soon as those of the last player have left.
+func (u *upgrade) objectsWithoutPlayers() (all []map[string]any) {
+	u.t.Helper()
+	isOwned := func(o map[string]any) bool { return strings.HasPrefix(fmt.Sprint(o["owner"]), "session") }
+	u.daemon.until("the last player to leave", func() bool {
+		all = u.objects()
+		return !slices.ContainsFunc(all, isOwned)
+	})
+	return all
 }
 
 // finish runs otpd upgrade finish.
@@ -216,7 +227,7 @@ func TestNoStartRaisesTheLevel(t *testing.T) {
 	tier.Integration(t)
 	t.Parallel()
 	u := bothLevels(t, nil)
-	want := u.objects()
+	want := u.objectsWithoutPlayers()
 	u.daemon.end()
 
 	said := refusal(t, u.now.program("places"), []string{useKeyword, "--migrate=auto"}, onLoopback(u.data))

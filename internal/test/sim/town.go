@@ -35,11 +35,12 @@ type town struct {
 	residents []*resident
 	closed    bool // nobody comes any more
 
-	fault    string                                  // the last one
-	over     int64                                   // when it ends
-	strained int64                                   // until when the database is silent or slow
-	silent   bool                                    // which of the two
-	ambush   func(from *participant, m wire.Message) // sees what is sent, and causes the fault at a certain step
+	fault     string                                  // the last one
+	over      int64                                   // when it ends
+	gameEnded int64                                   // when a program of the game last ended
+	strained  int64                                   // until when the database is silent or slow
+	silent    bool                                    // which of the two
+	ambush    func(from *participant, m wire.Message) // sees what is sent, and causes the fault at a certain step
 
 	shifts   []string               // the jobs that were added
 	worked   map[string]bool        // those whose handler has succeeded
@@ -77,6 +78,8 @@ const (
 	undisturbed = 3 * second
 	// leftOver is how long an object may have an owner whose session has ended.
 	leftOver = 900 * ms
+	// departure is how much longer it may if the game has ended: the next process may get the player's last requests.
+	departure = 7 * second
 	// linger is how long a session waits for its client.
 	linger = 11 * second
 )
@@ -292,6 +295,9 @@ func (t *town) watchOwners() {
 		since, was := before[tie{owner, id}]
 		if !was || w.now < t.strained {
 			since = w.now
+		}
+		if t.cleared[owner].by != nil && t.gameEnded > 0 && since < t.gameEnded+departure {
+			since = t.gameEnded + departure
 		}
 		if t.orphaned[tie{owner, id}] = since; w.now-since > leftOver {
 			w.problem("after %q, %s is left of the session %s, which has ended", t.fault, w.nameOf(id), w.nameOf(owner.ID))

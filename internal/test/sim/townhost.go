@@ -65,7 +65,7 @@ func (g *program) launch(main func(context.Context) error, again func()) {
 		if err != nil && ctx.Err() == nil && !errors.Is(err, ai.ErrRole) {
 			w.problem("%s has ended: %v", g.name, err)
 		}
-		g.ended = true
+		g.ended, t.gameEnded = true, w.now
 		w.after(w.within(second), again)
 	})
 	t.setClock()
