@@ -30,3 +30,6 @@ linters:
       # A struct tag cannot be wrapped.
       - linters: [lll]
         source: '\S\s+`\w+:".*"`'
+      # To wait for a goroutine by its channel. staticcheck forbids the form with _ that errcheck would accept.
+      - linters: [errcheck]
+        source: '(^\s*|[{;] )<-[\w.]+( }|$| //)'

@@ -168,7 +168,8 @@ func TestConfirmedChangeSurvivesACrash(t *testing.T) {
 
 func TestConfirmedDeletionOfChildrenSurvivesACrash(t *testing.T) {
 	withEachCaller(t, func(t *testing.T, b *brewery, run func(brewing) error) {
-		b.Do(b.repo, func(context.Context) error { return b.cask(1).Move(do.Location{Parent: do.WellKnown(1), Zone: 7}) })
+		to := do.Location{Parent: do.WellKnown(1), Zone: 7}
+		b.Do(b.repo, func(context.Context) error { return b.cask(1).Move(to) })
 		require.NoError(t, run(func(ctx context.Context, b *brewery) error {
 			return b.repo.DeleteZones(ctx, do.WellKnown(1), 7)
 		}))

@@ -50,7 +50,9 @@ func newWorld(t *testing.T, change func(*AgentConfig)) *world {
 	w.stop = cancel
 	ended := make(chan error, 2)
 	go func() { ended <- runState(ctx, d, w.schema) }()
-	cfg := AgentConfig{Config: Config{Instance: do.NewID(0, 9, 9), Interests: InterestAny}, Director: d, Grace: 300 * time.Millisecond}
+	cfg := AgentConfig{
+		Config: Config{Instance: do.NewID(0, 9, 9), Interests: InterestAny}, Director: d, Grace: 300 * time.Millisecond,
+	}
 	if change != nil {
 		change(&cfg)
 	}

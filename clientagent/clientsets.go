@@ -197,7 +197,9 @@ func (rq *requests) clientMove(t *session, f *wire.ClientMove) {
 	body := &wire.Bundle{DO: to.id, Ops: []wire.Op{{Kind: wire.OpMove, DO: to.id, Location: f.Location, Within: within}}}
 	if from := to.k.destination(); rq.cfg.Interests == InterestPermitted {
 		// The move was allowed from there. An AI may be moving the object, or an earlier move may yet be refused.
-		body.Expect = []wire.Expected{{Kind: wire.ExpectSame, DO: to.id, Parent: from.Parent, Zones: []do.Zone{from.Zone}}}
+		body.Expect = []wire.Expected{
+			{Kind: wire.ExpectSame, DO: to.id, Parent: from.Parent, Zones: []do.Zone{from.Zone}},
+		}
 	}
 	if f.Fields.Len() > 0 {
 		body.Ops = append(body.Ops, wire.Op{Kind: wire.OpSet, DO: to.id, Fields: f.Fields})

@@ -38,7 +38,8 @@ func TestInterestPolicyAsText(t *testing.T) {
 		require.Equal(t, text, p.String())
 	}
 	p := InterestDisabled
-	require.EqualError(t, p.UnmarshalText([]byte("all")), `clientagent: "all" is no interest policy: permitted, any, visible or disabled`)
+	require.EqualError(t, p.UnmarshalText([]byte("all")),
+		`clientagent: "all" is no interest policy: permitted, any, visible or disabled`)
 	require.Equal(t, InterestDisabled, p, "a typing error opens nothing")
 	require.NoError(t, p.UnmarshalText(nil))
 	require.Equal(t, InterestPermitted, p)

@@ -123,8 +123,8 @@
 // A session is NEW until its Hello. Then it is ANONYMOUS, and reaches only anonymous UberDOGs, until
 // the cluster makes it ESTABLISHED. The game can decide about each client first: see hooks.go. If a client breaks
 // the rules, its session ends with a numbered reason. A forbidden interest or move is only refused. So are, for 10 s
-// after an object left the view or a grant was withdrawn, the frames that rely on it. Nor is a client punished that uses
-// what its login has given it before the session is established: see early.go.
+// after an object left the view or a grant was withdrawn, the frames that rely on it. Nor is a client punished that
+// uses what its login has given it before the session is established: see early.go.
 //
 // Operators can mute a player, and let only staff play: see restrictions.go.
 //

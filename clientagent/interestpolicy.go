@@ -152,7 +152,8 @@ func (in *interests) limits(h *handle) bool {
 	return in.cfg.Interests == InterestPermitted && h.number < serverHandles
 }
 
-// notePermissions has the interests of a session checked at the end of the Step, since its permissions may have changed.
+// notePermissions has the interests of a session checked at the end of the Step, since its permissions may have
+// changed.
 func (in *interests) notePermissions(t *session) {
 	if in.guardsInterests() {
 		in.zones.movedObjects = append(in.zones.movedObjects, movedObject{t: t})
@@ -174,7 +175,9 @@ func (sc *schemas) mayBePrivate(r *zoneRules) bool {
 // admitted reports whether the session may see some zones below a private parent.
 func (t *session) admitted(r *zoneRules, zones ...do.Zone) bool {
 	return slices.ContainsFunc(t.owned, func(o *object) bool { return o.location.Parent == r.parent }) ||
-		!slices.ContainsFunc(zones, func(z do.Zone) bool { return !t.maySee(r, do.Location{Parent: r.parent, Zone: z}) })
+		!slices.ContainsFunc(zones, func(z do.Zone) bool {
+			return !t.maySee(r, do.Location{Parent: r.parent, Zone: z})
+		})
 }
 
 // refusePrivate returns the verdict on a parent that may be private, for a session that is not admitted.

@@ -115,8 +115,9 @@ func TestRule108EntriesGoOutAsTheyCome(t *testing.T) {
 	require.NoError(t, err)
 	var inputs []wire.Body
 	a, err := NewAgent(AgentConfig{
-		Config: Config{Instance: do.NewID(0, 1, 1), Interests: InterestAny}, Director: d, Listener: transport.NewMemory(transport.PipeConfig{}),
-		Record: func(m wire.Message) { inputs = append(inputs, m.Body) },
+		Config: Config{Instance: do.NewID(0, 1, 1), Interests: InterestAny}, Director: d,
+		Listener: transport.NewMemory(transport.PipeConfig{}),
+		Record:   func(m wire.Message) { inputs = append(inputs, m.Body) },
 	})
 	require.NoError(t, err)
 	a.part = d.Join("agent")

@@ -34,7 +34,9 @@ func withPool(base *world, workers int, change func(*AgentConfig)) *pooled {
 	configs := make([]AgentConfig, workers)
 	for i := range configs {
 		configs[i] = AgentConfig{
-			Config:   Config{Instance: base.agent.newSessionID(), Interests: InterestAny, Daemon: daemon, Address: l.Addr().String()},
+			Config: Config{
+				Instance: base.agent.newSessionID(), Interests: InterestAny, Daemon: daemon, Address: l.Addr().String(),
+			},
 			Director: base.agent.cfg.Director, Listener: l,
 		}
 		if change != nil {

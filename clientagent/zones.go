@@ -292,7 +292,7 @@ type zoneRules struct {
 
 	detail do.Detail
 
-	followers map[*handle]*session // interests that depend on the rules because they follow an object, or need a permission
+	followers map[*handle]*session // interests that depend on the rules: they follow an object, or need a permission
 
 	lineage
 }

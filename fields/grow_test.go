@@ -28,12 +28,17 @@ func TestGrown(t *testing.T) {
 func TestAShorterTypeKeepsTheRest(t *testing.T) {
 	const stack, longer = "{N int8}", "{N int8, Wear int8}"
 	for name, c := range map[string]struct{ short, long, before, written, want string }{
-		"new":        {stack, longer, "", "{N:1}", "{N:1 Wear:0}"},
-		"struct":     {stack, longer, "{N:1 Wear:7}", "{N:2}", "{N:2 Wear:7}"},
-		"array":      {"[2]int8", "[3]int8", "[1 2 3]", "[4 5]", "[4 5 3]"},
-		"map":        {"map " + stack, "map " + longer, `{"a":{N:1 Wear:7} "c":{N:1 Wear:8}}`, `{"b":{N:1} "c":{N:2}}`, `{"b":{N:1 Wear:0} "c":{N:2 Wear:8}}`},
-		"removal":    {"[]" + stack, "[]" + longer, "[{N:1 Wear:7} {N:2 Wear:8} {N:3 Wear:9}]", "[{N:2} {N:3}]", "[{N:2 Wear:8} {N:3 Wear:9}]"},
-		"change":     {"[]" + stack, "[]" + longer, "[{N:1 Wear:7} {N:2 Wear:0}]", "[{N:1} {N:4}]", "[{N:1 Wear:7} {N:4 Wear:0}]"},
+		"new":    {stack, longer, "", "{N:1}", "{N:1 Wear:0}"},
+		"struct": {stack, longer, "{N:1 Wear:7}", "{N:2}", "{N:2 Wear:7}"},
+		"array":  {"[2]int8", "[3]int8", "[1 2 3]", "[4 5]", "[4 5 3]"},
+		"map":    {"map " + stack, "map " + longer, `{"a":{N:1 Wear:7} "c":{N:1 Wear:8}}`, `{"b":{N:1} "c":{N:2}}`, `{"b":{N:1 Wear:0} "c":{N:2 Wear:8}}`},
+		"removal": {
+			"[]" + stack, "[]" + longer,
+			"[{N:1 Wear:7} {N:2 Wear:8} {N:3 Wear:9}]", "[{N:2} {N:3}]", "[{N:2 Wear:8} {N:3 Wear:9}]",
+		},
+		"change": {
+			"[]" + stack, "[]" + longer, "[{N:1 Wear:7} {N:2 Wear:0}]", "[{N:1} {N:4}]", "[{N:1 Wear:7} {N:4 Wear:0}]",
+		},
 		"insertion":  {"[]" + stack, "[]" + longer, "[{N:1 Wear:7}]", "[{N:5} {N:1}]", "[{N:5 Wear:0} {N:1 Wear:7}]"},
 		"sorted":     {"[]" + stack, "[]" + longer, "[{N:3 Wear:7} {N:2 Wear:8} {N:1 Wear:9}]", "[{N:1} {N:2} {N:3}]", "[{N:1 Wear:9} {N:2 Wear:8} {N:3 Wear:7}]"},
 		"other slot": {"[2]" + stack, "[3]" + longer, "[{N:1 Wear:7} {N:0 Wear:0} {N:3 Wear:9}]", "[{N:0} {N:1}]", "[{N:0 Wear:0} {N:1 Wear:7} {N:3 Wear:9}]"},

@@ -163,7 +163,7 @@ func (rs *rows) expireReplies(out *wire.Outbox) {
 
 // Replies let a busy database rest between two batches, so that it writes many calls together.
 const (
-	restFactor  = 10                           // a batch and the rest after it take this many times as long as the batch
+	restFactor  = 10                           // a batch and the rest after it take so many times as long as the batch
 	longestRest = int64(10 * time.Millisecond) // from the start of a batch, whatever Config.WriteInterval is
 	fullBatch   = 64                           // so many replies wait for no rest
 )

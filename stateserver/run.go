@@ -24,7 +24,8 @@ type Options struct {
 	Now func() time.Time
 	// World has the objects of a daemon that has ended: see Remains.
 	World *wire.Replica
-	// Keep is called on the State's goroutine before anybody hears of what has changed, for Images.Follow and Images.Journal.
+	// Keep is called on the State's goroutine before anybody hears of what has changed, for Images.Follow and
+	// Images.Journal.
 	Keep func(*Images)
 	// JournalFailed reports whether Keep is losing the changes. It may be nil.
 	JournalFailed func() bool

@@ -14,6 +14,7 @@ import (
 // that refusal: its sender waits for the rows by AwaitRows. Its Owner and Reply.Context may name the call that is
 // answered then.
 //
+// A reply with Final is that of a call which may have had an effect, so no other AI is asked, and no outage refuses it.
 // A move with Final is a step to a cell in sight. Any other counts as a withdrawal, which viewers hear of first.
 //
 // A deletion with Within spares the rows below the object that name an account, with their contents: they only lose
@@ -30,7 +31,7 @@ type Op struct {
 	AI       do.Channel  // OpCreate
 	Owner    do.Channel  // OpCreate
 	Within   bool        // OpMove: refused unless the object has the parent of Location already
-	Final    bool        // OpReply: the call may have had an effect, so no other AI is asked, and no outage refuses it. OpMove: see above
+	Final    bool        // see above
 	Mark     do.ID       // OpZone: the id of the mark, if that is not DO
 
 	Listeners []Listener // OpSet of one event: each gets a HoldEvent

@@ -44,6 +44,9 @@ func (m *Prepare) code(c *coder) {
 
 // Vote says that a participant is prepared, or why not. A prepared participant does its part if that is the decision.
 //
+// With CodeNotReady, Unseen has the children in other States that the next attempt has to expect. Without a refusal,
+// it has the objects whose steps withdraw rights.
+//
 //	participant → coordinator
 type Vote struct {
 	Context    uint32
@@ -57,7 +60,7 @@ type Vote struct {
 	Moves      []uint32       // steps that give an object another parent, whose ancestors have to be checked
 	Classes    []uint32       // of the objects in Moves
 	Writes     []DBWrite      // with Recorded: what the bundle sets in its rows
-	Unseen     []do.ID        // with CodeNotReady: children in other States, which the next attempt has to expect. Without a refusal: the objects whose steps withdraw rights
+	Unseen     []do.ID        // see above
 	Notes      []Note         // for the ledger
 }
 
@@ -88,6 +91,9 @@ func plainStep(c *coder, v *uint32) { num(c, "step", v) }
 // Decision tells the participants to do their parts, or only to release their objects. It also answers AskDecision. A commit is
 // repeated until DecisionDone answers it.
 //
+// The answer has to wait until the rows of the objects in Await are written. Behind a zero id, Await has the objects
+// that withdraw rights, whose States get the decision first. If none follows that id, any object may withdraw rights.
+//
 //	coordinator → as Prepare, or the participant
 type Decision struct {
 	Context   uint32
@@ -95,7 +101,7 @@ type Decision struct {
 	Committed bool
 	Unused    uint32  // world files of the previous release have a number here, and end with an empty list
 	Rows      []DBRow // the versions of the rows that the database has written with the outcome record, if they are known
-	Await     []do.ID // the answer has to wait until the rows of these objects are written. Behind a zero id: the objects that withdraw rights, whose States get the decision first. If none follows, any object may
+	Await     []do.ID // see above
 }
 
 func (*Decision) Type() Type       { return 5052 }

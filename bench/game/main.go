@@ -22,7 +22,8 @@ import (
 
 func main() {
 	g, flags := &gateAI{}, flag.NewFlagSet("game", flag.ContinueOnError)
-	flags.StringVar((*string)(&g.workload), "workload", string(world.Tick), "grid, groups, tick, transfers or purchases")
+	flags.StringVar((*string)(&g.workload), "workload", string(world.Tick),
+		"grid, groups, tick, transfers or purchases")
 	flags.IntVar(&g.groups, "groups", 1, "groups of players")
 	flags.IntVar(&g.creatures, "creatures", 5, "creatures in each group")
 	flags.BoolVar(&g.unrewarded, "unrewarded", false, "give no rewards on the grid")

@@ -128,7 +128,8 @@ func TestCrashLosesNoAnsweredCall(t *testing.T) {
 				answered += e.answered.Load()
 				unknown += e.unknown.Load()
 			}
-			t.Logf("%d kills: all %d answered calls are stored; %d had an unknown outcome", *crashRounds, answered, unknown)
+			t.Logf("%d kills: all %d answered calls are stored; %d had an unknown outcome",
+				*crashRounds, answered, unknown)
 		})
 	}
 }

@@ -575,7 +575,8 @@ func TestBrowserOutlivesItsDaemon(t *testing.T) {
 	p.gives("here 1", `for (;;) try { return await world.Desk.Echo('here') + ' ' + logins } catch (e) { if (e.code !== 18) throw e }`)
 }
 
-// A new session lacks the permissions of the one before. The library drops what it may not reopen, and the game's own attempt is refused.
+// A new session lacks the permissions of the one before. The library drops what it may not reopen, and the game's own
+// attempt is refused.
 func TestBrowserSessionDropsAnInterestThatIsNoLongerAllowed(t *testing.T) {
 	tier.Integration(t)
 	t.Parallel()

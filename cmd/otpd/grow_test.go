@@ -137,5 +137,7 @@ func TestTypesGrow(t *testing.T) {
 		}
 		return err
 	}))
-	e.shows(modern, id, map[string]string{"Bag": "[{Count:4 Wear:0} {Count:1 Wear:7} {Count:3 Wear:9}]", "Hand": "{Count:6 Wear:0}"})
+	e.shows(modern, id, map[string]string{
+		"Bag": "[{Count:4 Wear:0} {Count:1 Wear:7} {Count:3 Wear:9}]", "Hand": "{Count:6 Wear:0}",
+	})
 }

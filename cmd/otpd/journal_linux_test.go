@@ -168,7 +168,8 @@ func TestAFullDiskTakesBackNothingThatWasHeardOf(t *testing.T) {
 func hasSchema(data string) bool {
 	saved, err := worldfile.Read(filepath.Join(data, "world"))
 	spare, _ := os.Stat(filepath.Join(data, "world.spare"))
-	return err == nil && strings.Contains(saved.Schema, "Jar") && spare != nil && spare.Sys().(*syscall.Stat_t).Blocks > 0
+	return err == nil && strings.Contains(saved.Schema, "Jar") &&
+		spare != nil && spare.Sys().(*syscall.Stat_t).Blocks > 0
 }
 
 func TestAFailedJournalKeepsWhatTheDatabaseLacks(t *testing.T) {

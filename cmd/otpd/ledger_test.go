@@ -265,7 +265,8 @@ func (b *bot) checkStored(turn Turn) {
 	var paid int64
 	err := l.rows.QueryRow(l.t.Context(), `SELECT "Paid" FROM "Gladiator" WHERE "Player" = $1`, b.number).Scan(&paid)
 	if err != nil || paid < turn.Number {
-		fault := fmt.Sprintf("turn %d of player %d is answered, and its row has turn %d: %v", turn.Number, b.number, paid, err)
+		fault := fmt.Sprintf("turn %d of player %d is answered, and its row has turn %d: %v",
+			turn.Number, b.number, paid, err)
 		l.locked(func() { l.faults = append(l.faults, fault) })
 	}
 }

@@ -66,7 +66,8 @@ func TestLogOfARestart(t *testing.T) {
 		require.NotContains(t, before.errs.String(), `"level":"WARN"`)
 		require.NotContains(t, before.errs.String(), `"level":"ERROR"`)
 	}
-	require.Contains(t, s.errs.String(), `"level":"WARN","msg":"the last daemon crashed or was killed: the world file has its objects"`)
+	require.Contains(t, s.errs.String(),
+		`"level":"WARN","msg":"the last daemon crashed or was killed: the world file has its objects"`)
 	require.NotContains(t, game.errs.String(), " ERROR ")
 	require.NotContains(t, clock.String(), "level=ERROR")
 	require.Equal(t, 1, strings.Count(clock.String(), "level=WARN"), "only for the kill:\n%s", &clock)

@@ -10,7 +10,10 @@ import (
 
 func TestASettingWithoutAValueGetsAWarning(t *testing.T) {
 	for _, c := range []struct{ file, variable, flag, want string }{
-		{file: "interests:\n\n# more\nshards: 1", want: "interests: otpd.yaml:2 has no value, so the default applies, permitted"},
+		{
+			file: "interests:\n\n# more\nshards: 1",
+			want: "interests: otpd.yaml:2 has no value, so the default applies, permitted",
+		},
 		{file: "interests: ~", want: "interests: otpd.yaml:2 has no value"},
 		{file: "interests: # permitted", want: "interests: otpd.yaml:2 has no value"},
 		{file: "admin:", want: `admin: "" turns it off`},

@@ -273,7 +273,8 @@ func (w *world) save() bool {
 		err = w.write()
 	}
 	if err != nil && w.journal.seal() {
-		w.d.log.Warn("could not write the world file at shutdown: the next daemon will recover from the journal", "err", err)
+		w.d.log.Warn("could not write the world file at shutdown: the next daemon will recover from the journal",
+			"err", err)
 		return true
 	}
 

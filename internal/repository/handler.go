@@ -114,8 +114,8 @@ func (a *Handler) recycle() {
 	}
 }
 
-// Caller is the sender of the event or call that a handler handles: the channel of a session or process, and the account
-// that the agent has added (rule 91). It is zero for tasks and callbacks.
+// Caller is the sender of the event or call that a handler handles: the channel of a session or process, and the
+// account that the agent has added (rule 91). It is zero for tasks and callbacks.
 type Caller struct {
 	Channel do.Channel
 	Account do.ID
@@ -228,13 +228,14 @@ func (a *Handler) outcome(err error) error {
 	return err
 }
 
-// expired reports whether the handler answers a call that nobody waits for any more. To run it would keep a full process full.
+// expired reports whether the handler answers a call that nobody waits for any more. To run it would keep a full
+// process full.
 func (a *Handler) expired() bool {
 	return a.Call != nil && a.Call.Deadline != 0 && a.Call.Deadline <= a.s.now
 }
 
-// invoke calls the game's code. If Config.Recover is set, a panic is the handler's error. Otherwise it ends the process,
-// with the stack of the coroutine, which the loop's stack does not show.
+// invoke calls the game's code. If Config.Recover is set, a panic is the handler's error. Otherwise it ends the
+// process, with the stack of the coroutine, which the loop's stack does not show.
 func (a *Handler) invoke() (reply []byte, err error) {
 	defer func() {
 		p := recover()
@@ -299,7 +300,8 @@ func (a *Handler) finish(reply []byte, err error) {
 	a.send(reply)
 }
 
-// checkQueue refuses changes that would follow queued writes while there are too many of those, or they wait for too long.
+// checkQueue refuses changes that would follow queued writes while there are too many of those, or they wait for too
+// long.
 func (a *Handler) checkQueue() error {
 	full := a.s.Writes.queued >= maxQueued
 	switch {
@@ -313,8 +315,9 @@ func (a *Handler) checkQueue() error {
 	return nil
 }
 
-// newWrite returns a write that builds on what the handler has used. One that cannot run again and has nothing left to do builds on
-// nothing: an error would only deny what it has done. The same goes for one that has queried: it is repeated only where it would fail.
+// newWrite returns a write that builds on what the handler has used. One that cannot run again and has nothing left to
+// do builds on nothing: an error would only deny what it has done. The same goes for one that has queried: it is
+// repeated only where it would fail.
 func (a *Handler) newWrite(does bool) *Write {
 	w, repeatable := &Write{}, a.repeatable()
 	w.sends = a.starts.awaitsOutcome()
@@ -374,8 +377,8 @@ func (ws *writes) dependsOnChanges(w *Write) bool {
 	return slices.ContainsFunc(ws.predecessorsOf(w), func(e earlier) bool { return e.depends && len(e.Ops) > 0 })
 }
 
-// awaitDoomed lets the last handler of an object wait for the writes that changed it together with others. They are likely to be
-// refused, and the handler could not run again if it built on them.
+// awaitDoomed lets the last handler of an object wait for the writes that changed it together with others. They are
+// likely to be refused, and the handler could not run again if it built on them.
 func (a *Handler) awaitDoomed() {
 	if a.deadline == 0 || a.Object == nil || !a.Object.Gone || !a.s.port.Bundles() {
 		return
@@ -398,8 +401,8 @@ func (a *Handler) awaitDoomed() {
 	a.lastSets = nil
 }
 
-// ended is called when the changes of the handler were applied or undone. It answers the caller of the handler, or runs the
-// handler again if that had used old values.
+// ended is called when the changes of the handler were applied or undone. It answers the caller of the handler, or runs
+// the handler again if that had used old values.
 func (a *Handler) ended(err error) {
 	a.endObserver(err)
 	if (errors.Is(err, errStale) || errors.Is(err, ErrNoObject)) && a.passOn() {
@@ -501,9 +504,9 @@ func (a *Handler) gather(o *Object) error {
 	return err
 }
 
-// send sends the ops with the reply. The reply of an AI's object goes through the object's State, in one bundle with the
-// effects, so that it cannot overtake them. UberDOGs have no State, and clients cannot use it this way: they reply when
-// their writes are settled. So does a handler for whose rows that State cannot wait.
+// send sends the ops with the reply. The reply of an AI's object goes through the object's State, in one bundle with
+// the effects, so that it cannot overtake them. UberDOGs have no State, and clients cannot use it this way: they reply
+// when their writes are settled. So does a handler for whose rows that State cannot wait.
 func (a *Handler) send(reply []byte) {
 	ops := a.take()
 	if a.steps {
@@ -608,16 +611,18 @@ func (a *Handler) refuse(err error) (concealed bool) {
 // HasActed reports whether a handler that ends with err may have had an effect that cannot be undone.
 func (a *Handler) HasActed(err error) bool { return a.sent || errors.Is(err, wire.CodeUnknown) }
 
-// isReplaced reports whether the handler answers a call to an object's AI, has done nothing yet, and this side is not the AI
-// any more.
+// isReplaced reports whether the handler answers a call to an object's AI, has done nothing yet, and this side is not
+// the AI any more.
 func (a *Handler) isReplaced() bool {
 	return a.Call != nil && !a.sent && a.s.port.Bundles() && a.followsObject() && a.lostObject()
 }
 
-var errHandedOver = &wire.Error{Code: wire.CodeConflict, Text: "an object of the call went to another AI while the call was waiting"}
+var errHandedOver = &wire.Error{
+	Code: wire.CodeConflict, Text: "an object of the call went to another AI while the call was waiting",
+}
 
-// lostToAnotherAI reports whether the handler has failed because another AI runs one of its objects now. If it has done something, it
-// must not answer with a code for which the State would have the new AI do that again.
+// lostToAnotherAI reports whether the handler has failed because another AI runs one of its objects now. If it has done
+// something, it must not answer with a code for which the State would have the new AI do that again.
 func (a *Handler) lostToAnotherAI(err error) bool {
 	missing := errors.Is(err, ErrNoObject) || errors.Is(err, do.ErrDetached)
 	refused := a.sent && (went(err) || errors.Is(err, wire.CodeNoAI))
@@ -706,8 +711,8 @@ func (a *Handler) savePoint(gather func() error, request bool, to do.Channel) er
 	return a.sendAndWait(ops, w, &Waiter{what: a.name(), ctx: handlerContext{a}})
 }
 
-// sendAndWait sends ops as the write w and waits until it is applied. If it is refused because of old values, the handler
-// may still run again.
+// sendAndWait sends ops as the write w and waits until it is applied. If it is refused because of old values, the
+// handler may still run again.
 func (a *Handler) sendAndWait(ops []Op, w *Write, wait *Waiter) error {
 	before, saved := a.sent, a.savedBy(ops)
 	changes, stores := len(ops) > 0 || w.Commit != nil, slices.ContainsFunc(ops, Op.stores)
@@ -734,7 +739,7 @@ func (a *Handler) sendAndWait(ops []Op, w *Write, wait *Waiter) error {
 	a.acted = a.acted || (len(ops) > 0 && !errors.Is(err, errStale))
 	if errors.Is(err, errStale) {
 		a.sent = before
-		if builtOnRefused(err) && a.repeatable() { // the game may take the error for that of its request, and replace it
+		if builtOnRefused(err) && a.repeatable() { // the game may take the error for its request's, and replace it
 			a.mustRetry = err
 		}
 	}

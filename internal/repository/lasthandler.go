@@ -13,8 +13,9 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// An AI's unsaved changes of db fields are written when their object goes, so that a game need not save before OnDisable or OnDelete
-// (K6, K7). Until the last of these handlers has ended, the Go object can still be saved and committed, and nothing else.
+// An AI's unsaved changes of db fields are written when their object goes, so that a game need not save before
+// OnDisable or OnDelete (K6, K7). Until the last of these handlers has ended, the Go object can still be saved and
+// committed, and nothing else.
 
 // LastTime is how long OnDisable and OnDelete may wait for other things.
 const LastTime = 5 * time.Second
@@ -30,9 +31,9 @@ type lastWriter interface {
 	WhenWritten(o *Object, then func(error))
 }
 
-// gatherLast writes what the handler changed on an object that is gone. It fails where nobody would write that: the AI did not run the
-// object, its last handler has ended, so that the next life may have begun, or the handler answers a call, whose caller was told that
-// the object is gone.
+// gatherLast writes what the handler changed on an object that is gone. It fails where nobody would write that: the AI
+// did not run the object, its last handler has ended, so that the next life may have begun, or the handler answers a
+// call, whose caller was told that the object is gone.
 func (a *Handler) gatherLast(o *Object) error {
 	all := func(fields.Number) bool { return true }
 	writes := a.s.LastWriter != nil && o.RanAtEnd
@@ -257,8 +258,8 @@ func (a *Handler) checkWhole() error {
 	return fmt.Errorf("repository: save %s with other changes: %w: it is gone", gone.ID, ErrNoObject)
 }
 
-// HasTarget reports whether the Go object of a record that is gone is still that record's. It may have come back from the cache for the
-// next one.
+// HasTarget reports whether the Go object of a record that is gone is still that record's. It may have come back from
+// the cache for the next one.
 func (o *Object) HasTarget() bool {
 	next := o.s.Objects[o.ID]
 	return next == nil || next.Instance != o.Instance

@@ -223,7 +223,8 @@ func (s *State) SendEvent(x *do.Object, f *do.Field, arg []byte, to do.Channel) 
 		return err
 	}
 	checked := s.saveWithdrawals(o)
-	s.AddOps(o, append(ops, Op{Kind: OpEvent, Object: o, Fields: m, hearing: s.hearingOf(o, f), unchecked: !checked})...)
+	event := Op{Kind: OpEvent, Object: o, Fields: m, hearing: s.hearingOf(o, f), unchecked: !checked}
+	s.AddOps(o, append(ops, event)...)
 	return nil
 }
 

@@ -72,7 +72,8 @@ type ambush struct {
 
 func newAmbush(t *testing.T, options ...otpdtest.Option) *ambush {
 	s := &ambush{t: t}
-	s.World = otpdtest.New(t, s.classes(func() *LurkerAI { return &LurkerAI{scene: s} }), append(options, otpdtest.Interests("any"))...)
+	options = append(options, otpdtest.Interests("any"))
+	s.World = otpdtest.New(t, s.classes(func() *LurkerAI { return &LurkerAI{scene: s} }), options...)
 	s.repo = s.AI("game", func(ctx context.Context, repo *ai.Repository) error {
 		return repo.CreateWait(ctx, &Moor{Cells: moorCells}, ai.Place{ID: do.WellKnown(1)})
 	})

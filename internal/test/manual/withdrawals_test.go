@@ -230,7 +230,9 @@ var cardRights = map[string]cardRight{
 		grant: func(ctx context.Context, g *cardGame) error {
 			return g.session().PermitInterest(ctx, g.casino.ID(), tableZone)
 		},
-		withdraw: func(ctx context.Context, g *cardGame) error { return g.session().PermitInterest(ctx, g.casino.ID()) },
+		withdraw: func(ctx context.Context, g *cardGame) error {
+			return g.session().PermitInterest(ctx, g.casino.ID())
+		},
 	},
 	"RemoveInterest": {
 		field: openField, waits: true,
@@ -312,7 +314,8 @@ func TestAWithdrawalPrecedesLaterEventsAndEarlierCreations(t *testing.T) {
 		return g.repo.CreateAs(&Gambler{Open: "four aces"}, ai.Place{At: g.hand.Location(), Partition: 2})
 	}
 
-	for _, name := range []string{"watch", "seehidden", "auto zone", "the avatar moves", "open", "two shards withdraw"} {
+	names := []string{"watch", "seehidden", "auto zone", "the avatar moves", "open", "two shards withdraw"}
+	for _, name := range names {
 		right := cardRights[name]
 		for _, inTick := range []bool{false, true} {
 			eachCardGame(t, fmt.Sprintf("%s/tick %v", name, inTick), func(t *testing.T, g *cardGame) {

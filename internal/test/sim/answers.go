@@ -77,7 +77,8 @@ func (c *coffers) judgeTurn(a *process, dial do.ID, turns uint64, err error) {
 	w := a.w
 	switch {
 	case err == nil && c.turns[dial] < turns:
-		w.problem("%s is told that %s has had %d turns, and its row has %d", a.name, w.nameOf(dial), turns, c.turns[dial])
+		w.problem("%s is told that %s has had %d turns, and its row has %d",
+			a.name, w.nameOf(dial), turns, c.turns[dial])
 	case err == nil:
 		w.count.Confirmed++
 	case errors.Is(err, wire.CodeAway):

@@ -63,7 +63,7 @@ func (o *Options) Flags(set *flag.FlagSet) {
 	set.BoolVar(&o.Payments, "payments", false, "only payments, while whole machines die")
 	set.BoolVar(&o.Dungeons, "dungeons", false, "private parents that go by autodelete, and watched objects")
 	set.BoolVar(&o.Secrets, "secrets", false, "hidden objects and watched fields")
-	set.BoolVar(&o.Dismissals, "dismissals", false, "-secrets with handlers that withdraw a right and change the secret")
+	set.BoolVar(&o.Dismissals, "dismissals", false, "-secrets with handlers that withdraw a right and change a secret")
 	set.BoolVar(&o.Silences, "silences", false, "the database falls silent while handlers wait for it")
 	set.BoolVar(&o.Beats, "beats", false, "agents work in beats after any input")
 	set.BoolVar(&o.Crowds, "crowds", false, "small values, detail by distance and budgets")
