@@ -117,6 +117,9 @@ func (d *district) judge() {
 	t.pass(4 * int64(minePeriod))
 	d.still = true
 	t.pass(second)
+	t.await("no cheer is on its way", longestPause, func() bool {
+		return !slices.ContainsFunc(t.residents, func(r *resident) bool { return r.errand })
+	})
 	if len(w.problems) > 0 {
 		return
 	}
