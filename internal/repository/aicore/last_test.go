@@ -664,6 +664,38 @@ func TestK7CloseSendsLastWrites(t *testing.T) {
 	require.Empty(t, x.sent())
 }
 
+func TestCloseNamesLastWritesThatHaveFailed(t *testing.T) {
+	x := newLastTest(t)
+	x.enter("Crate", 1).(*CrateAI).Gold = 14
+	x.gone(1)
+	x.written(wire.CodeAway)
+	x.a.Close()
+
+	require.Len(t, x.Errs, 1)
+	require.ErrorContains(t, x.Errs[0], coretest.PetID(1).String()+": it may be lost")
+}
+
+func TestARefusedLastWritePaysForNothing(t *testing.T) {
+	for code, want := range map[wire.Code]int64{wire.CodeOK: 11, wire.CodeNoObject: 11, wire.CodeConstraint: 10} {
+		x := newLastTest(t)
+		heir := x.enter("Crate", 2).(*CrateAI)
+		x.end = func(_ context.Context, c *ChestAI) error {
+			c.Gold--
+			x.a.After(0, func(context.Context) error {
+				x.a.Find(heir.ID()).(*CrateAI).Gold++
+				return nil
+			})
+			return nil
+		}
+		x.enter("Chest", 1)
+		x.gone(1)
+		x.written(code)
+		x.tick(coretest.Second)
+
+		require.Equal(t, want, heir.Gold, code)
+	}
+}
+
 // Many objects go at once while a save of each is under way. The time for one must not grow with their number.
 func BenchmarkManyGoWhileSaved(b *testing.B) {
 	for _, n := range []uint64{1000, 8000} {
