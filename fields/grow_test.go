@@ -31,7 +31,10 @@ func TestAShorterTypeKeepsTheRest(t *testing.T) {
 		"new":    {stack, longer, "", "{N:1}", "{N:1 Wear:0}"},
 		"struct": {stack, longer, "{N:1 Wear:7}", "{N:2}", "{N:2 Wear:7}"},
 		"array":  {"[2]int8", "[3]int8", "[1 2 3]", "[4 5]", "[4 5 3]"},
-		"map":    {"map " + stack, "map " + longer, `{"a":{N:1 Wear:7} "c":{N:1 Wear:8}}`, `{"b":{N:1} "c":{N:2}}`, `{"b":{N:1 Wear:0} "c":{N:2 Wear:8}}`},
+		"map": {
+			"map " + stack, "map " + longer,
+			`{"a":{N:1 Wear:7} "c":{N:1 Wear:8}}`, `{"b":{N:1} "c":{N:2}}`, `{"b":{N:1 Wear:0} "c":{N:2 Wear:8}}`,
+		},
 		"removal": {
 			"[]" + stack, "[]" + longer,
 			"[{N:1 Wear:7} {N:2 Wear:8} {N:3 Wear:9}]", "[{N:2} {N:3}]", "[{N:2 Wear:8} {N:3 Wear:9}]",
