@@ -120,10 +120,12 @@ func earn(jar *Jar) { jar.Gold++ }
 
 // smallDisk returns a directory on a file system of its own.
 func smallDisk(t *testing.T) string {
-	dir := t.TempDir()
-	if err := syscall.Mount("otpd", dir, "tmpfs", 0, "size=16m"); err != nil {
-		t.Skipf("only root can mount a file system: %v", err)
+	if syscall.Geteuid() != 0 {
+		t.Skip("only root can mount a file system")
 	}
+
+	dir := t.TempDir()
+	require.NoError(t, syscall.Mount("otpd", dir, "tmpfs", 0, "size=16m"))
 	t.Cleanup(func() { require.NoError(t, syscall.Unmount(dir, syscall.MNT_DETACH)) })
 	return dir
 }
