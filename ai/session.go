@@ -48,13 +48,13 @@ func (s Session) SetClientID(ctx context.Context, account do.ID) error {
 	return s.ask(ctx, func(c uint32) wire.Body { return &wire.SetClientID{Context: c, Account: account} })
 }
 
-// Eject ends the session and tells the client why. It does not wait. The client still gets the handler's changes,
-// unless SetState has lowered its state.
+// Eject ends the session and tells the client why. It does not wait. The client gets the events that the handler
+// has sent so far, but none of the values that it sets. If the handler is undone, the session goes on.
 func (s Session) Eject(reason wire.Reason, text string) error {
 	return s.r.Send(s.channel, &wire.Eject{Reason: reason, Text: text})
 }
 
-// Drop ends the session without telling the client why. It does not wait.
+// Drop is [Session.Eject] without telling the client why.
 func (s Session) Drop() error { return s.r.Send(s.channel, &wire.Drop{}) }
 
 // AddObject makes the session and an object end together.

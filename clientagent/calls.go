@@ -96,10 +96,14 @@ func (rq *requests) answeredCall(m *wire.Message, b *wire.CallReply) {
 		return
 	}
 	rq.reply(t, q.reply)
+	t.endIfAnswered()
 }
 
 // holdsReplies reports whether the session may not see yet what a call has done.
 func (t *session) holdsReplies() bool {
+	if t.ejection.waits() {
+		return false // it never will
+	}
 	return t.arriving || t.conn.paused || t.catchingUp || t.watchList.opening()
 }
 

@@ -102,7 +102,7 @@ func (s *State) announce(m *wire.Message, b *wire.Announce) {
 	o.knownBy++ // keeps the object, and so its alias, until all sessions are told
 	event := directedFrame(o.alias, b.Fields)
 	for _, t := range slices.Clone(s.sessions.addressees(m)) {
-		if t.holdsBack(m) {
+		if t.holdsBack(m) || t.ejection.repeated {
 			continue
 		}
 

@@ -486,7 +486,7 @@ func (fo *fanout) directed(m *wire.Message, id do.ID, set fields.Map) {
 			continue
 		}
 		shown := fo.directedTo(k, class, set)
-		if t.conn.paused || shown.Len() == 0 {
+		if t.missesDirected() || shown.Len() == 0 {
 			t.miss(eventsOf(class, shown))
 			continue
 		}

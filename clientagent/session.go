@@ -30,6 +30,7 @@ type session struct {
 	claim    claim
 	account  do.ID
 	closing  closing
+	ejection ejection
 
 	will       will
 	adopted    adoption
@@ -103,7 +104,7 @@ type session struct {
 	receivers    receivers
 }
 
-// closing says why a session ends with the current Step.
+// closing says why a session ends with the current Step, or after the wait of its ejection.
 type closing struct {
 	set    bool
 	silent bool // the client is not told
@@ -149,6 +150,7 @@ func (s *State) sessionClosed(b *wire.SessionClosed) {
 	if t == nil {
 		return
 	}
+	t.endWait()
 	if len(t.waiting.rules) > 0 && (b.Goodbye || !t.conn.keeps) { // it ends after the frames that wait
 		t.waiting.bytes = wire.AppendFrame(t.waiting.bytes, &wire.ClientDisconnect{})
 		return
@@ -162,10 +164,15 @@ func (s *State) sessionClosed(b *wire.SessionClosed) {
 
 // eject ends the session at the end of this Step, and tells the client why. Only the first reason counts.
 func (t *session) eject(reason wire.Reason, text string) {
-	if reason == wire.ReasonMaintenance && t.reads&wire.ReadsMaintenance == 0 {
-		reason = wire.ReasonKicked // after a reason that it does not know, a client may log in again and again
-	}
 	t.endWith(closing{set: true, reason: reason, text: text})
+}
+
+// inOwnTerms replaces a reason that the session's client does not know. It might log in again and again.
+func (t *session) inOwnTerms(c closing) closing {
+	if c.reason == wire.ReasonMaintenance && t.reads&wire.ReadsMaintenance == 0 {
+		c.reason = wire.ReasonKicked
+	}
+	return c
 }
 
 // shutDown ends the session with its agent. A connection without a Hello may be for a session of another agent, and its
@@ -179,10 +186,11 @@ func (t *session) shutDown(text string) {
 func (t *session) drop() { t.endWith(closing{set: true, silent: true}) }
 
 func (t *session) endWith(c closing) {
+	t.endWait()
 	if t.closing.set || t.recorder != nil {
 		return
 	}
-	t.closing = c
+	t.closing = t.inOwnTerms(c)
 	t.env.closing = append(t.env.closing, t)
 }
 

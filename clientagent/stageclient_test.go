@@ -299,6 +299,9 @@ func (s *stage) cluster(cmd *scenario.Command) (ok bool, err error) {
 	if reply, ok := b.(*wire.CallReply); ok {
 		from = do.ObjectChannel(reply.DO)
 	}
+	if object, ofState := cmd.Get("by"); ofState {
+		from, b = do.ObjectChannel(s.world.ID(object)), wire.Ejection(to, b).EjectionOrder()
+	}
 	s.net.Send(wire.Message{To: []do.Channel{to}, From: from, Body: b})
 	return true, err
 }

@@ -31,6 +31,7 @@ type State struct {
 	requests    requests
 	deletions   deletions
 	logouts     logouts
+	ejections   ejections
 	waiting     waitingInputs
 
 	draining wire.Drain // Until is 0 if the agent does not drain
@@ -82,6 +83,7 @@ func New(cfg Config) (*State, error) {
 	s.invitations = invitations{seats: map[do.ID]int64{}, asks: map[uint32]*session{}}
 	s.deletions = deletions{env: e}
 	s.logouts = logouts{env: e, requests: &s.requests, deletions: &s.deletions, byID: map[do.ID]*logout{}}
+	s.ejections = ejections{env: e, sessions: &s.sessions}
 	s.waiting.state, s.moving.state = s, s
 	return s, nil
 }
@@ -254,10 +256,10 @@ func (s *State) step(m *wire.Message) error {
 			return s.sessions.each(m, func(t *session) { t.shutDown(b.Text) })
 		}
 		s.handovers.recordForGroups(m)
-		return s.sessions.each(m, func(t *session) { t.eject(b.Reason, b.Text) })
+		return s.ejections.order(m, closing{set: true, reason: b.Reason, text: b.Text})
 	case *wire.Drop:
 		s.handovers.recordForGroups(m)
-		return s.sessions.each(m, func(t *session) { t.drop() })
+		return s.ejections.order(m, closing{set: true, silent: true})
 	case *wire.Announce:
 		s.handovers.recordForGroups(m)
 		s.announce(m, b)
@@ -362,6 +364,7 @@ func (s *State) tick(unix int64) {
 	s.beginSweep()
 	s.moving.sweep()
 	s.sweepHandovers()
+	s.ejections.expire()
 	s.logouts.expire(unix)
 	s.deletions.sweep()
 	s.askAdopted()

@@ -167,6 +167,11 @@ func (bs *bundles) doStep(op *wire.Op, o *object, onward bool, from do.Channel, 
 		s.sets.apply(o, set, c, from, o != written, out)
 		return o.row()
 	case wire.OpUnset:
+		if op.IsEjection() {
+			s.withdrawals.eject(op, out)
+			return nil
+		}
+
 		set, c, _, _ := unsetting(o.class, op.Fields.Numbers())
 		s.sets.unset(o, set, c, from, true, out)
 		return o.row()

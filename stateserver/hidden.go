@@ -121,7 +121,7 @@ func (s *State) findHidings(ops []wire.Op) (map[do.ID]*class, map[do.ID]*hiding)
 // changesObject reports whether a step creates or moves its object, or changes a value of it.
 func changesObject(k *class, op *wire.Op) bool {
 	if op.Kind != wire.OpSet {
-		return op.Kind == wire.OpCreate || op.Kind == wire.OpMove || op.Kind == wire.OpUnset
+		return op.Kind == wire.OpCreate || op.Kind == wire.OpMove || (op.Kind == wire.OpUnset && !op.IsEjection())
 	}
 	return slices.ContainsFunc(slices.Collect(op.Fields.Numbers()), func(n fields.Number) bool {
 		f := k.Field(n)

@@ -539,6 +539,8 @@ func (ps *participant) applySteps(p *part, out *wire.Outbox) {
 		switch {
 		case op.Kind == wire.OpMove && o == nil && s.hasPlaces && ps.world.mine(op.DO): // only its row has moved
 			s.paging.lost(op.Location, out)
+		case op.IsEjection() && ps.world.mine(op.DO):
+			s.withdrawals.eject(op, out)
 		case op.Kind == wire.OpReset && ps.world.mine(op.DO):
 			s.resets.apply(op, out)
 		case op.Kind == wire.OpReply || !ps.world.mine(op.DO) || o == nil && op.Kind != wire.OpCreate && op.Kind != wire.OpZone:

@@ -58,6 +58,10 @@ func (p *publication) waitsForOthers() bool { return p.foreign < len(p.ops) }
 // withdraws reports whether a step can end a client's view of something. It compares with the objects as they are
 // before the transaction.
 func (w *world) withdraws(op *wire.Op) bool {
+	if op.IsEjection() {
+		return w.mine(op.DO)
+	}
+
 	o := w.objects[op.DO]
 	if o == nil {
 		return false
@@ -149,7 +153,7 @@ func (ws *withdrawals) step(i int, out *wire.Outbox) {
 		ws.end(out)
 		return
 	}
-	if op.Kind == wire.OpReply || !s.mine(op.DO) {
+	if op.Kind == wire.OpReply || op.IsEjection() || !s.mine(op.DO) {
 		return
 	}
 
@@ -189,6 +193,11 @@ func (p *publication) onlyDeletionFollows() bool {
 		}
 	}
 	return false
+}
+
+// eject does a step that is an ejection.
+func (ws *withdrawals) eject(op *wire.Op, out *wire.Outbox) {
+	out.SendTo(op.Caller, do.ObjectChannel(op.DO), op.EjectionOrder())
 }
 
 // keepValues keeps the values of a stored set that must wait, and returns those to announce now, or nil. The latter are

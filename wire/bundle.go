@@ -17,6 +17,9 @@ import (
 // A reply with Final is that of a call which may have had an effect, so no other AI is asked, and no outage refuses it.
 // A move with Final is a step to a cell in sight. Any other counts as a withdrawal, which viewers hear of first.
 //
+// An unset with Caller and without fields is an ejection. The State sends those sessions an Eject with the reason Class
+// and the text of Reply, or with Final a Drop. That counts as a withdrawal, too.
+//
 // A deletion with Within spares the rows below the object that name an account, with their contents: they only lose
 // their location. With Final, too, the objects in memory below it are announced as unloaded instead of deleted.
 type Op struct {

@@ -341,6 +341,13 @@ func (m *ChangingOwner) print(w *printing) {
 
 // print is "set avatar1 {HP:15}", "move avatar1 street/20" or "reply avatar1 Buy {Item:1 Paid:3} caller=client1 call=7".
 func (m *Op) print(w *printing) {
+	if m.IsEjection() {
+		w.word("eject")
+		w.member("do", m.DO)
+		w.member("sessions", m.Caller)
+		return
+	}
+
 	w.word(m.Kind.String())
 	w.member("do", m.DO)
 	switch m.Kind {

@@ -56,9 +56,10 @@ func (m *SetClientID) code(c *coder) {
 	c.id("account", &m.Account)
 }
 
-// Eject tells the client why its session ends, then closes the connection.
+// Eject tells the client why its session ends, then closes the connection. From an object, it only stops the session's
+// view and requests: the session ends when the AI has repeated it and its calls are answered, or after a second.
 //
-//	UberDOG, AI → the session
+//	UberDOG, AI, state server → the session
 type Eject struct {
 	Context uint32
 	Reason  Reason
@@ -75,9 +76,9 @@ func (m *Eject) code(c *coder) {
 	c.string("text", &m.Text)
 }
 
-// Drop closes the connection without telling the client.
+// Drop closes the connection without telling the client. From an object, it waits like an Eject.
 //
-//	UberDOG, AI → the session
+//	UberDOG, AI, state server → the session
 type Drop struct{ Context uint32 }
 
 func (*Drop) Type() Type       { return TypeDrop }

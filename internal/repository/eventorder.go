@@ -83,6 +83,10 @@ func moveAheadOfChanges(ops []Op, hiders []*Object) {
 
 // mustFollow reports whether the event could reach other clients if it came before an op.
 func (h *hearing) mustFollow(p Op) bool {
+	if p.ejects() {
+		return true
+	}
+
 	// Any object may be above an ancestor that is not here.
 	related := slices.Contains(h.lineage, p.Object) || h.lacksAncestor()
 

@@ -48,6 +48,8 @@ type Op struct {
 	Send    func()     // OpSend: sends it
 	Channel do.Channel // OpSend: where to; OpZone: that of the mark
 
+	Ejection *wire.Op // OpSend of an Eject or a Drop: see ejections.go
+
 	hearing     *hearing // OpEvent; nil: no secret can matter
 	early       bool     // an event has had it saved, perhaps with half a list, so the next set joins it in any case
 	unchecked   bool     // OpEvent: an assignment before it may hide it, see saveWithdrawals
@@ -283,6 +285,7 @@ func (ws *writes) Emit(ops []Op, w *Write) []*Write {
 	}
 	var sends []Op
 	deletes := false
+	w.ejections = ejectionsOf(ops)
 	w.Ops = ops[:0]
 	for _, p := range ops {
 		deletes = deletes || p.Kind == OpDelete

@@ -374,6 +374,11 @@ func (a *Handler) dropsChanges(objects []*Object) bool {
 
 // sendByObject sends the ops of a tick, and the changes of some objects.
 func (a *Handler) sendByObject(objects []*Object) {
+	if slices.ContainsFunc(a.ops, Op.ejects) {
+		a.sendTickAsOne(objects)
+		return
+	}
+
 	ws := &a.s.Writes
 	var messages []Op
 	send := func(ops []Op) {

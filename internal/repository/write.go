@@ -63,6 +63,8 @@ type Write struct {
 	sentAt   int64
 	order
 
+	ejections []ejection
+
 	Refusable bool // its handler's answer will wait for its rows, so it is refused while the database takes no writes
 }
 
@@ -405,7 +407,8 @@ func (ws *writes) Settle(w *Write, err error) {
 
 // tell lets the messages and handlers go on that wait for a write which is settled.
 func (ws *writes) tell(w *Write) {
-	ws.s.followUps.settled(w, w.err == nil)
+	ofPlainTick := w.tick != nil && w.by == nil // it is no transaction, so its messages leave in any case
+	ws.s.followUps.settled(w, w.err == nil || ofPlainTick)
 	run, done := w.Run, w.Done
 	w.Run, w.Done = nil, nil
 	for _, f := range done {

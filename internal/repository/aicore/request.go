@@ -127,18 +127,25 @@ func (a *AI) Send(to do.Channel, b wire.Body) error {
 	}
 
 	a.noteRemoval(b)
-	return a.sendLater(to, func() { a.send(to, b) })
+	return a.addSend(repository.Op{Channel: to, Send: func() { a.send(to, b) }, Ejection: wire.Ejection(to, b)})
 }
 
 // sendLater calls send when the running handler's changes are applied, or at once if there is no handler.
 func (a *AI) sendLater(to do.Channel, send func()) error {
+	return a.addSend(repository.Op{Channel: to, Send: send})
+}
+
+func (a *AI) addSend(p repository.Op) error {
+	to := p.Channel
 	if err := a.CheckLoop("send to", to.ID); err != nil {
 		return err
 	}
 	if err := a.OnlyFields(); err != nil {
 		return fmt.Errorf("repository: send to %s: %w", to, err)
 	}
-	a.AddOps(nil, repository.Op{Kind: repository.OpSend, Channel: to, Send: send})
+
+	p.Kind = repository.OpSend
+	a.AddOps(nil, p)
 	return nil
 }
 

@@ -25,7 +25,7 @@ func (a *AI) SendWrite(w *repository.Write) {
 	a.unstored.note(a, w)
 	a.courier.Watch(w)
 	a.scores.Watch(w)
-	alone := w.Reply == nil && !w.Refusable && len(w.After)+len(w.Expect) == 0 && len(w.Ops) == 1 &&
+	alone := w.Reply == nil && !w.Refusable && !w.Ejects() && len(w.After)+len(w.Expect) == 0 && len(w.Ops) == 1 &&
 		len(w.Ops[0].Listeners())+len(w.Ops[0].Secrecy()) == 0
 	if alone && hasPlainMessage(w, &w.Ops[0]) && !a.CreatesEntries(&w.Ops[0]) {
 		a.writeOne(w, &w.Ops[0])
@@ -78,6 +78,9 @@ func (a *AI) SendWrite(w *repository.Write) {
 			set[p.Object] = p.Kind != repository.OpEvent || len(p.Old) > 0
 		}
 		b.Ops = append(b.Ops, step)
+	}
+	if w.Ejects() {
+		b.Ops = w.AddEjections(b.Ops)
 	}
 	if w.Reply != nil {
 		b.Ops = append(b.Ops, wire.Op{

@@ -39,6 +39,7 @@ type Gambler struct {
 	Closed  string `do:"required,watched"`
 	ForTeam string `do:"required,party"`
 	Own     string `do:"required,ownrecv"`
+	Tell    string `do:"required,broadcast,latest,max=20"`
 
 	Shown do.Event[string] `do:"broadcast"`
 }
@@ -139,6 +140,8 @@ func (g *cardGame) openTable() {
 }
 
 func sitDown(_ context.Context, g *cardGame) error { return g.avatar.Move(g.in(tableZone)) }
+
+func eject(_ context.Context, g *cardGame) error { return g.session().Eject(500, "dismissed") }
 
 func putOnTable(_ context.Context, g *cardGame) error {
 	g.table.Top = []do.Zone{1}
@@ -241,17 +244,34 @@ var cardRights = map[string]cardRight{
 		},
 		withdraw: func(ctx context.Context, g *cardGame) error { return g.session().RemoveInterest(ctx, 2) },
 	},
-	"SetState and Eject": {
-		field: openField, waits: true,
-		grant: func(ctx context.Context, g *cardGame) error {
-			return g.session().Interest(ctx, 2, g.casino.ID(), tableZone)
-		},
+	"SetState": {
+		field: openField, waits: true, grant: sitDown,
 		withdraw: func(ctx context.Context, g *cardGame) error {
-			if err := g.session().SetState(ctx, wire.StateAnonymous); err != nil {
-				return err
-			}
-			return g.session().Eject(500, "dismissed")
+			return g.session().SetState(ctx, wire.StateAnonymous)
 		},
+	},
+	"Eject": {field: openField, grant: sitDown, withdraw: eject},
+	"Eject, a latest field": {
+		field: func(x *Gambler) *string { return &x.Tell }, grant: sitDown, withdraw: eject,
+	},
+	"Eject, an owned object": {
+		field: func(x *Gambler) *string { return &x.Own }, withdraw: eject,
+		grant: func(ctx context.Context, g *cardGame) error {
+			return g.repo.SetOwner(ctx, g.hand.ID(), g.session().Channel())
+		},
+	},
+	"Eject an account": {
+		field: openField,
+		grant: func(ctx context.Context, g *cardGame) error {
+			return errors.Join(g.session().SetClientID(ctx, do.WellKnown(99)), sitDown(ctx, g))
+		},
+		withdraw: func(_ context.Context, g *cardGame) error {
+			return g.repo.Session(do.Account(do.WellKnown(99))).Eject(500, "dismissed")
+		},
+	},
+	"Drop": {
+		field: openField, grant: sitDown,
+		withdraw: func(_ context.Context, g *cardGame) error { return g.session().Drop() },
 	},
 	"SetOwner": {
 		field: func(x *Gambler) *string { return &x.Own }, waits: true,
@@ -314,7 +334,7 @@ func TestAWithdrawalPrecedesLaterEventsAndEarlierCreations(t *testing.T) {
 		return g.repo.CreateAs(&Gambler{Open: "four aces"}, ai.Place{At: g.hand.Location(), Partition: 2})
 	}
 
-	names := []string{"watch", "seehidden", "auto zone", "the avatar moves", "open", "two shards withdraw"}
+	names := []string{"watch", "seehidden", "auto zone", "the avatar moves", "open", "two shards withdraw", "Eject"}
 	for _, name := range names {
 		right := cardRights[name]
 		for _, inTick := range []bool{false, true} {

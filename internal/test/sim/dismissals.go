@@ -4,16 +4,19 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/wire"
 )
 
-// With Options.Dismissals, one handler takes a spy off a lens's list and gives the spy a new code. The oracle of
-// secrets allows an agent some time to hear of other withdrawals, but none to hear of this one.
+// With Options.Dismissals, one handler takes a spy off a lens's list, or ejects the lens's owner, and gives the spy a
+// new code. The oracle of secrets allows an agent some time to hear of other withdrawals, but none to hear of this one.
 
 // dismissal is the withdrawal of a right by the handler that has made a marker.
 type dismissal struct {
 	lens  do.ID
 	right string
 	at    int64 // when the handler ran
+
+	ejected do.Channel // the session that has lost all its rights instead
 }
 
 // dismiss closes a spy to a session, and changes its code before or after that.
@@ -33,12 +36,18 @@ func (a *process) dismiss() error {
 
 	spy := spyOf(lens)
 	spy.Code = w.leaks.marker()
-	w.leaks.dismissals[spy.Code] = dismissal{lens.ID(), right("Open", spy.ID()), w.now}
-	w.count.Dismissals++
 	if w.chance(70) {
 		a.attempt("save", spy.Save())
 	}
 
+	if session := lens.Owner(); session.Kind == do.KindSession && w.chance(30) {
+		w.leaks.dismissals[spy.Code] = dismissal{ejected: session}
+		w.count.Ejections++
+		return a.ai.Send(session, &wire.Eject{Reason: wire.ReasonKicked, Text: "dismissed"})
+	}
+
+	w.leaks.dismissals[spy.Code] = dismissal{lens: lens.ID(), right: right("Open", spy.ID()), at: w.now}
+	w.count.Dismissals++
 	lens.Open = slices.DeleteFunc(lens.Open, func(id do.ID) bool { return id == spy.ID() })
 	return lens.Save()
 }

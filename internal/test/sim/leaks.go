@@ -142,6 +142,9 @@ func (l *leaks) allows(c *conn, s showing, d dismissal) bool {
 	} else {
 		view.dismissal = d
 	}
+	if view.dismissal.ejected == view.session {
+		return false
+	}
 
 	words := s.field.Keywords
 	asOwner := words.Has(fields.OwnRecv) && view.had("Owner", s.id)

@@ -271,6 +271,7 @@ type Counters struct {
 	Corrections          int `count:"predictions corrected"`
 	HiddenShown          int `count:"values of hidden objects revealed,rare"`
 	Dismissals           int `count:"secrets changed while a right to them was withdrawn,rare"`
+	Ejections            int `count:"secrets changed while their viewer was ejected,rare"`
 	StaleSteps           int `count:"steps without a loan,rare"`
 	WatchedShown         int `count:"values of watched fields revealed,rare"`
 	DungeonsDeleted      int `count:"dungeons deleted by autodelete,rare"`

@@ -61,4 +61,5 @@ func TestDismissals(t *testing.T) {
 	}
 
 	require.NotZero(t, sum.Dismissals)
+	require.NotZero(t, sum.Ejections)
 }
