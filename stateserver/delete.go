@@ -80,7 +80,7 @@ func (s *State) remove(o *object, from do.Channel, how removal, out *wire.Outbox
 	delete(s.objects, o.id)
 	if w := o.row(); w != nil {
 		s.rows.retire(w)
-		s.waits.awaitWord(o, out)
+		s.waits.awaitWord(o, below.rows, out)
 	} else {
 		s.inactives.recentlyDeleted.add(o.id, struct{}{}, s.now)
 	}

@@ -65,6 +65,9 @@ func (ds *inactives) ask(m *wire.Message, r request, out *wire.Outbox) error {
 	if s.waits.blockOf(r.DO) == nil && (s.cfg.NoDatabase || r.DO.IsZero() || !s.mine(r.DO) || ds.recentlyDeleted.has(r.DO, s.now)) {
 		return s.fail(r, wire.CodeNoObject, "", out)
 	}
+	if ds.keepLastWrite(m, r, out) {
+		return nil
+	}
 	return ds.load(m, r, out)
 }
 
@@ -439,15 +442,22 @@ type lastWord struct {
 	version do.Version // of the deleted object
 	ai      do.Channel
 	wrote   int64 // time of the last write of the AI
+
+	departed *object // for keepLastWrite; nil if its row is about to go, or if the word is from an image
 }
 
 // awaitWord asks the AI of a deleted object for its last word, unless the AI is dead. An object that inherited a dead AI from a
 // parent in another State is deleted after this State has heard of the death.
-func (w *waits) awaitWord(o *object, out *wire.Outbox) {
+func (w *waits) awaitWord(o *object, row wire.RowFate, out *wire.Outbox) {
 	if w.cfg.LastWord < 0 || o.ai.IsZero() || w.cfg.NoDatabase || w.deadAIs.has(o.ai.ID, w.now) || w.isGone(o.ai) {
 		return
 	}
-	w.await(&lastWord{id: o.id, version: o.version(), ai: o.ai}, out)
+
+	word := &lastWord{id: o.id, version: o.version(), ai: o.ai}
+	if row == wire.RowsStay {
+		word.departed = o
+	}
+	w.await(word, out)
 }
 
 func (w *waits) await(word *lastWord, out *wire.Outbox) {
@@ -483,11 +493,14 @@ func (w *waits) stillAsks(word *lastWord, m *wire.Message, out *wire.Outbox) {
 	}
 }
 
-// expire stops waiting for last words that take too long.
-func (w *waits) expire() {
+// expire stops waiting for last words that take too long. The time for which a write waits for its row does not count.
+func (w *waits) expire(rs *rows) {
 	words := &w.words
 	for words.Due(w.now) {
 		word := words.First()
+		if row := rs.all[word.id]; word.wrote != 0 && row != nil && row.pending() {
+			word.wrote = w.now
+		}
 		if word.wrote != 0 && w.now-word.wrote < int64(w.cfg.LastWord+w.cfg.AnswerTimeout) {
 			// The database does not take the writes of the AI now, so it will repeat them.
 			words.Remove(word)

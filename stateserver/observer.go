@@ -146,17 +146,22 @@ func (d *inactive) observeWrite() {
 	for slot, f := range d.class.stored {
 		values[slot] = d.value(f.Field)
 	}
-	set := d.write.Fields
-	for _, n := range d.write.Delete {
-		v := d.class.Field(n).Default
+	set := d.class.withRemovals(d.write.Fields, d.write.Delete)
+	m := &d.block.served.Message
+	d.state.observer.Handle(m.From, m.Body)
+	d.state.observer.Set(Object{&object{id: d.block.ids[0], class: d.class, values: packValues(values)}}, set, m.From)
+}
+
+// withRemovals adds to the values of a write what its removals leave in a row.
+func (k *class) withRemovals(set fields.Map, remove []fields.Number) fields.Map {
+	for _, n := range remove {
+		v := k.Field(n).Default
 		if v == nil {
 			v = removed
 		}
 		set = fields.Merge(set, fields.MapOf(fields.Pair{Number: n, Value: v}))
 	}
-	m := &d.block.served.Message
-	d.state.observer.Handle(m.From, m.Body)
-	d.state.observer.Set(Object{&object{id: d.block.ids[0], class: d.class, values: packValues(values)}}, set, m.From)
+	return set
 }
 
 // OpenCall returns the object and field of a call, or of a set under review, that this State has forwarded and that has no answer yet.

@@ -80,9 +80,14 @@ func TestObserverIsToldOfEachChange(t *testing.T) {
 		move avatar1 from=ai1 to=street/21
 		setowner avatar1 from=ai1 owner=client2
 		delete street from=ai1
+		set avatar1 from=ai1 Gold=4
+		db done row=2
+		set avatar1 from=ai1 Gold=5
+		db done row=3
+		lastword avatar1 from=ai1
 		unset avatar1 Gold Level from=ai1
-		db object class=Avatar row=1 Name=Flippy Gold=5 Level=2
-		db done row=2`)
+		db object class=Avatar row=3 Name=Flippy Gold=5 Level=2
+		db done row=4`)
 	require.Equal(t, []string{
 		"Create, handle Create of ai1, add street at /0 loaded=false",
 		"Activate, handle Activate of ai2",
@@ -91,6 +96,11 @@ func TestObserverIsToldOfEachChange(t *testing.T) {
 		"SetLocation, handle SetLocation of ai1, move avatar1 from street/20 to street/21",
 		"SetOwner, handle SetOwner of ai1, give avatar1 from client1 to client2",
 		"DeleteRAM, handle DeleteRAM of ai1, remove street of ai1 row=false, remove avatar1 of ai1 row=true",
+		"SetFields, handle SetFields of ai1, ai1 sets avatar1.Gold from 0 to 4",
+		"DBWritten, handle DBWritten of ",
+		"SetFields, handle SetFields of ai1, ai1 sets avatar1.Gold from 4 to 5",
+		"DBWritten, handle DBWritten of ",
+		"LastWord, handle LastWord of ai1",
 		"DeleteFields, handle DeleteFields of ai1",
 		"DBObject, handle DBObject of , handle DeleteFields of ai1",
 		"Done, handle Done of , handle DeleteFields of ai1, ai1 sets avatar1.Gold from 5 to 0, ai1 sets avatar1.Level from 2 to unset",

@@ -177,6 +177,8 @@ func (s *State) rowDelayed(id do.ID, code wire.Code, text string, out *wire.Outb
 		}
 	case p.erase != nil:
 		p.erase.fail(code, text, out)
+	default:
+		p.inactive.refuseBeforeLastWrites(code, text, out)
 	}
 }
 

@@ -173,6 +173,8 @@ type commit struct {
 	patient bool // end is not called for an attempt that fails
 
 	held *heldReply // is sent instead of an answer, if it is set
+
+	ofLastWrite bool // an attempt that fails ends the wait, with wire.LastWriteKept
 }
 
 // commit answers c when the database has all that the writers have gathered until now.
@@ -266,7 +268,11 @@ func (rs *rows) landed(w *rowWriter, code wire.Code, text string, out *wire.Outb
 // delayed tells those who do not wait through a failed attempt.
 func (rs *rows) delayed(w *rowWriter, code wire.Code, text string, out *wire.Outbox) {
 	for _, c := range slices.Clone(w.commits) {
-		if c.end != nil && !c.patient && !c.failed {
+		switch {
+		case c.failed:
+		case c.ofLastWrite:
+			rs.answer(c, 0, wire.CodeTimeout, wire.LastWriteKept, out)
+		case c.end != nil && !c.patient:
 			rs.answer(c, 0, code, text, out)
 		}
 	}

@@ -554,7 +554,7 @@ func (s *State) tick(now int64, out *wire.Outbox) {
 	s.moves.expire(out)
 	s.coordinator.expire(out)
 	s.participant.expire(out)
-	s.waits.expire()
+	s.waits.expire(&s.rows)
 	s.departures.tick(out)
 	s.refusals.sweep(s.now, s.waits.lines, s.note)
 	s.restorer.expire()

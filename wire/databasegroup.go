@@ -280,6 +280,10 @@ func (m *AskLastWord) code(c *coder) {
 	c.version(&m.Version)
 }
 
+// LastWriteKept is the text of the CodeTimeout for a last write that the State has accepted, while the database does
+// not take it.
+const LastWriteKept = "the change is kept, but the database has not stored it yet"
+
 // LastWord says that the AI has sent its last writes of an object that is gone. Version is that of AskLastWord, so that the
 // answer for another life has no effect.
 //

@@ -27,6 +27,7 @@ type Jar struct {
 	Note  string `do:"required,db"`
 	Label string `do:"required"`
 	Shelf int32  `do:"required,broadcast,latest"`
+	Lid   string `do:"ram,db"`
 }
 
 type Crumb struct{ do.Object }
@@ -64,6 +65,7 @@ func (p *pantry) open(data string) {
 	registry := do.NewRegistry()
 	require.NoError(p.t, registry.Class(Jar{}))
 	require.NoError(p.t, registry.Class(Crumb{}))
+	require.NoError(p.t, registry.Behave(func() *jarAI { return new(jarAI) }))
 	cfg := ai.Config{URL: p.join, Registry: registry, Role: "pantry", Timeout: patience}
 	cfg.Log = slog.New(slog.DiscardHandler)
 	repo, err := ai.Connect(p.t.Context(), cfg)
@@ -99,7 +101,7 @@ func (p *pantry) jar() (values Jar) {
 		}
 
 		jar := ai.Find[Jar](p.repo, p.id)
-		values.Gold, values.Label, values.Shelf = jar.Gold, jar.Label, jar.Shelf
+		values = Jar{Gold: jar.Gold, Label: jar.Label, Shelf: jar.Shelf, Lid: jar.Lid}
 		return nil
 	})
 	return values

@@ -214,7 +214,7 @@ func TestMessagesWaitForTheirBundle(t *testing.T) {
 		x.a.Find(a.ID()).(*coretest.AvatarAI).HP--
 		return x.a.Send(one, &wire.Eject{Text: "third"})
 	})
-	x.step(&wire.Failed{Context: x.one().(*wire.SetFields).Context, DO: a.ID(), Code: wire.CodeValue})
+	x.step(&wire.Failed{Context: x.one().(*wire.Bundle).Context, DO: a.ID(), Code: wire.CodeValue})
 	require.Empty(t, x.sent())
 }
 

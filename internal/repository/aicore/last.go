@@ -36,7 +36,7 @@ func (x *lastWrites) Begin(o *repository.Object) {
 	}
 }
 
-// awaitSaved waits for the answers to what was saved just before the object went. Its State keeps nothing of it, so what the database
+// awaitSaved waits for the answers to what was saved just before the object went. Its State compares that with the row, so what the database
 // cannot take now is a last write, too. Where a handler waits for the answer, that decides what to do. A bundle for several States is tried
 // again for a while: the last word waits for its answer, or the bundle would set values in the object's next life.
 func (x *lastWrites) awaitSaved(w *objectWrites, o *repository.Object) {
@@ -185,8 +185,8 @@ func (l lastLink) Call(_ context.Context, _ *do.Object, f *do.Field, _ []byte) (
 	return nil, l.gone("call " + f.Name + " of")
 }
 
-// lastWrites sends an AI's last writes of objects that it ran. Their State keeps nothing of an object that is not in memory, so each
-// write waits for the answer to the one before, and is repeated while the database cannot take it.
+// lastWrites sends an AI's last writes of objects that it ran. Each write waits for the answer to the one before, and
+// is repeated until the database has it. The State keeps them meanwhile, in case this process ends: see sendAhead.
 type lastWrites struct {
 	a    *AI
 	byID map[do.ID]*objectWrites
@@ -202,6 +202,7 @@ type objectWrites struct {
 	queue       []lastWrite
 	context     uint32        // of the request for the first of the queue; 0: none is open
 	pause       time.Duration // before the first is repeated
+	kept        bool          // the last answer says that the State keeps the first
 	timer       *repository.Timer
 	row         uint32              // version that the row must have; 0: any
 	unconfirmed bool                // the AI was cut off since: the row is loaded before anything else is written
@@ -253,13 +254,32 @@ func (x *lastWrites) write(o *repository.Object, set fields.Map, removed []field
 		return
 	}
 	w := x.of(o.ID)
+	queued, busy := len(w.queue), w.context != 0 || w.timer != nil
 	if set.Len() > 0 {
 		w.queue = append(w.queue, lastWrite{set: set})
 	}
 	if len(removed) > 0 {
 		w.queue = append(w.queue, lastWrite{remove: removed})
 	}
+
+	if busy {
+		x.sendAhead(w, w.queue[queued:])
+	}
 	x.sendNext(w)
+}
+
+// sendAhead sends writes whose turn has not come, without asking for an answer. A repeated write is always followed by
+// the later ones, so the State ends up with the newest values. An AI that was cut off has to check the row instead.
+func (x *lastWrites) sendAhead(w *objectWrites, later []lastWrite) {
+	if !w.unconfirmed && w.row == 0 {
+		x.sendUnanswered(w, later)
+	}
+}
+
+func (x *lastWrites) sendUnanswered(w *objectWrites, writes []lastWrite) {
+	for i := range writes {
+		x.a.send(do.ObjectChannel(w.id), x.credited(writes[i].body(w.id, 0, w.row)))
+	}
 }
 
 // credited names the cause of a write for the ledger. It may have the changes of several handlers.
@@ -281,6 +301,7 @@ func (x *lastWrites) sendNext(w *objectWrites) {
 			body = &wire.GetAll{Context: w.context, DO: w.id}
 		}
 		x.a.send(do.ObjectChannel(w.id), body)
+		x.sendAhead(w, w.queue[1:])
 		w.timer = x.a.Timers.After(x.a.Config.Timeout, func() { x.answered(w, 0, wire.CodeTimeout) })
 	case len(w.afterwards) > 0:
 		then := w.afterwards
@@ -301,6 +322,8 @@ func (x *lastWrites) sendNext(w *objectWrites) {
 // answered takes in the answer to the first write; row is the version of the row after it.
 func (x *lastWrites) answered(w *objectWrites, row uint32, err error) {
 	x.endRequest(w)
+	refusal, _ := errors.AsType[*wire.Error](err)
+	w.kept = refusal != nil && refusal.Text == wire.LastWriteKept
 	if mayPass(err) {
 		w.pause = backoff.Doubling{First: firstLastPause, Max: maxLastPause}.Next(w.pause)
 		w.timer = x.a.Timers.After(w.pause, func() {
@@ -435,7 +458,7 @@ func (x *lastWrites) fail(err error) {
 func (x *lastWrites) close() {
 	for _, id := range slices.SortedFunc(maps.Keys(x.byID), do.ID.Compare) {
 		w := x.byID[id]
-		if len(w.queue) > 0 && w.pause > 0 {
+		if len(w.queue) > 0 && w.pause > 0 && !w.kept {
 			x.a.Report(fmt.Errorf("repository: last write of %s: it may be lost, since the process ends before the "+
 				"database has taken it", w.id))
 		}
@@ -444,9 +467,7 @@ func (x *lastWrites) close() {
 		if w.context != 0 {
 			rest = rest[1:]
 		}
-		for i := range rest {
-			x.a.send(do.ObjectChannel(w.id), x.credited(rest[i].body(w.id, 0, w.row)))
-		}
+		x.sendUnanswered(w, rest)
 		w.queue = nil
 	}
 }
@@ -485,7 +506,7 @@ func (w *objectWrites) matches(row fields.Map) bool {
 }
 
 // expects reports whether a field of the row has its last known value, the value before writes that had no answer when the life ended, or
-// the value of the first write in the queue, which may have been done without an answer.
+// the value of a write in the queue, which may have been done without an answer.
 func (w *objectWrites) expects(n fields.Number, row fields.Map) bool {
 	f := w.o.Class.Field(n)
 	value, _ := row.Get(n)
@@ -499,11 +520,12 @@ func (w *objectWrites) expects(n fields.Number, row fields.Map) bool {
 	if p := w.o.Pending.Field(n); p != nil && !written && bytes.Equal(value, p.Confirmed) {
 		return true
 	}
-	first := &w.queue[0]
-	if v, ok := first.set.Get(n); ok {
-		return bytes.Equal(v, value)
-	}
-	return slices.Contains(first.remove, n) && (len(value) == 0 || bytes.Equal(value, f.Default))
+	return slices.ContainsFunc(w.queue, func(queued lastWrite) bool {
+		if v, ok := queued.set.Get(n); ok {
+			return bytes.Equal(v, value)
+		}
+		return slices.Contains(queued.remove, n) && (len(value) == 0 || bytes.Equal(value, f.Default))
+	})
 }
 
 // applied notes that the first write was done; row is the version of the row after it.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -82,10 +83,18 @@ func (x *lastTest) gone(n uint64) {
 	x.step(&wire.Deleted{DO: coretest.PetID(n), Version: do.Version{Inc: 1, N: 2}, Unloaded: true})
 }
 
-// written answers the one set that was sent, and gives what it was.
+// sentInTurn is sent without the writes that were sent ahead.
+func (x *lastTest) sentInTurn() []wire.Message {
+	return slices.DeleteFunc(x.sent(), func(m wire.Message) bool {
+		isWrite := m.Body.Type() == wire.TypeSetFields || m.Body.Type() == (*wire.DeleteFields)(nil).Type()
+		return isWrite && m.Body.Facts().Context == 0
+	})
+}
+
+// written answers the one set that was sent in its turn, and gives what it was.
 func (x *lastTest) written(code wire.Code) fields.Map {
 	x.t.Helper()
-	out := x.sent()
+	out := x.sentInTurn()
 	require.Len(x.t, out, 1, "%v", out)
 	set, ok := out[0].Body.(*wire.SetFields)
 	require.True(x.t, ok, "%v", out[0])
@@ -150,7 +159,7 @@ func TestK7LastWriteWhateverTheHandlerDoes(t *testing.T) {
 			x.gone(1)
 			var out []wire.Message
 			take := func() {
-				for sent := x.sent(); len(sent) > 0; sent = x.sent() {
+				for sent := x.sentInTurn(); len(sent) > 0; sent = x.sentInTurn() {
 					for _, m := range sent {
 						if set, ok := m.Body.(*wire.SetFields); ok {
 							out = append(out, m)
@@ -368,7 +377,7 @@ func TestK7LastWriteIsRepeated(t *testing.T) {
 		return err
 	})
 	// A node whose link was lost may have lost the message, too; and so may one that never says anything.
-	lost := x.one().(*wire.SetFields)
+	lost := body[*wire.SetFields](&x.aiTest, x.sentInTurn())
 	x.step(&wire.LinkLost{Hosts: []do.Range{do.PartitionRange(do.KindObject, coretest.PetID(1).Partition())}})
 	x.sent()
 	x.tick(coretest.Second)
@@ -539,7 +548,7 @@ func TestK7LastWriteAfterAnAbsence(t *testing.T) {
 		"not done":       {row: 10, writes: true},
 		"done, unheard":  {row: 12, writes: true}, // the State sees that it has it
 		"somebody wrote": {row: 11},
-		"the same":       {row: 13}, // as this side would have, had it sent that
+		"both done":      {row: 13, writes: true},
 		"alive again":    {row: 10, alive: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -547,7 +556,7 @@ func TestK7LastWriteAfterAnAbsence(t *testing.T) {
 			x.end = func(_ context.Context, c *ChestAI) error { c.Gold++; return nil }
 			x.enter("Chest", 1).(*ChestAI).Gold = 12
 			x.gone(1)
-			require.Equal(t, x.gold(12), x.one().(*wire.SetFields).Fields)
+			require.Equal(t, []string{"12", "13 ahead"}, x.sentGold())
 			x.a.Away(x.now)
 			x.a.Rejoin(x.now)
 			x.sent()
@@ -657,7 +666,7 @@ func TestK7CloseSendsLastWrites(t *testing.T) {
 	x.end = func(_ context.Context, c *ChestAI) error { c.Gold++; return nil }
 	x.enter("Chest", 1).(*ChestAI).Gold = 14
 	x.gone(1)
-	require.Equal(t, x.gold(14), x.one().(*wire.SetFields).Fields)
+	require.Equal(t, []string{"14", "15 ahead"}, x.sentGold())
 	x.a.Close()
 	require.Equal(t, x.gold(15), x.one().(*wire.SetFields).Fields)
 	x.a.Close()
@@ -673,6 +682,42 @@ func TestCloseNamesLastWritesThatHaveFailed(t *testing.T) {
 
 	require.Len(t, x.Errs, 1)
 	require.ErrorContains(t, x.Errs[0], coretest.PetID(1).String()+": it may be lost")
+}
+
+// sentGold returns the gold of the sets that were sent.
+func (x *lastTest) sentGold() (sets []string) {
+	for _, m := range x.sent() {
+		set := m.Body.(*wire.SetFields)
+		value, _ := set.Fields.Get(x.number("Gold"))
+		gold, _, err := fields.ReadInt(value)
+		require.NoError(x.t, err)
+
+		sets = append(sets, fmt.Sprint(gold))
+		if set.Context == 0 {
+			sets[len(sets)-1] += " ahead"
+		}
+	}
+	return sets
+}
+
+func TestTheStateKeepsTheNewestLastWrites(t *testing.T) {
+	x := newLastTest(t)
+	x.end = func(_ context.Context, c *ChestAI) error { c.Gold++; return nil }
+	x.enter("Chest", 1).(*ChestAI).Gold = 14
+	x.gone(1)
+
+	keep := func() {
+		context := x.a.lastWrites.byID[coretest.PetID(1)].context
+		x.step(&wire.Failed{Context: context, DO: coretest.PetID(1), Code: wire.CodeTimeout, Text: wire.LastWriteKept})
+	}
+	require.Equal(t, []string{"14", "15 ahead"}, x.sentGold())
+	keep()
+	x.tick(coretest.Second)
+	require.Equal(t, []string{"14", "15 ahead"}, x.sentGold(), "the repetition must not undo the later write")
+
+	keep()
+	x.a.Close()
+	require.Empty(t, x.Errs, "nothing is lost")
 }
 
 func TestARefusedLastWritePaysForNothing(t *testing.T) {
