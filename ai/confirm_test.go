@@ -29,6 +29,12 @@ type Brewer struct {
 	Turn do.Call[bool, bool] `do:"clsend"`
 }
 
+// Stool has a position that is neither latest nor saved rarely.
+type Stool struct {
+	do.Object `do:"persistent"`
+	Pos       struct{ X, Y float32 } `do:"required,db,broadcast,position"`
+}
+
 type TapAI struct {
 	Tap
 	b *brewery
@@ -63,6 +69,7 @@ func newBrewery(t *testing.T, shards int) *brewery {
 	classes := do.NewRegistry()
 	require.NoError(t, errors.Join(
 		classes.Behave(func() *TapAI { return &TapAI{b: b} }),
+		classes.Class(Stool{}),
 		classes.UberDOG(brewerID(), Brewer{}, false),
 		classes.Behave(func() *BrewerUD { return new(BrewerUD) }),
 	))
@@ -204,6 +211,29 @@ func TestConfirmedPlaceOfAnItemSurvivesACrash(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestConfirmedPositionSurvivesACrash(t *testing.T) {
+	withEachCaller(t, func(t *testing.T, b *brewery, run func(brewing) error) {
+		stool := new(Stool)
+		b.Do(b.repo, func(ctx context.Context) error {
+			return b.repo.CreateWait(ctx, stool, ai.Place{At: cellarFloor(), Partition: 2})
+		})
+		id := stool.ID()
+		require.NoError(t, run(func(_ context.Context, b *brewery) error {
+			ai.Find[Stool](b.repo, id).Pos.X = 3
+			return nil
+		}))
+
+		b.Kill("game")
+		b.RestartDaemon()
+		b.AI("auditor", func(ctx context.Context, r *ai.Repository) error {
+			row, err := ai.Load[Stool](ctx, r, id)
+			require.NoError(t, err)
+			require.EqualValues(t, 3, row.Object.Pos.X)
+			return nil
+		})
+	})
 }
 
 // beginOutage makes the database fail, and lets each State find that out.

@@ -15,6 +15,7 @@
 //	schema.go          the cluster's schema, and whether a client's fits it
 //	connection.go      a client's carrier, its waiting output, and its signs of life
 //	session.go         the beginning and the end of a session
+//	ejections.go       sessions that a handler ejects, until they have its last words
 //	logouts.go         ended sessions whose objects wait for their last requests
 //	hooks.go           the game's decision on who may come in
 //	clusterorders.go   what AIs order for a session: its state, grants and channels

@@ -122,6 +122,7 @@
 //	postponed.go    fields with save=, which are written later
 //	requests.go     other requests to the database
 //	inactive.go     stored objects that are not in memory, and their activation
+//	lastwrites.go   what an AI writes after an object has left memory
 //	causes.go       who has asked for a change, for the ledger
 //	notes.go        the changes that a dirty row keeps for the ledger
 //

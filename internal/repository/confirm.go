@@ -42,7 +42,9 @@ func (p Op) awaitsRow() bool {
 	if p.Kind == OpMove {
 		return persist.MovesAtOnce(p.Object.Class, p.from, p.To)
 	}
-	return !p.isRow() && p.stores() && !p.Object.UberDOG
+
+	setsAtOnce := slices.ContainsFunc(p.Old, func(old OldValue) bool { return persist.AtOnce(old.Field) })
+	return !p.isRow() && (setsAtOnce || p.stores()) && !p.Object.UberDOG
 }
 
 // noteUnconfirmed remembers the rows that the handler's answer has to wait for, of some ops that leave as w.

@@ -79,6 +79,7 @@
 //	eventorder.go    events among the changes that hide or reveal
 //	secrecy.go       events that a later reveal must not overtake
 //	sight.go         withdrawals, which leave ahead of what they hide
+//	ejections.go     Eject and Drop, which are such withdrawals
 //
 // What a handler does, and how that is sent:
 //

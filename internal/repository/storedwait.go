@@ -25,10 +25,10 @@ func (p Op) stores() bool {
 	return p.isRow() || p.CreatesOrErases()
 }
 
-// storedField returns a field that the op changes and that is stored at once, or nil.
+// storedField returns a field that the op changes and that may hold goods, or nil.
 func (p *Op) storedField() *do.Field {
 	for _, old := range p.Old {
-		if persist.AtOnce(old.Field) {
+		if persist.MayHoldGoods(old.Field) {
 			return old.Field
 		}
 	}
@@ -76,14 +76,14 @@ func (a *Handler) gatherForWait() error {
 	return nil
 }
 
-// storedAfterEnd returns a changed field that is stored at once, if the object has left this process while it ran it.
+// storedAfterEnd returns a changed field that may hold goods, if the object has left this process while it ran it.
 func (o *Object) storedAfterEnd() (changed *do.Field) {
 	if !o.Gone || !o.RanAtEnd {
 		return nil
 	}
 
 	o.ChangedAfterEnd(func(n fields.Number) bool {
-		if f := o.Class.Field(n); f != nil && persist.AtOnce(f) {
+		if f := o.Class.Field(n); f != nil && persist.MayHoldGoods(f) {
 			changed = f
 		}
 		return changed != nil

@@ -53,13 +53,21 @@ func AccountField(c *do.Class) *do.Field {
 	return f
 }
 
-// AtOnce reports whether the database keeps each change of a field. A game that has given a field latest, save= or
-// position has accepted that some of its changes get lost.
+// AtOnce reports whether the database keeps each change of a field. A game that has given a field latest or save= has
+// accepted that some of its changes get lost.
 func AtOnce(f *do.Field) bool {
 	if f.Kind == do.FieldMolecular {
 		return slices.ContainsFunc(f.Parts, AtOnce)
 	}
-	return f.Keywords.Has(fields.DB) && !f.Keywords.Any(fields.Latest|fields.Position) && f.Save == 0
+	return f.Keywords.Has(fields.DB) && !f.Keywords.Has(fields.Latest) && f.Save == 0
+}
+
+// MayHoldGoods is AtOnce for the fields that can be one half of a payment. A position cannot.
+func MayHoldGoods(f *do.Field) bool {
+	if f.Kind == do.FieldMolecular {
+		return slices.ContainsFunc(f.Parts, MayHoldGoods)
+	}
+	return AtOnce(f) && !f.Keywords.Has(fields.Position)
 }
 
 // MovesAtOnce is AtOnce for the move of an object. The location of an item may say who holds it. That of an avatar is
