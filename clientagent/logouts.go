@@ -113,11 +113,25 @@ func (ls *logouts) begin(t *session) bool {
 	ls.need(t.channel)
 	ls.byID[t.id] = l
 	ls.queue = append(ls.queue, l)
-	if t.failsOver() { // no heir may adopt the session, but one has to end it if this agent dies
-		ls.control(&wire.AddPostRemove{Key: t.channel, Message: t.writeWill()})
-	}
+	ls.announce(t)
 	t.spareNextLives()
 	return true
+}
+
+// announce tells the game of a session's end, and the director what is left to do if this agent dies.
+func (ls *logouts) announce(t *session) {
+	hooked := t.hooked && !ls.hooks.to.IsZero()
+	if hooked {
+		ls.hooks.tell(t, ls.hooks.end, ended(t, t.closing.reason, t.closing.text))
+		t.hooked, t.hookBefore = false, nil
+	}
+
+	switch {
+	case t.failsOver(): // no heir may adopt the session, but one has to end it
+		ls.control(&wire.AddPostRemove{Key: t.channel, Message: t.writeWill()})
+	case hooked:
+		t.mirrorPostRemoves()
+	}
 }
 
 // spareNextLives has the objects that the session owns deleted only if it still does. Somebody else may remove them
