@@ -109,9 +109,16 @@ func (g *GateUD) OnEnter(ctx context.Context, name string) (do.ID, error) {
 	return id, repo.Session(who.Channel).AddObject(ctx, id)
 }
 
-// OnLeave ends a session, with a reason that its player is told.
+// OnLeave ends a session, with a reason that its player is told. The change of the avatar makes that a step of a
+// bundle.
 func (g *GateUD) OnLeave(ctx context.Context, word string) error {
-	return g.world.repo.Session(uberdog.CallerOf(ctx).Channel).Eject(wire.ReasonKicked, word)
+	session := uberdog.CallerOf(ctx).Channel
+	for _, a := range ai.FindAll[AvatarAI](g.world.repo) {
+		if a.Owner() == session {
+			a.Hat = 9 - a.Hat
+		}
+	}
+	return g.world.repo.Session(session).Eject(wire.ReasonKicked, word)
 }
 
 // rowOf is the stored avatar of a name.
