@@ -210,7 +210,9 @@ func (b *Memory) Migrate(ctx context.Context, job *migration.Job) (*migration.Re
 
 func (b *Memory) convert(ctx context.Context, job *migration.Job) (*migration.Result, error) {
 	from, options := b.schemas[len(b.schemas)-1], job.Options
-	world, err := job.Keeper.Load(migration.Stopped{Cluster: b.cluster.ID, Epoch: b.epoch, Schema: from})
+	world, err := job.Keeper.Load(migration.Stopped{
+		Cluster: b.cluster.ID, Epoch: b.epoch, Served: b.epoch, Schema: from,
+	})
 	if err != nil {
 		return nil, err
 	}

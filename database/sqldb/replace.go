@@ -330,6 +330,9 @@ func (r *replacement) loadWorld(ctx context.Context) (*migration.World, error) {
 		return nil, err
 	}
 	stopped.Epoch = before.highest()
+	if stopped.Served, err = r.servedEpoch(ctx, r.tx, stopped.Epoch); err != nil {
+		return nil, err
+	}
 	stopped.Committed = func(tx do.ID) (bool, error) {
 		rows, err := r.tx.query(ctx, outcomeOf(r.d, tx))
 		return len(rows) > 0 && isTrue(rows[0][0]), err

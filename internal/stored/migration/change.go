@@ -346,6 +346,7 @@ type Stopped struct {
 	Cluster    do.ID
 	Partitions []do.Partition
 	Epoch      uint32 // the highest
+	Served     uint32 // the last epoch that has served; the later ones are those of starts that were killed or refused
 	Level      wire.Level
 	Schema     *do.Schema
 	Snapshots  []Snapshot
