@@ -68,6 +68,7 @@ type Daemon struct {
 	superseded *clientagent.Superseded // nil: there are none
 	written    []string                // files of the data directory that are removed at the end
 	unlock     func() error            // releases the data directory; nil if it is not locked
+	onStep     func(startStep)         // see origin
 
 	// Each group of roles has a context of its own, so that they can end in order.
 	stages []*stage
@@ -163,6 +164,31 @@ type origin struct {
 	cert     *certified // the old certificate, which clients know
 	schema   *do.Schema // replaces the schema of the database
 	adminKey string     // the old one, so that an open console goes on
+
+	onStep func(startStep) // lets a test kill the start after a step; may be nil
+}
+
+// startStep names a step of a start after which the database or the world's files are in a new state.
+type startStep string
+
+const (
+	epochRaised   startStep = "epoch raised"
+	fileReading   startStep = "reading the file"
+	fileDecoded   startStep = "file decoded"
+	fileRead      startStep = "file read"
+	fileInherited startStep = "file inherited"
+	journalOpened startStep = "journal opened"
+	statesStarted startStep = "states started"
+	journalFilled startStep = "journal filled"
+	worldServed   startStep = "world served"
+	gameStarted   startStep = "game started"
+	startEnded    startStep = "start ended"
+)
+
+func (d *Daemon) reach(step startStep) {
+	if d.onStep != nil {
+		d.onStep(step)
+	}
 }
 
 func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *Daemon, err error) {
@@ -171,6 +197,7 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 	}
 	d = &Daemon{given: cfg, cfg: cfg, log: log, changes: make(chan change), adminKey: cmp.Or(from.adminKey, crand.Text()), failed: make(chan error, 64), ended: make(chan struct{})}
 	d.game, d.acme = from.game, newACME(cfg, log)
+	d.onStep = from.onStep
 	if from.given != nil {
 		d.given = *from.given
 	}
@@ -255,6 +282,7 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 	if err := d.startGame(ctx); err != nil {
 		return d, err
 	}
+	d.reach(gameStarted)
 	if err := d.readRestrictions(ctx); err != nil {
 		return d, err
 	}
@@ -272,6 +300,8 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 			return d, err
 		}
 	}
+	d.world.endStart()
+	d.reach(startEnded)
 	if err := d.writeFiles(); err != nil {
 		return d, err
 	}
@@ -340,7 +370,12 @@ func (d *Daemon) startRoles(ctx context.Context, schema *do.Schema, from origin)
 	if err := d.startStates(opening.Epoch, opening.Partitions, d.world.of); err != nil {
 		return err
 	}
+	d.reach(statesStarted)
 	d.world.begin()
+	if err := d.world.serve(ctx); err != nil {
+		return err
+	}
+	d.reach(worldServed)
 
 	// The bus opens last, because what a game sends to a State that has not subscribed yet is lost.
 	return d.startBus(ctx, messagedirector.BusConfig{})
@@ -596,11 +631,13 @@ func (d *Daemon) openDatabase(ctx context.Context, schema *do.Schema) (opening d
 	}
 	d.setLevel(level)
 	if !d.cfg.Cluster {
-		opening.Epoch, err = backend.RaiseEpoch(ctx, opening.Partitions)
+		var served uint32
+		opening.Epoch, served, err = backend.RaiseUnservedEpoch(ctx, opening.Partitions)
 		if err != nil {
 			return opening, fmt.Errorf("db: %w", err)
 		}
-		d.world.prepare(d, opening)
+		d.world.prepare(d, opening, served)
+		d.reach(epochRaised)
 	}
 
 	if made := opening.Cluster.Partitions; made != d.cfg.Partitions {

@@ -27,6 +27,8 @@ type journal struct {
 	w     *world
 	renew chan struct{}
 
+	running *stage // of run; set by begin
+
 	// Owned by open and begin, and then by run.
 	spare     spare
 	room      int64            // bytes that are reserved for file
@@ -80,6 +82,8 @@ func (j *journal) createFirst() (*worldfile.File, error) {
 	if err := w.inherit(); err != nil {
 		return nil, err
 	}
+	w.d.reach(fileInherited)
+
 	f, err := j.create(newWorldFile)
 	if err != nil { // the last daemon's file would pass for a journal that has all changes
 		return nil, errors.Join(err, worldfile.Restamp(w.path, w.epoch-1))
@@ -88,10 +92,10 @@ func (j *journal) createFirst() (*worldfile.File, error) {
 }
 
 // inherit makes worldFile a file of this daemon that has all that was left. If the last daemon was killed during a
-// renewal, a part of that is in newWorldFile, which the next journal is about to overwrite.
+// renewal, a part of that is in newWorldFile, which the next journal is about to overwrite. The next journal is read
+// on top of worldFile, so both must have the same types.
 func (w *world) inherit() error {
-	newer, err := worldfile.Read(w.beside(newWorldFile))
-	if err != nil || len(newer.Replicas) == 0 || newer.Epoch+1 != w.epoch {
+	if !w.grown && !w.isSplit() {
 		return worldfile.Restamp(w.path, w.epoch)
 	}
 
@@ -109,6 +113,12 @@ func (w *world) inherit() error {
 		return err
 	}
 	return f.Replace(w.path)
+}
+
+// isSplit reports whether newWorldFile has a part of the world that was left.
+func (w *world) isSplit() bool {
+	newer, err := worldfile.Read(w.beside(newWorldFile))
+	return err == nil && len(newer.Replicas) > 0 && w.isCurrent(newer.Epoch)
 }
 
 // create begins a file in the spare room.
@@ -234,7 +244,7 @@ func (j *journal) removeIfOutdated() (left bool) {
 	return j.left
 }
 
-// removeLeft removes the files of a failed journal. The caller holds mu.
+// removeLeft removes the files of a journal that has ended. The caller holds mu.
 func (j *journal) removeLeft() {
 	j.left = false
 	for _, path := range []string{j.w.path, j.w.beside(newWorldFile)} {
@@ -248,11 +258,33 @@ func (j *journal) removeLeft() {
 // begin has all States write to the first file, puts that in its place, and starts run.
 func (j *journal) begin() {
 	if f := j.file.Load(); f != nil && j.writeAll() {
+		j.w.d.reach(journalFilled)
 		j.complete(f)
 	}
 
 	s, ctx := j.w.d.begin()
+	j.running = s
 	j.w.d.serve(s, ctx, "world", j.run)
+}
+
+// discard ends the journal while the States go on. Its file is made outdated rather than removed, because it holds
+// room that a clean shutdown can fall back on.
+func (j *journal) discard() {
+	j.running.cancel()
+	j.running.wg.Wait()
+	j.spare.release()
+
+	j.mu.Lock()
+	defer j.mu.Unlock()
+
+	// The epoch goes first: a kill must not leave a current file that lacks changes.
+	if j.failed.Load() || worldfile.Restamp(j.w.path, 0) != nil {
+		j.removeLeft()
+	}
+	if f := j.file.Swap(nil); f != nil {
+		_ = f.Seal() // it releases the unused room, and no daemon reads the file
+	}
+	j.failed.Store(false)
 }
 
 // run has the plain steps written from time to time, and renews the journal when that is due.

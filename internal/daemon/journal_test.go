@@ -86,6 +86,7 @@ func TestTwoKillsInARowKeepBothFilesOfARenewal(t *testing.T) {
 		require.NoError(t, err)
 		require.Len(t, w.left.Images, 2)
 
+		w.served = w.epoch
 		w.epoch++
 		w.journal.open(w)
 	}

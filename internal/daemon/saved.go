@@ -68,8 +68,14 @@ func (c *cluster) adoptWorldFile(ctx context.Context, id do.ID) error {
 	if err != nil {
 		return err
 	}
+	served, err := c.d.backend.ServedEpoch(ctx)
+	if err != nil {
+		return err
+	}
+
 	err = database.ErrEpoch
-	if content, bad := worldfile.Decode(data); bad == nil && content.Ended && content.Cluster == id && content.Epoch == row.Epoch {
+	content, bad := worldfile.Decode(data)
+	if bad == nil && content.Ended && content.Cluster == id && served <= content.Epoch && content.Epoch <= row.Epoch {
 		err = c.daemons.SaveShard(ctx, c.partitions, row, data)
 	}
 	if errors.Is(err, database.ErrEpoch) {

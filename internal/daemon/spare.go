@@ -66,3 +66,9 @@ func (s *spare) giveTo(path string) (size int64) {
 	s.size = 0
 	return size
 }
+
+// release gives the room back.
+func (s *spare) release() {
+	s.size = 0
+	_ = os.Remove(s.path) // otherwise the daemon removes it when it stops
+}

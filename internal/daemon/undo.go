@@ -8,6 +8,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/daemon/worldfile"
+	"github.com/otpd/otpd/internal/sys/disk"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -72,13 +73,48 @@ func declares(class *do.Class, values fields.Map) bool {
 }
 
 // passOn gives the files of the daemon before this one the present epoch, when this one has ended before its States
-// had the objects. The next daemon would otherwise take the files for older than the database.
-func (w *world) passOn() (err error) {
-	for _, path := range []string{w.path, w.beside(newWorldFile), w.beside(nextWorldFile)} {
-		c, unreadable := worldfile.Read(path)
-		if unreadable == nil && c.Cluster == w.header.Cluster && c.Epoch+1 == w.epoch {
-			err = errors.Join(err, worldfile.Restamp(path, w.epoch))
+// had the objects. A daemon of 0.7.0 would otherwise take the files for older than the database.
+func (w *world) passOn() error {
+	if disk.Exists(w.beside(nextWorldFile)) {
+		ctx, cancel := context.WithTimeout(context.Background(), undoTime)
+		defer cancel()
+		schema, err := w.schema(ctx)
+		if err != nil {
+			return err
+		}
+		if err := w.adopt(schema); err != nil {
+			return err
 		}
 	}
-	return err
+
+	c, unreadable := w.read()
+	switch {
+	case unreadable != nil || c.Cluster != w.header.Cluster || !w.isCurrent(c.Epoch):
+		return nil //nolint:nilerr // the next daemon reports it
+	case w.isSplit(): // a kill between two restamps would part the files
+		return w.rewrite(c)
+	}
+	return worldfile.Restamp(w.path, w.epoch)
+}
+
+// rewrite replaces worldFile by a file with some content and the present epoch.
+func (w *world) rewrite(c *worldfile.Content) error {
+	f, err := worldfile.Create(w.beside(endWorldFile), w.epoch, c.Header)
+	if err != nil {
+		return err
+	}
+	for _, r := range c.Replicas {
+		if err := f.Add(r); err != nil {
+			return errors.Join(err, f.Remove())
+		}
+	}
+
+	finish := f.Close
+	if c.Ended {
+		finish = f.End
+	}
+	if err := finish(); err != nil {
+		return err
+	}
+	return f.Replace(w.path)
 }

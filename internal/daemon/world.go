@@ -21,6 +21,7 @@ import (
 	"github.com/otpd/otpd/internal/daemon/worldfile"
 	"github.com/otpd/otpd/internal/stored/migration"
 	"github.com/otpd/otpd/internal/sys/disk"
+	"github.com/otpd/otpd/internal/sys/sleep"
 	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
 )
@@ -62,18 +63,23 @@ type world struct {
 	d      *Daemon
 	path   string
 	epoch  uint32
+	served uint32 // the last epoch before epoch in which a daemon has served, or a migration has run
 	header worldfile.Header
 	left   *wire.Replica // what the daemon before has left; nil: nothing
+	loaded bool          // a file was loaded
+	grown  bool          // the types of the database have grown since that file was written
 	serves bool          // the States have all that was left
 
+	crashes int // of the daemons before this one, in a row: see countCrash
+
 	partitions []do.Partition
-	journal    journal // with worldAlways
+	journal    journal // see journals
 }
 
 // prepare is called as soon as the daemon has taken over the partitions.
-func (w *world) prepare(d *Daemon, opening database.Opening) {
+func (w *world) prepare(d *Daemon, opening database.Opening, served uint32) {
 	w.d, w.path, w.epoch = d, filepath.Join(d.cfg.Data, worldFile), opening.Epoch
-	w.partitions = opening.Partitions
+	w.partitions, w.served = opening.Partitions, served
 	w.header = worldfile.Header{Cluster: opening.Cluster.ID, Always: true, Boot: worldfile.BootID()}
 }
 
@@ -86,26 +92,38 @@ func (w *world) headerNow() worldfile.Header {
 
 // open takes in what the daemon before this one has left, and begins to keep what the States of this one know.
 func (w *world) open(ctx context.Context) error {
+	// The crash is counted first, because reading the file may be what ends each daemon.
+	followsCrash := w.d.followsCrash()
+	w.d.written = append(w.d.written, w.beside(spareWorldFile), w.beside(crashesFile))
+	if followsCrash {
+		w.countCrash()
+	}
+
 	if w.kept() {
 		if err := w.load(ctx); err != nil {
 			return err
 		}
 	}
-	w.reportCrash()
-	w.d.written = append(w.d.written, w.beside(spareWorldFile), w.beside(crashesFile))
+	w.d.reach(fileRead)
+
+	if followsCrash {
+		w.reportCrash()
+	}
 	if w.journals() {
 		w.journal.open(w)
+		w.d.reach(journalOpened)
 	}
 	return nil
 }
 
-// reportCrash says what was lost if the daemon before this one did not end in order, and ends a series of crashes.
+// reportCrash says what the crash of the daemon before this one has lost, and ends a series of crashes.
 func (w *world) reportCrash() {
 	switch d := w.d; {
-	case !d.followsCrash():
 	case w.left == nil:
+		w.forgetCrashes()
 		d.log.Warn(crashed+": objects in memory are lost", "lost", "sessions, "+lostMemory)
-	case w.journals() && w.countCrash():
+	case w.crashes >= maxCrashes:
+		w.recordCrashes(maxCrashes - 1) // the file can be read, so more crashes must not cost its rows
 		w.left = unwrittenRows(w.left)
 		d.log.Error("the daemon keeps crashing soon after its start, so it starts without its objects in memory: "+
 			"look for the cause in the logs of the last daemons", "crashes", maxCrashes, "lost", lostObjects)
@@ -135,12 +153,25 @@ func (c *Config) keepsWorld() bool { return c.World == worldEnd || c.World == wo
 
 func (w *world) kept() bool { return w.d != nil && w.d.cfg.keepsWorld() }
 
-// journals reports whether changes are written as they happen. Without a boot id the next daemon could not trust such a file.
-func (w *world) journals() bool { return w.d.cfg.World == worldAlways && w.header.Boot != "" }
+// journals reports whether changes are written as they happen. With worldEnd, that lasts only until endStart, so that a
+// killed start keeps what it has loaded. Without a boot id the next daemon could not trust such a file.
+func (w *world) journals() bool {
+	return (w.d.cfg.World == worldAlways || w.loaded) && w.header.Boot != ""
+}
+
+// isCurrent reports whether no daemon has served since a file with an epoch was written.
+func (w *world) isCurrent(epoch uint32) bool { return w.served <= epoch && epoch < w.epoch }
 
 // load reads what was left. If that cannot be used, the file gets another name.
 func (w *world) load(ctx context.Context) error {
-	d := w.d
+	d, aside := w.d, w.path+asideSuffix
+	if w.crashes >= maxReadCrashes {
+		d.log.Error(beginsAnew+": the last daemons have all crashed while they read the saved objects: "+
+			"check whether memory has run out", "file", aside, "lost", lostMemory)
+		return setAside(w.beside(nextWorldFile), w.path, w.beside(newWorldFile))
+	}
+
+	d.reach(fileReading)
 	schema, err := w.schema(ctx)
 	if err != nil {
 		return err
@@ -148,31 +179,57 @@ func (w *world) load(ctx context.Context) error {
 	if err := w.adopt(schema); err != nil {
 		return err
 	}
+
 	c, err := w.read()
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	why := ""
-	if err == nil {
-		why = w.unfit(c, schema)
-	}
-	if err == nil && why == "" {
-		w.left, err = asleep(d.remains(ctx, schema), c, schema)
-	}
-	switch aside := w.path + ".old"; {
-	case err != nil:
+	if err != nil {
 		d.log.Warn(beginsAnew+": cannot read the saved objects", "file", aside, "lost", lostMemory, "err", err)
-		return os.Rename(w.path, aside)
-	case why != "":
+		return setAside(w.beside(newWorldFile), w.path) // left alone by a kill, newWorldFile would pass for the world
+	}
+
+	if why := w.unfit(c, schema); why != "" {
 		level := slog.LevelWarn
 		if d.cfg.Dev { // classes change all the time there
 			level = slog.LevelInfo
 		}
 		d.log.Log(ctx, level, beginsAnew+": "+why, "file", aside, "lost", lostMemory)
-		return os.Rename(w.path, aside)
+		return setAside(w.path, w.beside(newWorldFile))
 	}
+
+	d.reach(fileDecoded)
+	left, err := asleep(d.remains(ctx, schema), c, schema)
+	if err != nil && (ctx.Err() != nil || errors.Is(err, database.ErrUnavailable)) { // the file is not at fault
+		return fmt.Errorf("load %s: %w", w.path, err)
+	}
+	if err != nil {
+		d.log.Warn(beginsAnew+": cannot read the saved objects", "file", aside, "lost", lostMemory, "err", err)
+		return setAside(w.path, w.beside(newWorldFile))
+	}
+
+	w.left, w.loaded, w.grown = left, true, hasGrown(c, schema)
 	d.log.Info(goesOn, "objects", len(w.left.Images))
 	return nil
+}
+
+// asideSuffix ends the name of a file that no daemon loads.
+const asideSuffix = ".old"
+
+// setAside renames the files that exist, in the given order.
+func setAside(paths ...string) error {
+	for _, path := range paths {
+		if err := os.Rename(path, path+asideSuffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}
+
+// hasGrown reports whether schema has longer types than a file.
+func hasGrown(c *worldfile.Content, schema *do.Schema) bool {
+	before, err := do.ParseSchema([]byte(c.Schema))
+	return err == nil && evolve.Grow(before, schema) != before
 }
 
 // read reads what the last daemon has written.
@@ -206,8 +263,9 @@ func (w *world) unfit(c *worldfile.Content, schema *do.Schema) string {
 	switch {
 	case c.Cluster != w.header.Cluster:
 		return "the file belongs to another database"
-	case c.Epoch+1 != w.epoch:
-		return cmp.Or(changedClass(c, schema), "the file is older than the database: otpd migrate up --replace has run without it since, or the last daemon was killed or ran elsewhere")
+	case !w.isCurrent(c.Epoch):
+		return cmp.Or(changedClass(c, schema), "the file is older than the database: otpd migrate up --replace "+
+			"has run without it since, or the last daemon ran elsewhere, or was killed and had no journal")
 	case !c.Ended && (c.Boot == "" || c.Boot != w.header.Boot):
 		return "the machine has stopped, and the file may be older than the database"
 	case schema == nil:
@@ -261,12 +319,66 @@ func (w *world) begin() {
 	}
 }
 
+// flushTime is how long a start waits for the States to write the rows of a file that no journal follows.
+const flushTime = 5 * time.Second
+
+// serve records in the database that the files of earlier epochs are outdated. It is called before any game or player
+// can reach the States, which until then write only the changes that the loaded file has.
+func (w *world) serve(ctx context.Context) error {
+	keepsRows := w.d.cfg.World == worldAlways && w.journal.file.Load() != nil
+	if w.loaded && !keepsRows {
+		w.awaitRows(ctx)
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, orderTime)
+	defer cancel()
+	if err := w.d.backend.MarkServed(ctx, w.epoch); err != nil {
+		return fmt.Errorf("db: %w", err)
+	}
+
+	if w.crashes >= maxCrashes { // the objects that were suspected are gone for good
+		w.forgetCrashes()
+	}
+	return nil
+}
+
+// awaitRows waits until the States have no unwritten rows, for up to flushTime.
+func (w *world) awaitRows(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, flushTime)
+	defer cancel()
+
+	for _, s := range w.d.hosting.stateServers() {
+		for {
+			var dirty uint64
+			err := s.Inspect(context.Background(), func(st *stateserver.State) { dirty = st.Counters().Dirty })
+			if err != nil || dirty == 0 || !sleep.For(ctx, 5*time.Millisecond) {
+				break
+			}
+		}
+	}
+}
+
+// endStart is called when the start has succeeded. From then on, only worldAlways keeps the objects through a crash.
+func (w *world) endStart() {
+	if w.d == nil || (w.d.cfg.World == worldAlways && w.journals()) {
+		return
+	}
+
+	if w.journals() {
+		w.journal.discard()
+	}
+	w.forgetCrashes()
+}
+
 // save writes all that is in memory when the States have ended, and reports whether the next daemon will have it.
 func (w *world) save() bool {
 	var err error
 	switch {
 	case w.d != nil && !w.serves: // this daemon could not start, and the next one may
-		err = w.passOn()
+		if err := w.passOn(); err != nil {
+			w.d.log.Warn("only a daemon of this release or a later one will load the world file", "err", err)
+		}
+		return true
 	case !w.kept():
 		return false
 	default:
@@ -285,7 +397,7 @@ func (w *world) save() bool {
 		return false
 	}
 
-	if err != nil && w.serves && w.removeOlder() {
+	if err != nil && w.removeOlder() {
 		err = w.write()
 	}
 	if err != nil {
@@ -466,6 +578,7 @@ func (k *WorldKeeper) loadFile(remains *stateserver.Remains) (*wire.Replica, err
 	}
 	s := &k.stopped
 	w := &world{path: filepath.Join(k.Data, worldFile), epoch: s.Epoch + 1, header: worldfile.Header{Cluster: s.Cluster, Boot: worldfile.BootID()}}
+	w.served = s.Served
 	c, err := w.migrated(s.Schema), error(nil)
 	if c == nil {
 		c, err = w.read()
@@ -525,10 +638,11 @@ func (k *WorldKeeper) Running() bool {
 
 func (w *world) beside(name string) string { return filepath.Join(filepath.Dir(w.path), name) }
 
-// migrated returns the file of a migration that has committed and was killed, nil if there is none.
+// migrated returns the file of a migration that has committed and was killed, nil if there is none. The file of
+// one that has not committed has the epoch that the next start takes, so isCurrent would not tell the two apart.
 func (w *world) migrated(schema *do.Schema) *worldfile.Content {
 	c, err := worldfile.Read(w.beside(nextWorldFile))
-	if err != nil || schema == nil || c.Cluster != w.header.Cluster || c.Epoch+1 != w.epoch || c.Schema != string(schema.Text()) {
+	if err != nil || schema == nil || c.Cluster != w.header.Cluster || c.Epoch != w.served || c.Schema != string(schema.Text()) {
 		return nil
 	}
 	return c

@@ -20,6 +20,6 @@ func TestWorldAfterAReplacedSchemaNamesTheCause(t *testing.T) {
 	} {
 		schema, err := do.ParseSchema([]byte(text))
 		require.NoError(t, err)
-		require.Contains(t, (&world{epoch: 3}).unfit(&c, schema), want)
+		require.Contains(t, (&world{epoch: 3, served: 2}).unfit(&c, schema), want)
 	}
 }
