@@ -80,7 +80,8 @@ type Auth struct {
 	// Enter is Login by a ticket of another system. The first login makes the account.
 	Enter do.Call[Ticket, Identity] `do:"clsend,rate=5"`
 	// SetRoles replaces the roles of an account. Admins may, and processes of the cluster. An account that is
-	// banned keeps the role banned: only Unban lifts a ban.
+	// banned keeps the role banned: only Unban lifts a ban. If the call would change nothing else, a client gets
+	// Conflict, and for a process a warning is logged.
 	SetRoles do.Call[RoleChange, Identity] `do:"clsend,rate=5"`
 	// Kick ends the sessions of an account, with reason 154. Moderators may, and processes of the cluster.
 	Kick do.Call[KickRequest, Identity] `do:"clsend,rate=5"`
@@ -101,7 +102,8 @@ type Auth struct {
 	// Notice is a message from an operator to one player or to all: see otpd say.
 	Notice do.Event[string] `do:"broadcast,max=1000"`
 	// Ban keeps an account from logging in, and ends its sessions with reason 154. The player is told why, and until when. It replaces an
-	// earlier ban, unless that ends later. Moderators may call it, and processes of the cluster.
+	// earlier ban, unless that ends later: then a client gets Conflict, and for a process a warning is logged.
+	// Moderators may call it, and processes of the cluster.
 	Ban do.Call[BanRequest, Identity] `do:"clsend,rate=5"`
 	// Unban lifts the ban of the account with that name, if it has one.
 	Unban do.Call[string, Identity] `do:"clsend,rate=5,max=255"`

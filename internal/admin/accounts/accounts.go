@@ -254,12 +254,8 @@ func (s *Service) ban(r *admin.Request) (any, error) {
 		if err := moderation.CheckShortening(r, a.Name, a.Ban, until); err != nil {
 			return err
 		}
-		if moderation.Shortens(a.Ban, until) { // Ban alone would keep the longer one
-			if _, err := s.callAuth(r, "Unban", fields.AppendString(nil, a.Key)); err != nil {
-				return err
-			}
-		}
 
+		// For an operator, Auth also replaces a ban that ends later.
 		args := fields.AppendString(fields.AppendString(fields.AppendArrayHeader(nil, 3), a.Key), ban.Reason)
 		_, err := s.callAuth(r, "Ban", fields.AppendInt(args, int64(term)))
 		return err

@@ -39,14 +39,14 @@ func CheckShortening(r *admin.Request, name string, old *api.Ban, until time.Tim
 	if err != nil {
 		return err
 	}
-	if !keep || !Shortens(old, until) {
+	if !keep || !shortens(old, until) {
 		return nil
 	}
 	return errLonger(name, "banned", old)
 }
 
-// Shortens reports whether a ban that lasts until some time would end before an older one. old may be nil.
-func Shortens(old *api.Ban, until time.Time) bool {
+// shortens reports whether a ban that lasts until some time would end before an older one. old may be nil.
+func shortens(old *api.Ban, until time.Time) bool {
 	return old != nil && !until.IsZero() && (old.Until == nil || old.Until.After(until))
 }
 

@@ -17,7 +17,7 @@ func (u *AuthUD) deleteAccount(ctx context.Context, a *account) error {
 	if err != nil { // before anything changes
 		return err
 	}
-	if err := u.impose(ctx, a, accountrow.Ban{Reason: accountrow.BeingDeleted}); err != nil {
+	if err := u.impose(ctx, a, accountrow.Ban{Reason: accountrow.BeingDeleted}, false); err != nil {
 		return err
 	}
 

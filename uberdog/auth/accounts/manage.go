@@ -94,15 +94,33 @@ func (s *service) OnBan(ctx context.Context, b auth.BanRequest) (auth.Identity, 
 	if b.For > 0 {
 		ban.Until = s.now().Add(b.For).Add(time.Second - 1).Truncate(time.Second)
 	}
-	if err := s.impose(ctx, a, ban); err != nil {
+
+	mayShorten := s.caller(ctx).Channel.ID.Partition() == accountrow.OperatorPartition && by.process
+	if err := s.impose(ctx, a, ban, mayShorten); err != nil {
 		return auth.Identity{}, fmt.Errorf("accounts: ban %s: %w", a.id, err)
 	}
+	if ban.EndsBefore(a.ban) {
+		return s.banStays(a, by, "the account has a longer ban, which stays: to shorten it, call Unban first")
+	}
+
 	s.log.Info("accounts: ban", "do", a.id, "name", a.displayName(), "for", b.For, "by", by.Name)
 	return a.identity(), nil
 }
 
+// banStays answers a call that has not shortened or lifted a ban. A player is refused. A process only gets a warning in
+// the log, because an error would undo a handler that merely wants the account banned, or its other roles set.
+func (s *service) banStays(a *account, by operator, text string) (auth.Identity, error) {
+	if !by.process {
+		return auth.Identity{}, refused(wire.CodeConflict, text)
+	}
+
+	s.log.Warn("accounts: "+text, "do", a.id, "name", a.displayName())
+	return a.identity(), nil
+}
+
 // impose stores a ban before it ends the sessions. A login that is under way either finds the ban, or has become the holder and is ended.
-func (s *service) impose(ctx context.Context, a *account, ban accountrow.Ban) error {
+// A ban that ends later stays, unless mayShorten is set.
+func (s *service) impose(ctx context.Context, a *account, ban accountrow.Ban, mayShorten bool) error {
 	err := s.update(ctx, a, func() error {
 		if ban.Reason == accountrow.BeingDeleted {
 			if err := s.keepBan(ctx, a); err != nil {
@@ -110,7 +128,7 @@ func (s *service) impose(ctx context.Context, a *account, ban accountrow.Ban) er
 			}
 		}
 
-		if !a.identity().Has(auth.RoleBanned) || !ban.EndsBefore(a.ban) {
+		if mayShorten || !a.identity().Has(auth.RoleBanned) || !ban.EndsBefore(a.ban) {
 			a.roles, a.ban = distinct(append(slices.Clip(a.roles), auth.RoleBanned)), ban
 		}
 		return nil

@@ -134,6 +134,25 @@ func TestBansByPlayers(t *testing.T) {
 	_, err = g.player().resume(token)
 	require.ErrorContains(t, err, "this account is banned: "+reason)
 
+	// A person is told that the ban stays.
+	err = warden.ban(auth.BanRequest{Name: "flippy", Reason: "appeal granted", For: time.Hour})
+	require.ErrorIs(t, err, wire.CodeConflict)
+	require.ErrorContains(t, err, "call Unban first")
+
+	boss := g.player()
+	_, err = boss.login("boss", secret)
+	require.NoError(t, err)
+	setRoles := func(roles ...string) error {
+		field := func(a *auth.Auth) *do.Call[auth.RoleChange, auth.Identity] { return &a.SetRoles }
+		_, err := call(boss, field, auth.RoleChange{Name: "flippy", Roles: roles})
+		return err
+	}
+	require.NoError(t, setRoles("vip"))
+	require.NoError(t, setRoles("tester", auth.RoleBanned))
+	err = setRoles("tester")
+	require.ErrorIs(t, err, wire.CodeConflict)
+	require.ErrorContains(t, err, "call Unban")
+
 	// A ban with a time ends by itself.
 	_, err = call(warden, func(a *auth.Auth) *do.Call[string, auth.Identity] { return &a.Unban }, "flippy")
 	require.NoError(t, err)

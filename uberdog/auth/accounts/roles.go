@@ -87,16 +87,23 @@ func (s *service) OnSetRoles(ctx context.Context, c auth.RoleChange) (auth.Ident
 		return auth.Identity{}, err
 	}
 
+	onlyLiftsBan := false
 	err = s.update(ctx, a, func() error {
 		roles := slices.Clone(c.Roles)
-		if a.identity().Has(auth.RoleBanned) {
+		omitsBan := a.identity().Has(auth.RoleBanned) && !slices.Contains(roles, auth.RoleBanned)
+		if omitsBan {
 			roles = append(roles, auth.RoleBanned)
 		}
+
+		onlyLiftsBan = omitsBan && slices.Equal(distinct(roles), distinct(a.roles))
 		a.roles = distinct(roles)
 		return nil
 	})
 	if err != nil {
 		return auth.Identity{}, fmt.Errorf("accounts: set roles of %s: %w", a.id, err)
+	}
+	if onlyLiftsBan {
+		return s.banStays(a, by, "SetRoles does not lift a ban, so the account stays banned: call Unban")
 	}
 
 	s.log.Info("accounts: roles", "do", a.id, "name", a.displayName(), "roles", a.roles, "by", by.Name)
