@@ -38,6 +38,7 @@ func TestAWorldWithoutClasses(t *testing.T)    { play(t, "empty") }
 func TestSessions(t *testing.T)                { play(t, "sessions") }
 func TestWhoSeesWhat(t *testing.T)             { play(t, "why") }
 func TestWhyARowIsNotLoaded(t *testing.T)      { play(t, "why_stored") }
+func TestStoredChangesAreOnDisk(t *testing.T)  { play(t, "durable") }
 func TestAnUpdateOfTheGame(t *testing.T)       { play(t, "update") }
 func TestTheMap(t *testing.T)                  { play(t, "map") }
 func TestTraces(t *testing.T)                  { play(t, "trace") }

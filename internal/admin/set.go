@@ -12,6 +12,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/class/fieldset"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/rules/secret"
 	"github.com/otpd/otpd/internal/stored/accountrow"
@@ -133,11 +134,16 @@ func (r *Request) setFields(action string, o *Snapshot, values, expect fields.Ma
 			if err := w.check(r.Operator.Role, o); err != nil {
 				return err
 			}
+			if w.isDurable(o) && r.Server.backlog.waitsForOutage() {
+				return Errorf(http.StatusServiceUnavailable,
+					"nothing was set, because the database is away: try again later")
+			}
+
 			// Comparing makes the old values in the log exact. A field that changes all the time must still be settable.
 			compare := attempt < MaxAttempts || expect.Len() > 0
 			err := r.sendWrite(w, o, compare)
 			if !errors.Is(err, wire.CodeConflict) || attempt == MaxAttempts {
-				return w.refusal(o, err)
+				return r.failure(w, o, err)
 			}
 			again, err := r.Read(o.DO)
 			if err != nil {
@@ -239,6 +245,36 @@ func same(f *do.Field, want, is []byte) bool {
 	return bytes.Equal(wire.AppendFieldJSON(nil, f, want), wire.AppendFieldJSON(nil, f, is))
 }
 
+// isDurable reports whether the State has to answer a write to a live object only when the database has it. That holds
+// for the fields for which a call waits, and for those that only the row has, or the next read might not see them.
+func (w *write) isDurable(o *Snapshot) bool {
+	waits := func(f *do.Field) bool { return persist.AtOnce(f) || OnlyInRow(f) }
+	return o.Live && o.HasRow && slices.ContainsFunc(w.fields, waits)
+}
+
+// isIn reports whether a live object has all values of the write, apart from those that only its row has.
+func (w *write) isIn(o *Snapshot) bool {
+	return !slices.ContainsFunc(w.fields, func(f *do.Field) bool {
+		value, _ := w.set.Get(f.Number)
+		return !OnlyInRow(f) && !bytes.Equal(value, o.Value(f))
+	})
+}
+
+// failure returns the error of a write for its operator. The State applies a durable write before the database sees it,
+// so the database's refusal must not pass for one that has changed nothing.
+func (r *Request) failure(w *write, o *Snapshot, err error) error {
+	shown := w.refusal(o, err)
+	if OutcomeOf(shown) != api.OutcomeRefused || errors.Is(err, wire.CodeConflict) || !w.isDurable(o) || w.isIn(o) {
+		return shown
+	}
+
+	if now, unread := r.Entry(o.DO); unread != nil || !w.isIn(now) {
+		return shown
+	}
+	return Errorf(http.StatusInternalServerError,
+		"%s has the new values in memory, but the database has not stored them: %v", o.DO, shown)
+}
+
 // message returns the request for the State. With compare, that refuses it if a field has changed since o was read.
 func (w *write) message(context uint32, o *Snapshot, compare bool) wire.Body {
 	had := func(set fields.Map) uint32 {
@@ -247,7 +283,7 @@ func (w *write) message(context uint32, o *Snapshot, compare bool) wire.Body {
 		}
 		return fieldset.Had(o.Class, set, func(slot int) []byte { return o.Value(o.Class.Stored()[slot]) })
 	}
-	durable := o.Live && slices.ContainsFunc(w.fields, OnlyInRow) // else the next read might not see it
+	durable := w.isDurable(o)
 	switch {
 	case w.unset.Len() == 0:
 		return &wire.SetFields{Context: context, DO: o.DO, Fields: w.set, Had: had(w.set), Durable: durable}
