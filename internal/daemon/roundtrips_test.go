@@ -49,9 +49,9 @@ func (c *ClerkAI) OnLook(int8) (int8, error) {
 	return 0, nil
 }
 
-func (c *ClerkAI) OnPay(ctx context.Context, _ int8) (int8, error) {
+func (c *ClerkAI) OnPay(int8) (int8, error) {
 	c.Gold++
-	return 0, c.Commit(ctx)
+	return 0, nil
 }
 
 func (c *ClerkAI) OnRecord(int8) (int8, error) {
@@ -155,12 +155,12 @@ func TestRoundTrips(t *testing.T) {
 		name         string
 		game, player *Daemon
 		far          *distance
-		want         [3]int // a call in memory, with Commit, and with Insert
+		want         [3]int // a call in memory, with a stored field, and with Insert
 	}{
-		{"game and player at the owner", alpha, alpha, &daemons, [3]int{2, 4, 3}},
-		{"player elsewhere", alpha, beta, &daemons, [3]int{3, 5, 4}},
-		{"game elsewhere", beta, alpha, &daemons, [3]int{3, 6, 4}},
-		{"both elsewhere", beta, beta, &daemons, [3]int{4, 7, 5}},
+		{"game and player at the owner", alpha, alpha, &daemons, [3]int{2, 3, 3}},
+		{"player elsewhere", alpha, beta, &daemons, [3]int{3, 4, 4}},
+		{"game elsewhere", beta, alpha, &daemons, [3]int{3, 4, 4}},
+		{"both elsewhere", beta, beta, &daemons, [3]int{4, 5, 5}},
 		{"database", alpha, alpha, &database, [3]int{0, 4, 5}},
 	} {
 		game, player, at := join(c.game), join(c.player), do.Location{Parent: do.WellKnown(uint64(10 + i)), Zone: 1}
