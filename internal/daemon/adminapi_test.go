@@ -246,23 +246,29 @@ func TestOperatorsWorkWhileTheDatabaseIsAway(t *testing.T) {
 	o.must("GET", "/me", nil, nil)
 
 	require.NoError(t, pg.Kill())
-	o.must("PATCH", path, setGold(7, nil), nil)
+	status, text := o.try("PATCH", path, setGold(7, nil), nil)
+	require.Equal(t, http.StatusServiceUnavailable, status, text)
 	var ann api.Object
 	o.must("GET", path, nil, &ann)
-	require.Equal(t, api.SavedPending, ann.Saved)
+	require.NotEqual(t, api.SavedPending, ann.Saved, "nothing was applied")
 	var found api.Found
 	o.must("GET", "/objects?class=Trader", nil, &found)
 	require.Len(t, found.Objects, 2)
 	require.Equal(t, "database", found.Silent[0].Name)
-	status, text := o.try("POST", "/login", api.Login{Name: "ada", Password: "correct horse battery"}, nil)
+	status, text = o.try("POST", "/login", api.Login{Name: "ada", Password: "correct horse battery"}, nil)
 	require.Equal(t, http.StatusServiceUnavailable, status, text)
 
 	require.NoError(t, pg.Restart(t.Context()))
 	require.Eventually(t, func() bool {
 		var log api.AuditLog
 		o.try("GET", "/audit?operator=ada", nil, &log)
-		return len(log.Entries) == 1 && log.Entries[0].Outcome == api.OutcomeDone && string(log.Entries[0].New) == `{"Gold":{"value":7}}`
+		return len(log.Entries) == 1 && log.Entries[0].Outcome == api.OutcomeRefused &&
+			string(log.Entries[0].New) == `{"Gold":{"value":7}}`
 	}, time.Minute, 50*time.Millisecond)
+	w.until("stored fields can be set again", func() bool {
+		status, _ := o.try("PATCH", path, setGold(7, nil), nil)
+		return status == http.StatusOK
+	})
 
 	t.Log("what PostgreSQL cannot store does not block the log")
 	status, text = o.try("GET", "/audit?target=%00%ff", nil, nil)
