@@ -305,18 +305,20 @@ func TestAKilledStartDoesNotCommitAMigration(t *testing.T) {
 	w.expect(2, 7)
 }
 
-func TestAClusterTakesTheWorldAfterKilledStarts(t *testing.T) {
+func TestAClusterTakesTheWorldAfterKilledStartsUnlessOneHasServed(t *testing.T) {
 	tier.Integration(t)
-	w := newSavedWorld(t, testpg.URL(t), worldAlways)
-	w.kill(fileRead)
+	for step, want := range map[startStep]string{fileRead: goesOn, worldServed: "ignoring the world file"} {
+		w := newSavedWorld(t, testpg.URL(t), worldAlways)
+		w.killIn(t.TempDir(), step)
 
-	var log bytes.Buffer
-	cfg := w.config()
-	cfg.Cluster, cfg.Bus, cfg.BusToken = true, "127.0.0.1:0", "secret"
-	d, err := Start(t.Context(), cfg, slog.New(slog.NewTextHandler(&log, nil)))
-	require.NoError(t, err)
-	require.NoError(t, d.Stop())
-	require.Contains(t, log.String(), goesOn)
+		var log bytes.Buffer
+		cfg := w.config()
+		cfg.Cluster, cfg.Bus, cfg.BusToken = true, "127.0.0.1:0", "secret"
+		d, err := Start(t.Context(), cfg, slog.New(slog.NewTextHandler(&log, nil)))
+		require.NoError(t, err)
+		require.NoError(t, d.Stop())
+		require.Contains(t, log.String(), want)
+	}
 }
 
 func TestNoWorldIsLoadedAfterAnotherDaemonHasServed(t *testing.T) {
