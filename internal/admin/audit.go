@@ -137,8 +137,8 @@ func (b *backlog) reason() error {
 	return b.err
 }
 
-// waitsForOutage reports whether entries wait because the database does not answer. Each change begins with an entry, so
-// this tells a change of an outage before it is applied.
+// waitsForOutage reports whether entries wait because the database does not answer. Each change begins with an entry,
+// so this tells a change of an outage before it is applied.
 func (b *backlog) waitsForOutage() bool {
 	err := b.reason()
 	return errors.Is(err, database.ErrUnavailable) || errors.Is(err, context.DeadlineExceeded)

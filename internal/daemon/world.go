@@ -642,7 +642,8 @@ func (w *world) beside(name string) string { return filepath.Join(filepath.Dir(w
 // one that has not committed has the epoch that the next start takes, so isCurrent would not tell the two apart.
 func (w *world) migrated(schema *do.Schema) *worldfile.Content {
 	c, err := worldfile.Read(w.beside(nextWorldFile))
-	if err != nil || schema == nil || c.Cluster != w.header.Cluster || c.Epoch != w.served || c.Schema != string(schema.Text()) {
+	if err != nil || schema == nil || c.Cluster != w.header.Cluster || c.Epoch != w.served ||
+		c.Schema != string(schema.Text()) {
 		return nil
 	}
 	return c
