@@ -304,22 +304,6 @@ func TestAChangeIsLoggedBeforeItIsMade(t *testing.T) {
 	require.ErrorContains(t, err, "nothing was changed, because the audit log cannot be written")
 }
 
-func TestAnEntryThatWaitsForTheDatabaseIsInTheLog(t *testing.T) {
-	t.Parallel()
-	s := newEmptyServer(t)
-	var log bytes.Buffer
-	s.Log = slog.New(slog.NewTextHandler(&log, nil))
-	s.backlog.entries, s.backlog.err = make([]sqldb.AuditEntry, 1), errors.New("away")
-
-	err := s.Background(t.Context()).Audit(Change{Action: "object set", New: 2}, func(c *Change) error {
-		require.Contains(t, log.String(), `old="" new=2 outcome=unknown`, "the daemon may be killed now")
-		c.Old = 1
-		return nil
-	})
-	require.NoError(t, err)
-	require.Contains(t, log.String(), "old=1 new=2 outcome=done")
-}
-
 // pair is a cluster in which the second daemon may be of another release, and the third does not answer.
 type pair struct{ second *Server }
 

@@ -154,15 +154,8 @@ func (b *backlog) full() bool {
 	return len(b.entries) >= backlogEntries || size >= backlogBytes
 }
 
-// postpone adds an entry to the backlog, or replaces its first version there. It also logs the entry, because the
-// backlog ends with the daemon.
+// postpone adds an entry to the backlog, or replaces its first version there.
 func (s *Server) postpone(e sqldb.AuditEntry, why error) {
-	const maxValues = 4096 // characters
-	s.Log.Info("an audit entry waits for the database",
-		"entry", e.ID, "operator", e.Operator, "address", e.Address, "action", e.Action, "target", e.Target,
-		"old", fmt.Sprintf("%.*s", maxValues, e.Old), "new", fmt.Sprintf("%.*s", maxValues, e.New),
-		"outcome", e.Outcome, "err", e.Error)
-
 	b := &s.backlog
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -193,8 +186,7 @@ func (s *Server) catchUp(ctx context.Context) {
 		b.mu.Lock()
 		switch {
 		case err != nil && last:
-			s.Log.Error("entries of the audit log were not stored: only this log has them",
-				"entries", len(b.entries), "err", err)
+			s.Log.Error("entries of the audit log are lost: only this log has those changes, without their values", "entries", len(b.entries), "err", err)
 			return
 		case err != nil:
 			b.err = err

@@ -31,7 +31,7 @@ func TestAThousandChangesCanWaitForTheDatabase(t *testing.T) {
 		}
 		require.Equal(t, backlogEntries, made)
 		s.Close()
-		require.Regexp(t, `entries of the audit log were not stored.* entries=1000 `, log.String())
+		require.Regexp(t, `entries of the audit log are lost.* entries=1000 `, log.String())
 	})
 }
 
