@@ -302,6 +302,9 @@ func (s *stage) cluster(cmd *scenario.Command) (ok bool, err error) {
 	if object, ofState := cmd.Get("by"); ofState {
 		from, b = do.ObjectChannel(s.world.ID(object)), wire.Ejection(to, b).EjectionOrder()
 	}
+	if cmd.Has("shutdown") { // the order of the agent's own shell
+		from, b = do.Channel{}, &wire.Eject{Reason: wire.ReasonShutdown}
+	}
 	s.net.Send(wire.Message{To: []do.Channel{to}, From: from, Body: b})
 	return true, err
 }

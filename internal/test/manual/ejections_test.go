@@ -53,6 +53,17 @@ func TestAnEjectedPlayerGetsTheEventsBeforeEject(t *testing.T) {
 	}
 }
 
+// The hand's events are moved ahead of its changes, so that it does not hide before them. They must not pass Eject.
+func TestAnEventOfAnObjectThatHidesStaysBehindEject(t *testing.T) {
+	g := newCardGame(t, 1, 0)
+	g.show(cardRights["Eject"])
+	save := func(_ context.Context, g *cardGame) error { return g.hand.Save() }
+	hide := assign(func(g *cardGame) { g.hand.Hidden = true })
+
+	g.run(false, dealAces, save, eject, announce("four aces"), hide)
+	require.NotContains(t, g.Saw("spectator"), "four aces")
+}
+
 func TestEachEjectKeepsItsPlaceAmongTheEvents(t *testing.T) {
 	g := newCardGame(t, 1, 0)
 	g.show(cardRights["Eject"])
@@ -172,4 +183,18 @@ func TestARefusedHandlerEjectsNobody(t *testing.T) {
 	})
 	w.Advance(3 * time.Second)
 	require.NoError(t, player.Err())
+}
+
+// A tick is no transaction, so its Eject counts even if a State refuses its changes.
+func TestATickEjectsAlthoughItsObjectHasGone(t *testing.T) {
+	g := newCardGame(t, 1, 0)
+	g.show(cardRights["Eject"])
+	other := g.AI("other")
+	g.SetLink("game", otpdtest.Link{RoundTrip: time.Second})
+
+	clearBackZone := func(ctx context.Context) error { return other.DeleteZones(ctx, g.casino.ID(), backZone) }
+	require.NoError(t, other.Do(clearBackZone))
+	g.run(true, assign(func(g *cardGame) { g.bag.Open = "four aces" }), eject)
+	g.Advance(3 * time.Second)
+	require.ErrorContains(t, g.client.Err(), "dismissed")
 }

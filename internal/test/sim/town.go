@@ -37,7 +37,7 @@ type town struct {
 
 	fault     string                                  // the last one
 	over      int64                                   // when it ends
-	gameEnded int64                                   // when a program of the game last ended
+	gameEnded int64                                   // when a program of the game last ended or was cut off
 	strained  int64                                   // until when the database is silent or slow
 	silent    bool                                    // which of the two
 	ambush    func(from *participant, m wire.Message) // sees what is sent, and causes the fault at a certain step

@@ -114,7 +114,7 @@ func (g *program) cutOff() {
 		return
 	}
 	w.note(g.name, "is cut off")
-	g.t.crashes = append(g.t.crashes, w.now)
+	g.t.crashes, g.t.gameEnded = append(g.t.crashes, w.now), w.now
 	w.net.dies(old, lease)
 	g.rejoinAt = max(w.net.arrived(old), w.now+lease) + 100*ms + w.within(2*second)
 }
