@@ -36,9 +36,10 @@ func (x *lastWrites) Begin(o *repository.Object) {
 	}
 }
 
-// awaitSaved waits for the answers to what was saved just before the object went. Its State compares that with the row, so what the database
-// cannot take now is a last write, too. Where a handler waits for the answer, that decides what to do. A bundle for several States is tried
-// again for a while: the last word waits for its answer, or the bundle would set values in the object's next life.
+// awaitSaved waits for the answers to what was saved just before the object went. Its State compares that with the row,
+// so what the database cannot take now is a last write, too. Where a handler waits for the answer, that decides what to
+// do. A bundle for several States is tried again for a while: the last word waits for its answer, or the bundle would
+// set values in the object's next life.
 func (x *lastWrites) awaitSaved(w *objectWrites, o *repository.Object) {
 	for _, r := range slices.Compact(slices.Clone(o.Unanswered)) {
 		sets := func(p repository.Op) bool {
