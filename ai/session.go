@@ -48,8 +48,9 @@ func (s Session) SetClientID(ctx context.Context, account do.ID) error {
 	return s.ask(ctx, func(c uint32) wire.Body { return &wire.SetClientID{Context: c, Account: account} })
 }
 
-// Eject ends the session and tells the client why. It does not wait. The client gets the events that the handler
-// has sent so far, but none of the values that it sets. If the handler is undone, the session goes on.
+// Eject ends the session and tells the client why. It does not wait. The client gets none of the values that the
+// handler sets. It still gets the events that were sent to it with SendTo, and for a second the answers to its calls.
+// If the handler is undone, the session goes on.
 func (s Session) Eject(reason wire.Reason, text string) error {
 	return s.r.Send(s.channel, &wire.Eject{Reason: reason, Text: text})
 }

@@ -10,12 +10,13 @@ import (
 
 // A handler that ejects a player and changes objects sends its order twice: see wire.Ejection. The State's order comes
 // ahead of these changes. From then on the session is paused and its client is not heard. The AI's order follows the
-// handler's events for this session alone. The session ends when it has that order, and the replies to its calls.
+// handler's events for this session alone. The session ends when it has that order, and the replies to its calls. The
+// AI's order may also overtake the State's, or be the only one.
 
 // ejectionWait is for how long a session waits for those. The AI may have died, or the database may be away.
 const ejectionWait = int64(time.Second)
 
-// ejection is the wait of a session between the State's order and its end.
+// ejection is the wait of a session between the first order and its end.
 type ejection struct {
 	until    int64 // 0: the session does not wait
 	repeated bool  // the AI's order has come
@@ -40,7 +41,11 @@ func (es *ejections) order(m *wire.Message, why closing) error {
 		return nil
 	}
 
+	mayAnswer := m.From.Kind == do.KindAI && why.reason != wire.ReasonLoggedInElsewhere // that login waits for the end
 	return es.sessions.each(m, func(t *session) {
+		if mayAnswer && t.hasOpenCall() {
+			es.begin(t, why)
+		}
 		if !t.ejection.waits() {
 			t.endWith(why)
 			return
@@ -64,10 +69,13 @@ func (es *ejections) begin(t *session, why closing) {
 
 // endIfAnswered ends a session that waits for nothing any more.
 func (t *session) endIfAnswered() {
-	isOpenCall := func(q request) bool { return q.kind == requestCall && q.isOpen() }
-	if t.ejection.repeated && !slices.ContainsFunc(t.asked, isOpenCall) {
+	if t.ejection.repeated && !t.hasOpenCall() {
 		t.endWait()
 	}
+}
+
+func (t *session) hasOpenCall() bool {
+	return slices.ContainsFunc(t.asked, func(q request) bool { return q.kind == requestCall && q.isOpen() })
 }
 
 // endWait ends a waiting session at the end of this Step.

@@ -34,6 +34,8 @@ type publication struct {
 	foreign  int
 	imagedIn do.ID // the object whose image has the part while it waits
 
+	losers fields.Relation // who may lose sight of an object. Only an ejection takes it from its owner
+
 	lastSet  map[do.ID]int // the last step that changes a value of each object
 	withheld []*withheld   // in the order of their first steps
 	events   []*wire.Op    // in their order
@@ -132,6 +134,11 @@ func (ws *withdrawals) begin(ops []wire.Op, writer do.Channel, elsewhere []do.ID
 	if len(elsewhere) > 0 { // the steps that a promoted standby has inherited include none of other States
 		p.foreign = max(0, slices.IndexFunc(ops, func(op wire.Op) bool { return slices.Contains(elsewhere, op.DO) }))
 	}
+	p.losers = fields.Views
+	inherited := len(elsewhere) > 0 && !slices.ContainsFunc(ops, s.isForeign)
+	if inherited || slices.ContainsFunc(ops, func(op wire.Op) bool { return op.IsEjection() }) {
+		p.losers |= fields.Owns
+	}
 	for i := range ops {
 		if ops[i].Kind == wire.OpSet || ops[i].Kind == wire.OpUnset {
 			p.lastSet[ops[i].DO] = i
@@ -205,7 +212,7 @@ func (ws *withdrawals) eject(op *wire.Op, out *wire.Outbox) {
 func (h *withheld) keepValues(o *object, set fields.Map, c checked, knows do.Channel) (fields.Map, checked) {
 	p, waiting := h.of, h.values.Len() > 0
 	isLast := p.at == p.until && p.withdrawsNow() && !p.waitsForOthers()
-	if !hasValue(o.class, set) || c.skips > 0 || (!waiting && (isLast || !c.to.Any(fields.Views))) {
+	if !hasValue(o.class, set) || c.skips > 0 || (!waiting && (isLast || !c.to.Any(p.losers))) {
 		return set, c
 	}
 

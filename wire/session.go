@@ -57,7 +57,8 @@ func (m *SetClientID) code(c *coder) {
 }
 
 // Eject tells the client why its session ends, then closes the connection. From an object, it only stops the session's
-// view and requests: the session ends when the AI has repeated it and its calls are answered, or after a second.
+// view and requests, until an AI repeats it. From an AI, it waits for the replies to the session's calls, unless the
+// reason is LoggedInElsewhere. Both waits together take at most a second.
 //
 //	UberDOG, AI, state server → the session
 type Eject struct {
@@ -76,7 +77,7 @@ func (m *Eject) code(c *coder) {
 	c.string("text", &m.Text)
 }
 
-// Drop closes the connection without telling the client. From an object, it waits like an Eject.
+// Drop closes the connection without telling the client. It waits like an Eject.
 //
 //	UberDOG, AI, state server → the session
 type Drop struct{ Context uint32 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -51,6 +52,35 @@ func TestAnEjectedPlayerGetsTheEventsBeforeEject(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestAnEventBeforeEjectTakesNoValueAlong(t *testing.T) {
+	for name, right := range cardRights {
+		if !strings.HasPrefix(name, "Eject") {
+			continue
+		}
+
+		deal := assign(func(g *cardGame) { *right.field(g.hand) = "four aces" })
+		ofAvatar := func(_ context.Context, g *cardGame) error { return g.avatar.Shown.Send("goodbye") }
+		for _, event := range []cardStep{announce("goodbye"), whisper("goodbye"), ofAvatar} {
+			for _, inTick := range []bool{false, true} {
+				eachCardGame(t, name, func(t *testing.T, g *cardGame) {
+					g.show(right)
+					g.run(inTick, deal, event, right.withdraw)
+					require.NotContains(t, g.Saw("spectator"), "four aces")
+					require.ErrorContains(t, g.client.Err(), "dismissed")
+				})
+			}
+		}
+	}
+}
+
+func TestAnEventForTheEjectedPlayerArrivesWithSeveralShards(t *testing.T) {
+	eachCardGame(t, "", func(t *testing.T, g *cardGame) {
+		g.show(cardRights["Eject"])
+		g.run(false, dealAces, whisper("goodbye"), eject)
+		require.Contains(t, g.Saw("spectator"), "goodbye")
+	})
 }
 
 // The hand's events are moved ahead of its changes, so that it does not hide before them. They must not pass Eject.
@@ -101,6 +131,7 @@ type Croupier struct {
 	do.Object
 	Stakes int32               `do:"required,db,broadcast"`
 	Quit   do.Call[bool, bool] `do:"clsend"`
+	Fold   do.Call[bool, bool] `do:"clsend"`
 	Tip    do.Event[int32]     `do:"clsend,airecv"`
 }
 
@@ -116,6 +147,10 @@ type CroupierAI struct {
 
 func (c *CroupierAI) OnTip(n int32) { c.Stakes += n }
 
+func (c *CroupierAI) OnFold(ctx context.Context, _ bool) (bool, error) {
+	return true, c.repo.Session(ai.CallerOf(ctx).Channel).Eject(500, "come again")
+}
+
 func (c *CroupierAI) OnQuit(ctx context.Context, withReceipt bool) (bool, error) {
 	c.Stakes += 777
 	if withReceipt {
@@ -126,13 +161,13 @@ func (c *CroupierAI) OnQuit(ctx context.Context, withReceipt bool) (bool, error)
 	return true, c.repo.Session(ai.CallerOf(ctx).Channel).Eject(500, "come again")
 }
 
-func newCroupier(t *testing.T) (*otpdtest.World, *client.Repository, *Croupier) {
+func newCroupier(t *testing.T, options ...otpdtest.Option) (*otpdtest.World, *client.Repository, *Croupier) {
 	classes := do.NewRegistry()
 	require.NoError(t, errors.Join(classes.Class(Casino{}), classes.Class(Croupier{}), classes.Class(Receipt{})))
 	var repo *ai.Repository
 	require.NoError(t, classes.Behave(func() *CroupierAI { return &CroupierAI{repo: repo} }))
 
-	w := otpdtest.New(t, classes)
+	w := otpdtest.New(t, classes, options...)
 	repo = w.AI("game")
 	player := w.Client("player", w.LetIn)
 
@@ -167,6 +202,18 @@ func TestACallThatEjectsItsCallerIsAnswered(t *testing.T) {
 
 		require.ErrorContains(t, player.Err(), "come again")
 		require.NotContains(t, w.Saw("player"), "777")
+	}
+}
+
+// The game's order can overtake that of the State, and with it the answer.
+func TestTheAnswerArrivesInAnyOrderOfMessages(t *testing.T) {
+	for seed := range uint64(20) {
+		w, player, croupier := newCroupier(t, otpdtest.Seed(seed))
+		_, err := otpdtest.Call(player, &croupier.Fold, true)
+		require.NoError(t, err, "seed %d", seed)
+
+		w.Advance(100 * time.Millisecond)
+		require.ErrorContains(t, player.Err(), "come again")
 	}
 }
 
