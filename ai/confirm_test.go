@@ -266,6 +266,17 @@ func TestStoredChangeIsRefusedWhileTheDatabaseIsAway(t *testing.T) {
 	}
 }
 
+func TestAnUnconfirmedCommitIsNotLoggedAsUndone(t *testing.T) {
+	b := newBrewery(t, 1)
+	b.SetDatabaseLink(otpdtest.Link{Loss: 1})
+	b.Expect("a handler's changes are applied, but not confirmed")
+	require.NoError(t, b.repo.Do(func(ctx context.Context) error {
+		b.cask(0).Pints += 10
+		return b.repo.Commit(ctx)
+	}))
+	b.Advance(time.Minute)
+}
+
 func TestOtherCallsGoOnWhileTheDatabaseIsAway(t *testing.T) {
 	withEachCaller(t, func(t *testing.T, b *brewery, run func(brewing) error) {
 		b.beginOutage(t)

@@ -350,6 +350,8 @@ func (r *Repository) report(err error) {
 	case !errors.As(err, &h):
 	case h.Tick:
 		text = "ai: a part of a tick failed"
+	case errors.Is(err, repository.ErrNotConfirmed):
+		text = "ai: a handler's changes are applied, but not confirmed"
 	default:
 		text = "ai: a handler failed, and its changes were rolled back"
 	}

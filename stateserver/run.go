@@ -201,7 +201,8 @@ func (s *Server) Run(ctx context.Context) error {
 				err = s.take() // the last messages of participants that have left
 			}
 		case <-grace:
-			s.options.Log.Error("some changes were not written before shutdown", "err", ErrStopped, "objects", s.Counters().Dirty)
+			s.options.Log.Error("the database lacks some changes at shutdown",
+				"err", ErrStopped, "objects", s.Counters().Dirty)
 			return nil
 		}
 	}

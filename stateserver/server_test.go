@@ -181,7 +181,7 @@ func TestServerLogsWhatAnOperatorHasToFix(t *testing.T) {
 
 		d.stop()
 		require.NoError(t, <-d.ended)
-		require.Regexp(t, `level=ERROR msg="some changes were not written before shutdown".* objects=1`, d.logs.take())
+		require.Regexp(t, `level=ERROR msg="the database lacks some changes at shutdown".* objects=1`, d.logs.take())
 	})
 }
 

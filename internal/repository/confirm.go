@@ -124,6 +124,9 @@ func (a *Handler) confirm(done func(error)) {
 	s.Spawn(wait)
 }
 
+// ErrNotConfirmed is in the errors of NotStored.
+var ErrNotConfirmed = errors.New("the changes are applied, but the database has not confirmed them")
+
 // NotStored returns the error for changes that are applied, if the wait for their rows has failed with err. It hides a
 // code in err, which could say that nothing was done.
 func NotStored(err error) error {
@@ -140,7 +143,7 @@ func NotStored(err error) error {
 			cause = ended
 		}
 	}
-	return OutcomeUnknown(fmt.Errorf("the changes are applied, but the database has not confirmed them: %w", cause))
+	return OutcomeUnknown(fmt.Errorf("%w: %w", ErrNotConfirmed, cause))
 }
 
 // confirmCall answers the call of a handler that has been applied.
