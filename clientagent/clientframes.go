@@ -27,6 +27,11 @@ func (s *State) sessionFrames(b *wire.SessionFrames) error {
 		}
 	}
 	t.conn.hear(len(b.Bytes))
+	if t.ejection.waits() {
+		s.answerPings(t, b.Bytes)
+		return nil
+	}
+
 	t.adopted = adoptedNot
 	if t.waiting.waits() && !b.Datagram {
 		t.frameRate(b.Bytes)

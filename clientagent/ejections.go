@@ -67,6 +67,20 @@ func (es *ejections) begin(t *session, why closing) {
 	es.waiting = append(es.waiting, t)
 }
 
+// answerPings ignores all other frames of a session that waits. Without pongs, its client would dial again.
+func (s *State) answerPings(t *session, frames []byte) {
+	for len(frames) > 0 {
+		var f inFrame
+		if v := s.guard(func() verdict { return s.decode(frames, &f) }); !v.ok() {
+			return
+		}
+		if ping, is := f.frame.(*wire.ClientPing); is {
+			t.pong(ping)
+		}
+		frames = frames[f.n:]
+	}
+}
+
 // endIfAnswered ends a session that waits for nothing any more.
 func (t *session) endIfAnswered() {
 	if t.ejection.repeated && !t.hasOpenCall() {

@@ -411,6 +411,10 @@ func (ss *sessions) appendReason(list []unheard, id do.ID, reason wire.Reason, t
 
 // reasonFor is what a client is told that cannot come back to a session.
 func (ss *sessions) reasonFor(id do.ID) (wire.Reason, string) {
+	if t := ss.byID[id]; t != nil && t.closing.set && !t.closing.silent {
+		return t.closing.reason, t.closing.text
+	}
+
 	for _, list := range [][]unheard{ss.unheard, ss.ejected} {
 		for _, u := range list {
 			if u.id == id {

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -72,8 +73,10 @@ type deskUD struct {
 
 func (*deskUD) OnEcho(_ context.Context, text string) (string, error) { return text, nil }
 
+// OnEnd takes longer than an ejected session waits for an answer, so the call fails when the session has ended.
 func (d *deskUD) OnEnd(ctx context.Context, reason uint16) (bool, error) {
-	return true, d.r.Session(ai.CallerOf(ctx).Channel).Eject(wire.Reason(reason), "The desk has ended the session.")
+	err := d.r.Session(ai.CallerOf(ctx).Channel).Eject(wire.Reason(reason), "The desk has ended the session.")
+	return true, errors.Join(err, d.r.Sleep(ctx, 3*time.Second))
 }
 
 // lodgerAI shows that its player was away.
