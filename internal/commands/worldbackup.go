@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/otpd/otpd/database/sqldb"
@@ -27,19 +26,20 @@ type whichWorld struct {
 // storedWorld has the settings that say where a world and its backups are.
 type storedWorld struct {
 	whichWorld
+	DBDirect  string `name:"db-direct" placeholder:"URL" env:"OTPD_DB_DIRECT" help:"A URL that bypasses db's pooler."`
 	BackupDir string `placeholder:"DIR" env:"OTPD_BACKUP_DIR" path:"" help:"The folder of the backups."`
 }
 
 // Validate is called by the parser. It does not quote what it refuses, which may have a password.
 func (w *whichWorld) Validate() error {
-	if w.DB != "" && !strings.HasPrefix(w.DB, "postgres://") && !strings.HasPrefix(w.DB, "postgresql://") {
+	if w.DB != "" && !daemon.IsPostgresURL(w.DB) {
 		return usageError("db: want a postgres:// URL, or nothing for SQLite")
 	}
 	return nil
 }
 
 func (w *storedWorld) config() daemon.Config {
-	return daemon.Config{Data: w.Data, DB: w.DB, BackupDir: w.BackupDir}
+	return daemon.Config{Data: w.Data, DB: w.DB, DBDirect: w.DBDirect, BackupDir: w.BackupDir}
 }
 
 func (w *whichWorld) print(answer any, forPeople func(p *Printer)) error {

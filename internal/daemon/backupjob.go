@@ -32,7 +32,7 @@ func IsBackedUp(name string) bool { return slices.Contains(backedUp, name) }
 // BackupJob describes a backup of the world that has these settings. configFile may be empty. skipped names the files
 // that cannot be read, without which a backup is still much better than none.
 func BackupJob(cfg Config, configFile string) (job backup.Job, skipped error) {
-	job = backup.Job{Database: cfg.Database(), Dir: cfg.BackupFolder(), Files: map[string][]byte{}}
+	job = backup.Job{Database: cfg.DirectDatabase(), Dir: cfg.BackupFolder(), Files: map[string][]byte{}}
 	add := func(folder, name string, contents []byte, err error) {
 		if err == nil {
 			job.Files[path.Join(folder, name)] = contents

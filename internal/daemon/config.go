@@ -31,6 +31,7 @@ type Config struct {
 	NodeName     string        `yaml:"node_name" env:"OTPD_NODE_NAME" help:"Name of this daemon, or of a game that joins one, in otpd status, logs and metrics: up to 63 letters, digits, dots, hyphens and underscores. Empty: the host name for a daemon, and the game's name for a game."`
 	Data         string        `yaml:"data" default:"otpd-data" env:"OTPD_DATA" path:"" help:"Data directory, for the SQLite database, the world file, keys and the join URL."`
 	DB           string        `yaml:"db" env:"OTPD_DB" secret:"password" help:"Database: a postgres:// URL, or empty for SQLite in the data directory."`
+	DBDirect     string        `name:"db-direct" yaml:"db_direct" env:"OTPD_DB_DIRECT" secret:"password" help:"If db leads to a pooler such as PgBouncer: a postgres:// URL that leads directly to the same database, for backups and restores. Empty: db."`
 	DBWait       time.Duration `yaml:"db_wait" default:"30s" env:"OTPD_DB_WAIT" help:"How long to wait at startup for a database that is not up yet, or that is read-only; 0: do not wait. At shutdown, a daemon of a cluster that can neither hand over nor save its shards waits this long, and at least 5s."`
 	WriteEvery   time.Duration `yaml:"write_every" default:"10ms" env:"OTPD_WRITE_EVERY" help:"How often changed rows are written to the database; at most 1s. A longer interval saves CPU, but queries see older rows, and a power cut loses more of what ticks, timers and events have changed. Calls and Commit do not wait longer for it. 0: 10ms."`
 	ReportEvery  time.Duration `yaml:"report_every" default:"100ms" env:"OTPD_REPORT_EVERY" help:"How often a game tells the state server where an object is that keeps moving; from 100ms to 1s. Players still get each step. A longer interval lets a shard hold more players, but other processes see older positions, and a crash of the game takes more steps back. 0: the default."`
@@ -201,8 +202,10 @@ func (c *Config) Validate() error {
 		return bad("per_address", "%d is negative", c.PerAddress)
 	case c.FlushMost < 0 || c.FlushMost > time.Second:
 		return bad("flush_most", "%v is not between 0 and 1s", c.FlushMost)
-	case c.DB != "" && !strings.HasPrefix(c.DB, "postgres://") && !strings.HasPrefix(c.DB, "postgresql://"):
+	case c.DB != "" && !IsPostgresURL(c.DB):
 		return bad("db", "want a postgres:// URL, or nothing for SQLite")
+	case c.DBDirect != "" && (c.DB == "" || !IsPostgresURL(c.DBDirect)):
+		return bad("db_direct", "want a postgres:// URL of the same database as db")
 	}
 	if _, _, err := parseBudget(c.Budget); err != nil {
 		return bad("budget", "%w", err)
@@ -212,6 +215,14 @@ func (c *Config) Validate() error {
 	}
 	return c.checkPorts()
 }
+
+// IsPostgresURL reports whether an address has the form that the setting db takes.
+func IsPostgresURL(address string) bool {
+	return strings.HasPrefix(address, "postgres://") || strings.HasPrefix(address, "postgresql://")
+}
+
+// DirectDatabase returns the address of the database for backups and restores, which must not go through a pooler.
+func (c *Config) DirectDatabase() string { return cmp.Or(c.DBDirect, c.Database()) }
 
 // OnlyLocal reports whether the settings can only be meant for development: nothing says how another machine could use this daemon.
 func (c *Config) OnlyLocal() bool {

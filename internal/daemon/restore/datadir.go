@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/daemon/backup"
@@ -147,3 +148,19 @@ func (d dataDir) move(from, to string) error {
 	disk.SyncDir(filepath.Dir(from))
 	return nil
 }
+
+// exchangeFiles puts the staged files into the data directory.
+func (r *restorer) exchangeFiles() error {
+	kept, err := r.dir.exchange()
+	r.keep(kept)
+	return err
+}
+
+func (r *restorer) keep(place string) {
+	if place != "" {
+		r.result.Kept = append(r.result.Kept, place)
+	}
+}
+
+// stamp is a part of the names under which replaced things are kept.
+func stamp() string { return time.Now().UTC().Format("20060102-150405.000") }

@@ -250,19 +250,3 @@ func (r *restorer) reconcile(ctx context.Context, address string, present sqldb.
 	}
 	return err
 }
-
-// exchangeFiles puts the staged files into the data directory.
-func (r *restorer) exchangeFiles() error {
-	kept, err := r.dir.exchange()
-	r.keep(kept)
-	return err
-}
-
-func (r *restorer) keep(place string) {
-	if place != "" {
-		r.result.Kept = append(r.result.Kept, place)
-	}
-}
-
-// stamp is a part of the names under which replaced things are kept.
-func stamp() string { return time.Now().UTC().Format("20060102-150405.000") }
