@@ -3,6 +3,7 @@ package server
 import (
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"reflect"
 	"runtime"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/internal/commands"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/sys/version"
@@ -72,15 +74,18 @@ func (g Game) command(before []string, name string, after []string) error {
 
 	args := g.commandLine(before, name, after)
 	readsSettings := commands.ReadsConfig(name) || (name == "config" && !slices.Contains(after, "default"))
+	gameArgs := slices.Concat(before, after)
 	if readsSettings {
-		_, leave, err := g.enterServiceFor(args)
+		serviceArgs, leave, err := g.enterServiceFor(args)
 		if err != nil {
 			return g.reword(err)
 		}
 		defer leave()
+		gameArgs = slices.Concat(serviceArgs, gameArgs)
 	}
 
-	parsed, err := daemon.Parse(&commandLine{Config: commands.ConfigOfGame()}, args, readsSettings,
+	config := commands.ConfigOfGame(func() (daemon.Hosted, error) { return g.toCheck(gameArgs) })
+	parsed, err := daemon.Parse(&commandLine{Config: config}, args, readsSettings,
 		kong.Name(g.title()), kong.ConfigureHelp(kong.HelpOptions{Compact: true}), kong.PostBuild(g.rewordHelp),
 		kong.BindTo(os.Stdout, (*io.Writer)(nil)))
 	if err != nil {
@@ -95,6 +100,16 @@ func (g Game) command(before []string, name string, after []string) error {
 		parsed.Warnings = append(parsed.Warnings, hiddenFlags(g.Flags, modelOf(new(options)).Flags)...)
 	}
 	return g.reword(parsed.Context.Run(parsed.Sources, parsed))
+}
+
+// toCheck returns the game as a start would host it. Its classes may depend on its flags, which are among args.
+func (g Game) toCheck(args []string) (daemon.Hosted, error) {
+	if _, err := takeFlags(g.Flags, args); err != nil {
+		return daemon.Hosted{}, err
+	}
+
+	hosted, _, err := g.hosted(ai.Config{Log: slog.Default()}, "")
+	return hosted, err
 }
 
 // commandLine returns a command's arguments as otpd would get them: with its name first, and without the game's flags.

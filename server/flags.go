@@ -84,8 +84,19 @@ func flagNamed(flags []*kong.Flag, name string) *kong.Flag {
 	return nil
 }
 
-// hiddenFlags returns a warning for each of the game's flags that hides one of otpd's. Released games may have such
-// flags, so they are no error.
+// refuseHidingFlags returns an error if a flag of the game hides one that says where the world is. An operator who
+// passed it would open another world.
+func refuseHidingFlags(own *flag.FlagSet) error {
+	for _, name := range []string{"data", "db"} {
+		if own != nil && own.Lookup(name) != nil {
+			return usageError{fmt.Errorf("the game's own flag %q hides otpd's flag of that name, "+
+				"which says where the world is: rename the game's", name)}
+		}
+	}
+	return nil
+}
+
+// hiddenFlags returns a warning for each of the game's flags that hides another one of otpd's.
 func hiddenFlags(own *flag.FlagSet, otpds []*kong.Flag) (warnings []string) {
 	if own == nil {
 		return nil

@@ -51,6 +51,9 @@ func Main(game Game) {
 // logger. A whole server ends at once on SIGINT, lets its players leave first on SIGTERM, and reads its configuration again on SIGHUP.
 func Run(game Game, args ...string) error {
 	defer logging.Flush(os.Stderr, "")
+	if err := refuseHidingFlags(game.Flags); err != nil {
+		return err
+	}
 	if i := game.commandIndex(args); i >= 0 {
 		return game.command(args[:i], args[i], args[i+1:])
 	}
@@ -80,7 +83,9 @@ func Run(game Game, args ...string) error {
 	if o.Join != "" {
 		return game.advise(p.join(daemon.UntilSignal()), "", "")
 	}
-	p.warnOfService()
+	if err := p.refuseBesideService(); err != nil {
+		return err
+	}
 	return game.advise(p.serve(), o.Settings.DB, o.Settings.Data)
 }
 

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,6 +33,7 @@ type migrateOptions struct {
 	Up     struct {
 		conversion
 		AllTables bool `help:"Also create the tables that a daemon would create at their first use."`
+		migrate.BackupFlags
 	} `cmd:"" help:"Give a database what this release needs."`
 	Restore struct {
 		DryRun    bool   `help:"Only list the values, and what would become of them. The daemon may be running."`
@@ -75,7 +77,7 @@ func (g Game) migrate(args []string) error {
 		return usageError{err}
 	}
 
-	// A flag counts even if it is empty, or if the game has taken it: it may have been meant for a copy of the world.
+	// A flag counts even if it is empty: it may have been meant for a copy of the world.
 	_, byFlag := flagValue(args, "--db", "--data")
 	_, byFile := flagValue(args, "--config", "-c")
 	switch {
@@ -125,6 +127,8 @@ func (o *migrateOptions) useSettings() error {
 	}
 
 	o.DB, o.Data = cfg.DB, cfg.Data
+	o.Up.BackupDir = cmp.Or(o.Up.BackupDir, cfg.BackupDir)
+	o.Up.DBDirect = cmp.Or(o.Up.DBDirect, cfg.DBDirect)
 	if err := daemon.RefuseLostWorld(context.Background(), cfg); err != nil {
 		return fmt.Errorf("migrate: %w", err)
 	}
@@ -143,6 +147,7 @@ func (g Game) runMigration(subcommand string, o *migrateOptions) error {
 	c.JSON, c.Replace, c.Grow = o.JSON, o.Plan.Replace || o.Up.Replace, o.Plan.Grow || o.Up.Grow
 	c.Tighten = o.Plan.Tighten || o.Up.Tighten
 	c.AllTables = o.Up.AllTables
+	c.BackupFlags = o.Up.BackupFlags
 	if !o.JSON {
 		c.Out = reportWriter{c.Out, g.title()}
 	}

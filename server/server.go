@@ -30,6 +30,9 @@ type Server struct{ d *daemon.Daemon }
 // "--listen=127.0.0.1:0"; the environment and otpd.yaml apply, too. ctx limits only the start. When Start returns, players can connect.
 // After an error nothing runs.
 func Start(ctx context.Context, game Game, flags ...string) (*Server, error) {
+	if err := refuseHidingFlags(game.Flags); err != nil {
+		return nil, err
+	}
 	o, err := parse(game, flags)
 	if err != nil {
 		return nil, err
@@ -101,7 +104,7 @@ type Game struct {
 	// route takes, each on its own goroutine. See https://github.com/otpd/otpd/blob/main/docs/games/web.md.
 	WrapPage func(files http.Handler) http.Handler
 	// Flags are the game's own flags. They are parsed before Classes is called. One that has the name of a flag of otpd
-	// hides that flag, and each start warns of it.
+	// hides that flag, and each start warns of it. The names data and db are refused.
 	Flags *flag.FlagSet
 	// AI has further settings. Its Registry, Restore, URL, Director and Log are set by this package.
 	AI ai.Config

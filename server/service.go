@@ -47,17 +47,19 @@ func (g Game) enterServiceFor(args []string) (serviceArgs []string, leave func()
 	return service.Args, setVariables(service.Env), nil
 }
 
-// warnOfService warns a person who types the program's name on a server, and so opens a world in the current folder.
-func (p *process) warnOfService() {
+// refuseBesideService stops a person who types the program's name on a server, which would open a new world in the
+// current folder, perhaps on the players' port.
+func (p *process) refuseBesideService() error {
 	bySystemd := os.Getenv("INVOCATION_ID") != ""
 	if bySystemd || p.game.isZero() || p.options.sources["data"] != "" {
-		return
+		return nil
 	}
 
-	if service, err := findService(); service != nil || errors.Is(err, fs.ErrPermission) {
-		p.log.Warn("this program has a service, but this start does not use the service's settings: "+
-			"to serve your players' world, stop it and use systemctl start", "data", p.options.Settings.Data)
+	if service, err := findService(); service == nil && !errors.Is(err, fs.ErrPermission) {
+		return nil
 	}
+	return usageError{errors.New("this program has a service, whose settings a start by hand does not use: " +
+		"to serve your players' world, use systemctl start; for another world, name its directory with --data")}
 }
 
 func findService() (*systemd.Service, error) {

@@ -20,7 +20,7 @@ var headings = []heading{
 	{"Making a game", []string{"new", "dev", "gen", "schema", "repl", "bots"}},
 	{"Running servers", []string{
 		"run", "config", "config check", "status", "maintenance", "drain", "partitions", "migrate", "upgrade", "db",
-		"backup", "restore",
+		"backup", "restore", "accept",
 	}},
 	{"Looking after players", []string{"sessions", "account", "say", "kick", "why", "top"}},
 	{"Looking after the world", []string{

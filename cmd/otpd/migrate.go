@@ -102,6 +102,8 @@ type migrateUpCmd struct {
 	Tighten bool `help:"With --replace: also apply the limits that earlier releases have tightened. Values beyond them are reset, and set aside."`
 
 	AllTables bool `help:"Also create the tables for mutes, maintenance, players' records and the alarms of sums."`
+
+	migrate.BackupFlags
 }
 
 // Run applies the plan.
@@ -113,6 +115,7 @@ func (c migrateUpCmd) Run(out io.Writer, notices noticeWriter) error {
 	m.Replace, m.Grow = c.Replace, c.Grow
 	m.Tighten = c.Tighten
 	m.AllTables = c.AllTables
+	m.BackupFlags = c.BackupFlags
 	return m.Up(context.Background())
 }
 

@@ -59,6 +59,8 @@ type Backend struct {
 	pruned         atomic.Int64 // this backend has deleted the rows of otpd_transaction below this number
 	depart         func()       // ends Attend; nil without it
 
+	commits commits
+
 	trial atomic.Pointer[trial] // nil unless a daemon is starting: see OpenOnTrial
 }
 
@@ -226,9 +228,13 @@ func (b *Backend) Do(ctx context.Context, s *do.Schema, ops []database.Op) ([]da
 		mode = writing
 	}
 	committing := false
+	var position Position
 	attempt := func(run func(context.Context, transaction) error) error {
 		return b.engine.transact(ctx, mode, func(tx transaction) error {
 			err := work.run(ctx, tx, run)
+			if err == nil && mode == writing {
+				position, err = b.numberCommit(ctx, tx, work.number)
+			}
 			committing = err == nil
 			return err
 		})
@@ -240,6 +246,9 @@ func (b *Backend) Do(ctx context.Context, s *do.Schema, ops []database.Op) ([]da
 	for !work.last && work.results != nil && (errors.Is(err, errApart) || errors.Is(err, errAgain)) {
 		work.last = errors.Is(err, errAgain)
 		err = attempt(work.runApart)
+	}
+	if err == nil {
+		b.commits.committed(position)
 	}
 	if i := slices.IndexFunc(work.results, func(r database.Result) bool { return errors.Is(r.Err, errLimit) }); err == nil && i >= 0 {
 		err = b.stopped(ctx, work.results[i].Err)

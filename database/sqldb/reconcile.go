@@ -43,13 +43,14 @@ type reconciler struct {
 	schema, later      *do.Schema // of these two
 	action             string     // of the command, for the audit log
 	epoch              uint32     // that the restored database has to exceed, or 0
+	lost               []Sighting // what the restored database supersedes, besides the past of its own world
 	dryRun             bool
 	result             Reconciled
 }
 
 // Reconcile, for otpd's own packages, ends the logins of all operators in a database that was restored from a backup.
 // If replaced is not empty, it also takes the operators, the audit log and the players' accounts from that database,
-// which it only reads.
+// which it only reads. It marks the restored database as Accept does.
 //
 // It can be repeated. As for the source of Copy, no daemon may use the restored database.
 func Reconcile(ctx context.Context, restored, replaced string, dryRun bool) (Reconciled, error) {
@@ -61,8 +62,11 @@ func Reconcile(ctx context.Context, restored, replaced string, dryRun bool) (Rec
 // adds the classes of accounts if the copy lacks them, and marks the accounts that were deleted since, which the next
 // daemon then deletes. Unless the copy has the memory of a stopped cluster, its epoch is raised above another one, so
 // that no file with the objects of a later time fits it.
-func ReconcileForRestore(ctx context.Context, restored, replaced string, epoch uint32) (Reconciled, error) {
-	r := &reconciler{action: restoreAction, epoch: epoch}
+// lost is as for Accept.
+func ReconcileForRestore(
+	ctx context.Context, restored, replaced string, epoch uint32, lost ...Sighting,
+) (Reconciled, error) {
+	r := &reconciler{action: restoreAction, epoch: epoch, lost: lost}
 	return r.run(ctx, restored, replaced)
 }
 
@@ -92,6 +96,12 @@ func (r *reconciler) run(ctx context.Context, restored, replaced string) (_ Reco
 		if err := r.checkOrder(ctx, backup); err != nil {
 			return Reconciled{}, err
 		}
+		later, err := r.replaced.Lineage(ctx)
+		if err != nil {
+			return Reconciled{}, fmt.Errorf("the replaced database: %w", err)
+		}
+		r.lost = append(r.lost, later.Sighting)
+
 		if err := r.players(ctx); err != nil {
 			return Reconciled{}, err
 		}
@@ -103,6 +113,9 @@ func (r *reconciler) run(ctx context.Context, restored, replaced string) (_ Reco
 		}
 		if r.dryRun {
 			return errUndone
+		}
+		if err := r.restored.accept(ctx, tx, r.lost); err != nil {
+			return err
 		}
 		return r.raiseEpoch(ctx, tx)
 	})

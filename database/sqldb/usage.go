@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/wire"
@@ -19,6 +20,8 @@ type Usage struct {
 	// Settings is the daemon's text about its last settings in production. Backups and Copy keep it. It is empty if
 	// the last production was that of 0.6.0 or earlier.
 	Settings string
+	// LedgerKeep is the last ledger_keep that a daemon was given in production, or 0.
+	LedgerKeep time.Duration
 }
 
 // Production is an entry of otpd_object, like the geometry of a grid, so backups and copies keep it.
@@ -27,6 +30,9 @@ const productionEntry = "has run in production"
 
 // settingsPrefix begins the entry of otpd_object that has Usage.Settings.
 const settingsPrefix = "settings of production: "
+
+// ledgerKeepPrefix begins the entry that has Usage.LedgerKeep.
+const ledgerKeepPrefix = "ledger_keep of production: "
 
 // Usage returns what RecordUsage has recorded.
 func (b *Backend) Usage(ctx context.Context) (Usage, error) {
@@ -38,13 +44,19 @@ func (b *Backend) Usage(ctx context.Context) (Usage, error) {
 			return Usage{}, err
 		}
 
-		settings, err := b.readSettings(ctx, tx)
-		if err != nil {
+		u := Usage{Production: len(rows) > 0}
+		if u.Settings, err = b.readEntry(ctx, tx, settingsPrefix); err != nil {
 			return Usage{}, err
 		}
 
-		scratch, err := b.isScratch(ctx, tx)
-		return Usage{Production: len(rows) > 0, Scratch: scratch, Settings: settings}, err
+		keep, err := b.readEntry(ctx, tx, ledgerKeepPrefix)
+		if err != nil {
+			return Usage{}, err
+		}
+		u.LedgerKeep, _ = time.ParseDuration(keep) // 0 without the entry
+
+		u.Scratch, err = b.isScratch(ctx, tx)
+		return u, err
 	})
 }
 
@@ -57,7 +69,12 @@ func (b *Backend) RecordUsage(ctx context.Context, u Usage) error {
 			}
 		}
 		if u.Settings != "" {
-			if err := b.writeSettings(ctx, tx, u.Settings); err != nil {
+			if err := b.writeEntry(ctx, tx, settingsPrefix, u.Settings); err != nil {
+				return err
+			}
+		}
+		if u.LedgerKeep != 0 {
+			if err := b.writeEntry(ctx, tx, ledgerKeepPrefix, u.LedgerKeep.String()); err != nil {
 				return err
 			}
 		}
@@ -74,22 +91,24 @@ func (b *Backend) RecordUsage(ctx context.Context, u Usage) error {
 
 func (b *Backend) productionID() any { return b.d.id(wire.MarkID(do.ID{}, productionEntry)) }
 
-func (b *Backend) settingsID() any { return b.d.id(wire.MarkID(do.ID{}, settingsPrefix)) }
+// entryID returns the id of the entry of otpd_object whose text begins with a prefix.
+func (b *Backend) entryID(prefix string) any { return b.d.id(wire.MarkID(do.ID{}, prefix)) }
 
-func (b *Backend) readSettings(ctx context.Context, tx transaction) (string, error) {
+// readEntry returns what follows the prefix of an entry, or "" if there is none.
+func (b *Backend) readEntry(ctx context.Context, tx transaction, prefix string) (string, error) {
 	q := builder{d: b.d}
-	q.text("SELECT class FROM otpd_object WHERE otpd_id = %s", q.param(b.settingsID()))
+	q.text("SELECT class FROM otpd_object WHERE otpd_id = %s", q.param(b.entryID(prefix)))
 	rows, err := tx.query(ctx, q.statement())
 	if err != nil || len(rows) == 0 {
 		return "", err
 	}
-	return strings.TrimPrefix(fmt.Sprint(rows[0][0]), settingsPrefix), nil
+	return strings.TrimPrefix(fmt.Sprint(rows[0][0]), prefix), nil
 }
 
-func (b *Backend) writeSettings(ctx context.Context, tx transaction, settings string) error {
+func (b *Backend) writeEntry(ctx context.Context, tx transaction, prefix, text string) error {
 	q := builder{d: b.d}
 	q.text("INSERT INTO otpd_object (otpd_id, class)")
-	q.text(" VALUES (%s, %s)", q.param(b.settingsID()), q.param(settingsPrefix+settings))
+	q.text(" VALUES (%s, %s)", q.param(b.entryID(prefix)), q.param(prefix+text))
 	q.text(" ON CONFLICT (otpd_id) DO UPDATE SET class = excluded.class")
 	return execute(ctx, tx, q.statement())
 }

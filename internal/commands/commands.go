@@ -25,6 +25,7 @@ type Commands struct {
 	Upgrade    upgradeCmd      `cmd:"" help:"Finish an upgrade of otpd, once all daemons have it."`
 	Backup     backupCmd       `cmd:"" help:"Make a checked copy of the world, also while people play."`
 	Restore    restoreWorldCmd `cmd:"" help:"Take a stopped world back to a backup."`
+	Accept     acceptCmd       `cmd:"" help:"Let a start go on that has refused its database or its clock."`
 	DB         dbCmd           `cmd:"" name:"db" help:"Copy a world to another database, or reconcile a restored one."`
 
 	Object objectCmd `cmd:"" help:"Find, show, change, add to and delete objects."`

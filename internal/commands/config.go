@@ -15,8 +15,11 @@ type ConfigCmd struct {
 	Show    configShowCmd    `cmd:"" help:"Print the settings that a start would use, and where each comes from. Secrets are hidden."`
 }
 
-// ConfigOfGame returns the command for a game's program, in which purely local settings imply dev mode.
-func ConfigOfGame() ConfigCmd { return ConfigCmd{Check: configCheckCmd{impliesDev: true}} }
+// ConfigOfGame returns the command for a game's program, in which purely local settings imply dev mode. Only the
+// check calls game.
+func ConfigOfGame(game func() (daemon.Hosted, error)) ConfigCmd {
+	return ConfigCmd{Check: configCheckCmd{game: game}}
+}
 
 type configDefaultCmd struct{}
 
@@ -45,12 +48,12 @@ type configCheckCmd struct {
 	ConfigFile string      `name:"config" short:"c" placeholder:"FILE" help:"YAML file, as for a start."`
 	Config     unvalidated `embed:""`
 
-	impliesDev bool
+	game func() (daemon.Hosted, error) // nil in otpd
 }
 
 func (c *configCheckCmd) config() daemon.Config {
 	cfg := daemon.Config(c.Config)
-	cfg.Dev = cfg.Dev || (c.impliesDev && cfg.OnlyLocal())
+	cfg.Dev = cfg.Dev || (c.game != nil && cfg.OnlyLocal())
 	return cfg
 }
 
@@ -63,7 +66,16 @@ func (c *configCheckCmd) Validate() error {
 // Run validates the configuration.
 func (c *configCheckCmd) Run(parsed daemon.Parsed) error {
 	cfg := c.config()
-	notices, err := daemon.Check(daemon.UntilSignal(), cfg)
+	var game daemon.Hosted
+	if c.game != nil {
+		var err error
+		if game, err = c.game(); err != nil {
+			return fmt.Errorf("%w: %w", err, daemon.ErrConfig)
+		}
+		game.ImpliedDev = cfg.Dev && !c.Config.Dev
+	}
+
+	notices, err := daemon.CheckWith(daemon.UntilSignal(), cfg, game)
 	for _, n := range append(parsed.Warnings, notices...) {
 		fmt.Fprintln(os.Stderr, printable.Lines(hint(n)))
 	}

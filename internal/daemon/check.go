@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -22,6 +23,11 @@ import (
 // or may have changed when the daemon starts, is returned as notices. Errors wrap ErrConfig.
 // With the setting user, the process becomes that user, to see what the daemon would.
 func Check(ctx context.Context, cfg Config) (notices []string, err error) {
+	return CheckWith(ctx, cfg, Hosted{})
+}
+
+// CheckWith is Check for StartWith.
+func CheckWith(ctx context.Context, cfg Config, game Hosted) (notices []string, err error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
@@ -58,10 +64,10 @@ func Check(ctx context.Context, cfg Config) (notices []string, err error) {
 		err = checkAddresses(cfg)
 	}
 	if err == nil {
-		err = refuseWrongWorld(ctx, cfg, false)
+		_, err = examineStart(ctx, cfg, game.ImpliedDev, time.Now())
 	}
 	if err == nil {
-		err = checkDatabase(ctx, cfg, schema, func(notice string) { notices = append(notices, notice) })
+		err = checkDatabase(ctx, cfg, game, schema, func(notice string) { notices = append(notices, notice) })
 	}
 	if errors.Is(err, database.ErrUnavailable) || errors.Is(err, sqldb.ErrOlderDaemons) {
 		notices, err = append(notices, fmt.Sprintf("otpd run would wait, see db_wait: %v", err)), nil
@@ -178,14 +184,14 @@ func free(cfg Config) (err error) {
 // examineTime is how long a check waits for a database.
 const examineTime = 5 * time.Second
 
-// checkDatabase checks whether the daemon could use the database, and whether the schema fits its contents. A missing or empty
-// SQLite file is no error.
-func checkDatabase(ctx context.Context, cfg Config, schema *do.Schema, warn func(string)) (err error) {
+// checkDatabase checks whether the daemon could use the database, and whether the schema and the game fit its contents.
+// A missing or empty SQLite file is a new database.
+func checkDatabase(ctx context.Context, cfg Config, game Hosted, schema *do.Schema, warn func(string)) (err error) {
 	address := cfg.DB
 	if address == "" {
 		path := filepath.Join(cfg.Data, DatabaseFile)
 		if info, err := os.Stat(path); errors.Is(err, os.ErrNotExist) || err == nil && info.Size() == 0 {
-			return nil
+			return checkNewDatabase(cfg, game)
 		}
 		address = "sqlite:" + path
 	}
@@ -197,7 +203,7 @@ func checkDatabase(ctx context.Context, cfg Config, schema *do.Schema, warn func
 	}
 	defer func() { err = errors.Join(err, b.Close()) }()
 	if !ready {
-		return nil
+		return checkNewDatabase(cfg, game)
 	}
 	if err := b.Probe(ctx); err != nil {
 		return fmt.Errorf("db: %w", err)
@@ -212,7 +218,7 @@ func checkDatabase(ctx context.Context, cfg Config, schema *do.Schema, warn func
 	if len(own) > 0 { // a daemon starts without them, and may never need them
 		warn("db: privileges are missing: grant the role " + strings.Join(own, "; "))
 	}
-	d := &Daemon{cfg: cfg, backend: b}
+	d := &Daemon{given: cfg, cfg: cfg, backend: b, game: game}
 	made, err := d.storedPartitions(ctx)
 	if err != nil {
 		return err
@@ -231,11 +237,41 @@ func checkDatabase(ctx context.Context, cfg Config, schema *do.Schema, warn func
 	if _, err := d.readLevel(ctx); err != nil {
 		return err
 	}
-	if schema == nil || cfg.forgives() {
+	return d.checkClasses(ctx, schema)
+}
+
+// checkClasses returns why the database would refuse the configured schema, which may be nil, or the game.
+func (d *Daemon) checkClasses(ctx context.Context, schema *do.Schema) error {
+	if d.cfg.forgives() {
+		usage, err := d.backend.Usage(ctx)
+		if err != nil {
+			return fmt.Errorf("db: %w", err)
+		}
+		if !usage.Production || (!d.game.ImpliedDev && d.cfg.DB == "") { // see guardData
+			return nil
+		}
+		d.cfg.Migrate = "manual"
+	}
+
+	if schema != nil {
+		if err := d.checkSchema(ctx, schema); err != nil {
+			return fmt.Errorf("schema: %w", err)
+		}
+	}
+	for _, a := range d.game.AIs {
+		d.ais = append(d.ais, &runningAI{HostedAI: a})
+	}
+	return d.gameFits(ctx)
+}
+
+// checkNewDatabase returns an error if a game needs tables, and the daemon may not create them.
+func checkNewDatabase(cfg Config, game Hosted) error {
+	if game.Schema == nil || game.Guest || !cfg.manual() {
 		return nil
 	}
-	if err := d.checkSchema(ctx, schema); err != nil {
-		return fmt.Errorf("schema: %w", err)
+
+	if slices.ContainsFunc(game.Schema.Classes(), func(c *do.Class) bool { return len(c.Stored()) > 0 }) {
+		return errors.New("game: the database is new: run otpd migrate up first, or set migrate to auto")
 	}
 	return nil
 }

@@ -20,9 +20,6 @@ const (
 	clockLookEvery = 250 * time.Millisecond
 	// clockSaveEvery is well below worldtime.Patience, so that the memo still counts after a crash.
 	clockSaveEvery = time.Minute
-
-	// longDowntime is the time without a daemon after which a start doubts its clock.
-	longDowntime = 7 * 24 * time.Hour
 )
 
 // now returns the world's time, or the machine's if there is no world yet.
@@ -33,21 +30,25 @@ func (d *Daemon) now() time.Time {
 	return d.director.Now()
 }
 
+// readClockFile reports false if the file is missing or damaged.
+func readClockFile(data string) (memo worldtime.Memo, ok bool) {
+	text, err := os.ReadFile(filepath.Join(data, clockFile))
+	if err != nil || json.Unmarshal(text, &memo) != nil {
+		return worldtime.Memo{}, false
+	}
+	return memo, true
+}
+
 // resumeClock keeps a restart from following a jump that the last run was waiting out.
 func (d *Daemon) resumeClock() {
-	var memo worldtime.Memo
-	text, err := os.ReadFile(filepath.Join(d.cfg.Data, clockFile))
-	if err != nil || json.Unmarshal(text, &memo) != nil {
+	memo, ok := readClockFile(d.cfg.Data)
+	if !ok {
 		return
 	}
 
 	if behind := d.director.ResumeClock(memo); behind > 0 {
 		d.log.Warn("the clock is behind the time of the last run: if it is wrong, correct it now",
 			"by", behind.Round(time.Second))
-	}
-	if last := time.Unix(0, memo.Now); d.now().Sub(last) > longDowntime && !d.cfg.Dev {
-		d.log.Warn("the last run was long ago: if the clock is wrong, stop the daemon before guests and bans expire",
-			"last", last.UTC().Format(time.DateTime))
 	}
 	if ahead := d.director.Clock().Ahead; ahead > 0 {
 		d.log.Warn("the clock has jumped away from the world's time before this start: if it is wrong, correct it now",

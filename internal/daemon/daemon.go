@@ -12,7 +12,6 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -47,6 +46,8 @@ type Daemon struct {
 	world      world
 	worldID    do.ID       // of the database
 	fileGone   atomic.Bool // see errFileGone
+	production production
+	dbDeadline time.Time // until which this start waits for its database
 	backups    backups
 	game       Hosted
 	ais        []*runningAI // of game
@@ -93,6 +94,8 @@ type Daemon struct {
 	err    error // valid once ended is closed
 
 	restrictions sqldb.Restrictions // with which the agents have started
+
+	hasRunInProduction bool // the data has, and this is dev mode: see guardData
 }
 
 // stage is a group of roles that end together.
@@ -237,7 +240,8 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 	if d.unlock, err = Lock(cfg.Data); err != nil {
 		return d, fmt.Errorf("data directory: %w", err)
 	}
-	if err := refuseWrongWorld(ctx, cfg, d.game.ImpliedDev); err != nil {
+	d.dbDeadline = time.Now().Add(cfg.DBWait)
+	if err := d.awaitDatabase(ctx, d.admit); err != nil {
 		return d, err
 	}
 	if !cfg.trusted() && !cfg.issues() {
@@ -254,8 +258,7 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 	if err := clearFiles(cfg.Data, stale...); err != nil {
 		return d, err
 	}
-	// The process that has one of the addresses may be a daemon on the same database, which ends when this one takes that over.
-	if err := free(cfg); err != nil {
+	if err := free(cfg); err != nil { // now, while a refusal has nothing to take back
 		return d, err
 	}
 	if cfg.Record != "" { // now, while a refusal has nothing to take back
@@ -263,12 +266,13 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 			return d, fmt.Errorf("record: %w", err)
 		}
 	}
-	if err := d.guardData(ctx, schema, from.schema, d.game.Schema); err != nil {
+	guard := func(ctx context.Context) error { return d.guardData(ctx, schema, from.schema, d.game.Schema) }
+	if err := d.awaitDatabase(ctx, guard); err != nil {
 		return d, err
 	}
 	d.guardLedger()
 	d.guardClock()
-	if d.game.Steps != nil && d.guard != handsOff {
+	if d.game.Steps != nil && d.cfg.RunsSteps() {
 		if err := d.game.Steps(ctx); err != nil {
 			return d, err
 		}
@@ -320,8 +324,13 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 	}
 	d.serve(s, sctx, "clock", d.watchClock)
 	d.serve(s, sctx, "level", d.followLevel)
-	lookAtFile := d.watchDatabaseFile()
-	d.serve(s, sctx, "health", func(ctx context.Context) error { return d.logHealth(ctx, lookAtFile) })
+	if cfg.DB == "" {
+		d.serve(s, sctx, DatabaseFile, d.watchDatabaseFile)
+	}
+	if cfg.Cluster && d.isProduction() {
+		d.serve(s, sctx, productionFile, d.watchCommits)
+	}
+	d.serve(s, sctx, "health", d.logHealth)
 	d.serve(s, sctx, "load", d.load.Run)
 	if d.cluster != nil {
 		d.serve(s, sctx, "cluster", d.turnAway)
@@ -335,7 +344,18 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 
 // startRoles starts the database role, the state servers and the bus.
 func (d *Daemon) startRoles(ctx context.Context, schema *do.Schema, from origin) error {
-	opening, err := d.awaitDatabase(ctx, schema)
+	var opening database.Opening
+	again := false
+	err := d.awaitDatabase(ctx, func(ctx context.Context) (err error) {
+		if again { // the address may lead to another server by now
+			if err := d.admit(ctx); err != nil {
+				return err
+			}
+		}
+		again = true
+		opening, err = d.openDatabase(ctx, schema)
+		return err
+	})
 	if err != nil {
 		return err
 	}
@@ -507,6 +527,7 @@ func (d *Daemon) stop(reason error) error {
 	if d.cfg.Cluster { // after it has left, or it would count as another daemon
 		errs = append(errs, d.undoStart())
 	}
+	errs = append(errs, d.endProduction())
 	if d.backend != nil {
 		errs = append(errs, d.backend.Close())
 	}
@@ -556,14 +577,14 @@ func (d *Daemon) fail(part string, err error) {
 	}
 }
 
-// awaitDatabase is openDatabase for a database that may still be starting, failing over, or in use by daemons of an older release.
-func (d *Daemon) awaitDatabase(ctx context.Context, schema *do.Schema) (opening database.Opening, err error) {
+// awaitDatabase repeats a step of the start while the database is starting, failing over, or in use by other daemons.
+// All steps together wait for db_wait.
+func (d *Daemon) awaitDatabase(ctx context.Context, step func(context.Context) error) error {
 	const pause = 250 * time.Millisecond
-	for end, waits := time.Now().Add(d.cfg.DBWait), false; ; waits = true {
-		opening, err = d.openDatabase(ctx, schema)
-		failsOver := errors.Is(err, database.ErrReadOnly) && strings.HasPrefix(d.cfg.DB, "postgres") // a file does not become writable by itself
-		if !errors.Is(err, database.ErrUnavailable) && !errors.Is(err, sqldb.ErrOlderDaemons) && !failsOver || !time.Now().Before(end) {
-			return opening, err
+	for waits := false; ; waits = true {
+		err := step(ctx)
+		if !d.cfg.mayPass(err) || !time.Now().Before(d.dbDeadline) {
+			return err
 		}
 		if !waits {
 			d.log.Warn("waiting for the database", "db_wait", d.cfg.DBWait, "err", err)
@@ -573,10 +594,20 @@ func (d *Daemon) awaitDatabase(ctx context.Context, schema *do.Schema) (opening 
 			d.backend = nil
 		}
 		if !sleep.For(ctx, pause) {
-			return opening, err
+			return err
 		}
 	}
 }
+
+// mayPass reports whether a start waits for the end of an error of its database.
+func (c *Config) mayPass(err error) bool {
+	failsOver := errors.Is(err, database.ErrReadOnly) && c.DB != "" // a file does not become writable by itself
+	inUse := errors.Is(err, sqldb.ErrOlderDaemons) || errors.Is(err, sqldb.ErrAttended)
+	return failsOver || inUse || errors.Is(err, database.ErrUnavailable)
+}
+
+// openTime is how long a start gives its database for one step, once it is connected.
+const openTime = 10 * time.Second
 
 // openDatabase opens the backend, reads or creates the cluster record, and takes over the partitions, unless other daemons have some.
 // schema is the configured one, or nil.
@@ -590,7 +621,7 @@ func (d *Daemon) openDatabase(ctx context.Context, schema *do.Schema) (opening d
 			_ = f.Close()
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, sqldb.ConnectTime(address)+10*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, sqldb.ConnectTime(address)+openTime)
 	defer cancel()
 	backend, err := sqldb.OpenOnTrial(ctx, address)
 	if err != nil {
@@ -598,14 +629,12 @@ func (d *Daemon) openDatabase(ctx context.Context, schema *do.Schema) (opening d
 	}
 	d.backend = backend
 	backend.UseClock(d.now)
+	d.followCommits()
 	if d.cfg.forgives() && d.guard != handsOff {
 		backend.LetSchemasRaiseLevel()
 	}
-	if !d.cfg.Cluster {
-		if err := d.alone(ctx); err != nil {
-			return opening, err
-		}
-		backend.Attend(ctx, newID())
+	if err := d.attend(ctx); err != nil {
+		return opening, err
 	}
 	if _, err := d.storedPartitions(ctx); err != nil {
 		return opening, err

@@ -25,6 +25,7 @@ const (
 	scratchData                 // only dev mode has used the data since it was created or copied
 	copyFirst                   // dev mode is implied, and the data does not record whether it has run in production
 	handsOff                    // dev mode is implied, and the data has run in production
+	noCopy                      // dev mode was asked for, and the data has run in production on PostgreSQL
 )
 
 const (
@@ -38,31 +39,36 @@ const (
 // guardData chooses the devGuard, before anything has changed the data. offered are the schemas that the start will
 // give the database, or nil. Dev mode is never implied on PostgreSQL.
 func (d *Daemon) guardData(ctx context.Context, offered ...*do.Schema) (err error) {
-	if !d.cfg.Dev || d.cfg.DB != "" {
+	if !d.cfg.Dev {
 		return nil
 	}
 
-	path := filepath.Join(d.cfg.Data, DatabaseFile)
-	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(filepath.Join(d.cfg.Data, DatabaseFile)); errors.Is(err, fs.ErrNotExist) && d.cfg.DB == "" {
 		d.guard = scratchData
 		return nil
 	}
 
-	b, err := sqldb.OpenAsIs(ctx, "sqlite:"+path)
+	opening, cancel := context.WithTimeout(ctx, sqldb.ConnectTime(d.cfg.Database())+openTime)
+	defer cancel()
+	b, err := sqldb.OpenAsIs(opening, d.cfg.Database())
 	if err != nil {
-		return d.cannotGuard(err)
+		return fmt.Errorf("db: %w", err)
 	}
 	defer func() { err = errors.Join(err, b.Close()) }()
-	usage, err := b.Usage(ctx)
+	usage, err := b.Usage(opening)
 	if err != nil {
-		return d.cannotGuard(err)
+		return fmt.Errorf("db: %w", err)
 	}
+	d.hasRunInProduction = usage.Production
 
 	converts := func(s *do.Schema) bool { return s != nil && database.Fits(ctx, b, s, false) != nil }
 	switch {
 	case usage.Production && d.game.ImpliedDev:
 		d.keepHandsOff()
 		return d.inheritRestraints(usage.Settings)
+	case usage.Production && d.cfg.DB != "" && d.cfg.forgives():
+		d.guard = noCopy
+		d.cfg.Migrate = "manual"
 	case usage.Scratch:
 		d.guard = scratchData
 	case !d.cfg.forgives():
@@ -73,14 +79,6 @@ func (d *Daemon) guardData(ctx context.Context, offered ...*do.Schema) (err erro
 		d.guard = copyFirst
 	}
 	return nil
-}
-
-// cannotGuard ends an implied dev mode on a database that cannot be read. Any other start goes on to wait for it.
-func (d *Daemon) cannotGuard(err error) error {
-	if !d.game.ImpliedDev {
-		return nil
-	}
-	return fmt.Errorf("db: %w", err)
 }
 
 // keepHandsOff replaces the defaults that would change production data whose settings were forgotten.
@@ -97,11 +95,20 @@ func (d *Daemon) keepHandsOff() {
 
 // explainGuard adds to the refusal of a schema why dev mode has not accepted it.
 func (d *Daemon) explainGuard(err error) error {
-	if d.guard != handsOff || !d.given.forgives() || !errors.Is(err, wire.CodeSchema) {
+	if !d.given.forgives() || !errors.Is(err, wire.CodeSchema) {
 		return err
 	}
-	return fmt.Errorf("%w\n%s has run in production, so it was left unchanged. "+
-		"If it is only a copy for development, start with --dev", err, d.cfg.Data)
+
+	switch d.guard {
+	case handsOff:
+		return fmt.Errorf("%w\n%s has run in production, so it was left unchanged. "+
+			"If it is only a copy for development, start with --dev", err, d.cfg.Data)
+	case noCopy:
+		return fmt.Errorf("%w\n%s has run in production, and dev mode cannot keep a copy of PostgreSQL, "+
+			"so it was left unchanged", err, d.cfg.shownDatabase())
+	default:
+		return err
+	}
 }
 
 // recordUsage only warns of a failure: without the record, an implied dev mode still keeps a copy.
@@ -116,8 +123,11 @@ func (d *Daemon) recordUsage(ctx context.Context, u sqldb.Usage) {
 
 // guardedBackend returns the backend for the database role.
 func (d *Daemon) guardedBackend() database.Backend {
-	if d.guard == copyFirst {
+	switch {
+	case d.guard == copyFirst:
 		return copyingBackend{d.backend, d}
+	case d.hasRunInProduction:
+		return d.holdJobs()
 	}
 	return d.backend
 }

@@ -21,13 +21,12 @@ const (
 )
 
 // logHealth tells the log what only those would learn who ask /readyz.
-func (d *Daemon) logHealth(ctx context.Context, lookAtFile func()) error {
+func (d *Daemon) logHealth(ctx context.Context) error {
 	h := healthLog{log: d.log}
 	for sleep.For(ctx, healthLookEvery) {
 		if d.cfg.trusted() && !d.cfg.issues() { // the daemon replaces its own certificates in time
 			h.certificate(d.cert.Load(), d.now())
 		}
-		lookAtFile()
 		h.readiness(d.Ready())
 	}
 	return nil

@@ -88,7 +88,7 @@ func (d *Daemon) recordProduction(ctx context.Context, perAddress int) {
 		return
 	}
 
-	usage := sqldb.Usage{Production: true}
+	usage := sqldb.Usage{Production: true, LedgerKeep: d.givenLedgerKeep()}
 	if d.cfg.agents() > 0 { // the settings of other daemons restrain nobody
 		cfg := d.cfg
 		cfg.PerAddress = perAddress

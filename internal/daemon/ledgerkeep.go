@@ -1,6 +1,8 @@
 package daemon
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"time"
 
@@ -22,12 +24,38 @@ func (c *Config) checkLedgerKeep() error {
 // guardLedger replaces a ledger_keep that would erase the ledger. A dev mode that nobody has asked for may do that only
 // to its own data.
 func (d *Daemon) guardLedger() {
-	if d.cfg.Dev && (!d.game.ImpliedDev || d.guard == scratchData) {
+	if d.cfg.Dev && d.guard != noCopy && (!d.game.ImpliedDev || d.guard == scratchData) {
 		return
 	}
 
 	if err := d.cfg.checkLedgerKeep(); err != nil {
-		d.log.Warn("ignoring the setting ledger_keep: the ledger is kept for 30 days", "err", err)
-		d.cfg.LedgerKeep = defaultLedgerKeep
+		d.log.Warn("ignoring the setting ledger_keep", "err", err)
+		d.cfg.LedgerKeep = 0
 	}
+}
+
+// givenLedgerKeep returns the setting ledger_keep, or 0 if this daemon has none that counts.
+func (d *Daemon) givenLedgerKeep() time.Duration {
+	isDefault := d.given.LedgerKeep == defaultLedgerKeep && d.game.Sources["ledger_keep"] == ""
+	if isDefault {
+		return 0
+	}
+	return d.cfg.LedgerKeep
+}
+
+// ledgerKeep returns how long the ledger is kept. The database has the setting of production, because any daemon of a
+// cluster may come to remove old entries. The result is 0 if that cannot be read.
+func (d *Daemon) ledgerKeep(ctx context.Context) time.Duration {
+	given := d.givenLedgerKeep()
+	if given != 0 && d.cfg.Dev {
+		return given
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, usageTime)
+	defer cancel()
+	usage, err := d.backend.Usage(ctx)
+	if err != nil {
+		return 0
+	}
+	return cmp.Or(max(given, usage.LedgerKeep), d.cfg.LedgerKeep, defaultLedgerKeep)
 }

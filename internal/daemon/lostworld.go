@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -14,28 +13,10 @@ import (
 )
 
 // A daemon makes a new world of an empty database. Where players have played before, that is a slip, and anybody could
-// take their names. So the data directory remembers production apart from the database.
-
-// productionFile has a productionMark.
-const productionFile = "production"
+// take their names. So every program that would create an SQLite file first looks whether there has been one.
 
 // RestoringFolder exists in the data directory while a restore exchanges its files.
 const RestoringFolder = "restoring"
-
-const onPostgres = "postgres"
-
-// productionMark describes the database that last ran here outside of dev mode.
-type productionMark struct {
-	engine, world string
-	epoch         uint32 // after the last start; only for PostgreSQL
-}
-
-// lastProduction reads productionFile. The result is zero without it.
-func lastProduction(data string) (m productionMark) {
-	text, _ := os.ReadFile(filepath.Join(data, productionFile))
-	_, _ = fmt.Sscan(string(text), &m.engine, &m.world, &m.epoch) // what is missing stays zero
-	return m
-}
 
 // Database returns the address of the database, for package sqldb.
 func (c *Config) Database() string {
@@ -54,21 +35,11 @@ func RefuseForgottenDB(ctx context.Context, cfg Config) error {
 	}
 
 	file, err := sqldb.Identify(ctx, cfg.Database())
-	if err == nil && file.ID.String() == last.world && file.Epoch >= last.epoch {
+	if err == nil && file.ID == last.World && file.Epoch >= last.Epoch {
 		return nil
 	}
 	return fmt.Errorf("the world of %s is in PostgreSQL, but db is not set: set it, "+
 		"or use an empty data directory for another world", cfg.Data)
-}
-
-// refuseWrongWorld guards a start. Whoever has asked for dev mode may use SQLite beside production's PostgreSQL.
-func refuseWrongWorld(ctx context.Context, cfg Config, impliedDev bool) error {
-	if !cfg.Dev || impliedDev {
-		if err := RefuseForgottenDB(ctx, cfg); err != nil {
-			return err
-		}
-	}
-	return RefuseLostWorld(ctx, cfg)
 }
 
 // RefuseLostWorld returns an error if a data directory has run in production, and its SQLite file has no world now.
@@ -93,65 +64,23 @@ func RefuseLostWorld(ctx context.Context, cfg Config) error {
 		return nil
 	}
 
-	var state string
-	switch _, err := sqldb.Identify(ctx, cfg.Database()); {
-	case errors.Is(err, database.ErrAddress), errors.Is(err, database.ErrFailed):
-		state = fmt.Sprintf("damaged (%v)", err)
-	case !errors.Is(err, sqldb.ErrNoWorld): // whoever opens it next reports other errors, or waits
+	_, err = sqldb.Identify(ctx, cfg.Database())
+	damaged := errors.Is(err, database.ErrAddress) || errors.Is(err, database.ErrFailed)
+	if !damaged && !errors.Is(err, sqldb.ErrNoWorld) { // whoever opens it next reports other errors, or waits
 		return nil
-	case has(DatabaseFile):
-		state = "empty"
-	default:
-		state = "missing"
 	}
-
 	if err := RefuseForgottenDB(ctx, cfg); err != nil {
 		return err
 	}
-	return fmt.Errorf("%s has had a world, but its %s is %s: bring the world back with otpd restore BACKUP, "+
-		"or begin anew on purpose with an empty data directory", cfg.Data, DatabaseFile, state)
-}
 
-// markProduction writes productionFile, and warns if that named another world.
-func (d *Daemon) markProduction(ctx context.Context) {
-	if d.cfg.Dev {
-		return
+	const lost = "%s has had a world, but its " + DatabaseFile + " is %s: bring the world back with otpd restore BACKUP"
+	if damaged {
+		return fmt.Errorf(lost, cfg.Data, fmt.Sprintf("damaged (%v)", err))
 	}
 
-	mark, last := productionMark{engine: "sqlite", world: d.worldID.String()}, lastProduction(d.cfg.Data)
-	if d.cfg.DB != "" {
-		ctx, cancel := context.WithTimeout(ctx, usageTime)
-		defer cancel()
-		mark.engine = onPostgres
-		mark.epoch, _ = d.backend.LastEpoch(ctx) // 0 lets any copy of this world pass
+	state := "missing"
+	if has(DatabaseFile) {
+		state = "empty"
 	}
-	if mark == last {
-		return
-	}
-
-	if last.world != "" && last.world != mark.world {
-		d.log.Warn("this is not the world that last ran here: check the settings db and data",
-			"world", mark.world, "last", last.world)
-	}
-	if err := d.writeFile(productionFile, fmt.Sprintf("%s %s %d", mark.engine, mark.world, mark.epoch)); err != nil {
-		d.log.Warn("cannot record that this data directory has run in production", "err", err)
-	}
-}
-
-// errFileGone says that commits go to a file without a name, which ends with the process.
-var errFileGone = errors.New(DatabaseFile + " was deleted, moved or replaced under the running daemon: " +
-	"put it back, or stop the daemon and restore a backup")
-
-// watchDatabaseFile returns a function that sets fileGone. Ready does not look itself, because a disk may hang.
-func (d *Daemon) watchDatabaseFile() (look func()) {
-	path := filepath.Join(d.cfg.Data, DatabaseFile)
-	opened, err := os.Stat(path)
-	if err != nil || d.cfg.DB != "" {
-		return func() {}
-	}
-
-	return func() {
-		found, err := os.Stat(path)
-		d.fileGone.Store(errors.Is(err, fs.ErrNotExist) || (err == nil && !os.SameFile(opened, found)))
-	}
+	return &WrongDatabase{cfg, fmt.Sprintf(lost, cfg.Data, state), toBeginAnew}
 }

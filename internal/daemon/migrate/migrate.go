@@ -42,6 +42,8 @@ type Command struct {
 	// database user may not create tables.
 	AllTables bool
 
+	BackupFlags
+
 	JSON         bool
 	Out, Notices io.Writer
 
@@ -96,7 +98,7 @@ func (c *Command) with(ctx context.Context, makes bool, f func(*session) error) 
 		return fmt.Errorf("migrate: name the database by --db or --data: %w", daemon.ErrConfig)
 	}
 	if !c.hasLock { // or else a daemon is starting, and has looked already
-		if err := daemon.RefuseLostWorld(ctx, daemon.Config{Data: c.Data, DB: c.DB}); err != nil {
+		if err := c.refuseWrongWorld(ctx); err != nil {
 			return fmt.Errorf("migrate: %w", err)
 		}
 	}
@@ -132,6 +134,16 @@ func (c *Command) with(ctx context.Context, makes bool, f func(*session) error) 
 		return fmt.Errorf("migrate: %w", err)
 	}
 	return f(s)
+}
+
+// refuseWrongWorld protects the SQLite file of a data directory. A PostgreSQL database may be a copy for a rehearsal,
+// whatever OTPD_DATA says.
+func (c *Command) refuseWrongWorld(ctx context.Context) error {
+	cfg := daemon.Config{Data: c.Data, DB: c.DB}
+	if c.DB != "" || daemon.RefuseForgottenDB(ctx, cfg) != nil {
+		return daemon.RefuseLostWorld(ctx, cfg)
+	}
+	return daemon.RefuseWrongDatabase(ctx, cfg)
 }
 
 // Shown returns an address without its password.
@@ -331,6 +343,9 @@ func (c *Command) Up(ctx context.Context) error {
 			// Scripts rely on success at their first deployment, so the warning can only have the last word.
 			defer c.log().Warn("this database is new, so there is nothing to convert: check --data or --db, "+
 				"and that the game's disk is mounted", "db", s.state.Address)
+		}
+		if err := s.backUp(ctx); err != nil {
+			return err
 		}
 		if err := s.up(ctx); err != nil {
 			return err

@@ -241,7 +241,8 @@ func (r *restorer) reconcile(ctx context.Context, address string, present sqldb.
 		from = ""
 	}
 
-	r.result.Reconciled, err = sqldb.ReconcileForRestore(ctx, address, from, present.Epoch)
+	r.result.Reconciled, err = sqldb.ReconcileForRestore(ctx, address, from, present.Epoch,
+		daemon.Sightings(ctx, r.Config)...)
 	switch {
 	case errors.Is(err, sqldb.ErrNotLater):
 		return errors.New("the backup is newer than the accounts of the present database: " + flagAdvice)

@@ -7,3 +7,6 @@ func SpaceOf(string) Space { return Space{} }
 
 // Owner returns "" on this system.
 func Owner(string) string { return "" }
+
+// Identity returns "", because it is not known.
+func Identity(string) string { return "" }

@@ -32,3 +32,17 @@ func Owner(path string) string {
 	}
 	return fmt.Sprintf("%d:%d", s.Uid, s.Gid)
 }
+
+// Identity returns a text that no other file of this machine has at the same time, or "" if that is not known.
+func Identity(path string) string {
+	info, err := os.Stat(path)
+	if err != nil {
+		return ""
+	}
+
+	s, ok := info.Sys().(*syscall.Stat_t)
+	if !ok {
+		return ""
+	}
+	return fmt.Sprintf("%d:%d", s.Dev, s.Ino)
+}

@@ -18,3 +18,6 @@ func SpaceOf(dir string) Space {
 
 // Owner returns "", because a process cannot become another user here.
 func Owner(string) string { return "" }
+
+// Identity returns "", because it is not known.
+func Identity(string) string { return "" }

@@ -1,0 +1,62 @@
+package daemon
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/otpd/otpd/database/sqldb"
+	"github.com/otpd/otpd/messagedirector/worldtime"
+)
+
+// What expires cannot be brought back, and a start cannot tell a clock that is a year ahead from a year of downtime.
+
+const (
+	// longDowntime is the time since the last run after which a start doubts its clock.
+	longDowntime = 7 * 24 * time.Hour
+	// agreeWithin is how far PostgreSQL's clock may differ, and still confirm the daemon's.
+	agreeWithin = time.Hour
+)
+
+// compareClock returns an error if the time of a start needs a confirmation. found is the database's lineage.
+func compareClock(cfg Config, found *sqldb.Lineage, now time.Time) error {
+	memo, hasMemo := readClockFile(cfg.Data)
+	hasRun := hasMemo && lastProduction(cfg.Data).engine != ""
+
+	// An idle world commits nothing, so its last commit says too little unless a server's clock can speak for a start.
+	last := found.LastUsed()
+	if !hasRun && (found.Now.IsZero() || last.IsZero()) {
+		return nil
+	}
+	if ran := time.Unix(0, memo.Now); ran.After(last) {
+		last = ran
+	}
+
+	agrees := !found.Now.IsZero() && now.Sub(found.Now).Abs() <= agreeWithin
+	if agrees || now.Sub(last) <= longDowntime {
+		return nil
+	}
+
+	other := ""
+	if !found.Now.IsZero() {
+		other = ", and PostgreSQL's clock says " + shownTime(found.Now)
+	}
+	return fmt.Errorf("the clock says %s, but the world last ran at %s%s: if the clock is wrong, correct it, "+
+		"because all that is due by then would expire\nIf it is right, %s",
+		shownTime(now), shownTime(last), other, cfg.advise("accept clock "+now.UTC().Format(time.DateOnly)))
+}
+
+// AcceptClock records that the clock is right, if it shows a date in some time zone. The caller has locked the
+// directory.
+func AcceptClock(data string, date, now time.Time) error {
+	const westmost, eastmost = 12 * time.Hour, 14 * time.Hour
+	if now.Before(date.Add(-eastmost)) || !now.Before(date.Add(24*time.Hour+westmost)) {
+		return fmt.Errorf("the clock says %s, which is not %s: correct the clock", shownTime(now),
+			date.Format(time.DateOnly))
+	}
+
+	text, _ := json.Marshal(worldtime.Memo{Now: now.UnixNano()}) // a number
+	return os.WriteFile(filepath.Join(data, clockFile), text, 0o600)
+}
