@@ -117,6 +117,9 @@ func TestMain(m *testing.M) {
 	if os.Getenv(asTwoMaps) != "" {
 		server.Main(twoMaps())
 	}
+	if os.Getenv(asTally) != "" {
+		server.Main(tallyGame())
+	}
 	if os.Getenv(asQuarry) != "" {
 		server.Main(quarryGame())
 	}

@@ -73,12 +73,14 @@ func TestOtherWorldsGetNothingOfTheService(t *testing.T) {
 		require.Contains(t, shown, `version: ""`)
 	}
 
-	const warning = "this start does not use the service's settings"
+	const refusal = "whose settings a start by hand does not use"
 	ports := []string{"--listen=127.0.0.1:0", "--bus=", "--admin="}
-	runGame(t, []string{env[0], "INVOCATION_ID="}, ports...).says(`"data":"otpd-data"`).says(warning)
+	byHand := runGame(t, []string{env[0], "INVOCATION_ID="}, ports...)
+	require.Contains(t, byHand.exits(2), refusal)
+	require.NoDirExists(t, filepath.Join(byHand.cmd.Dir, "otpd-data"))
 	for _, variable := range []string{"INVOCATION_ID=1", "OTPD_DATA=" + other} {
 		game := runGame(t, []string{env[0], "INVOCATION_ID=", variable}, ports...).says(`"ready"`)
-		require.NotContains(t, game.output(), warning)
+		require.NotContains(t, game.output(), refusal)
 	}
 
 	require.NoError(t, os.Remove(secrets))

@@ -94,14 +94,8 @@ func (p *Lineage) Supersedes(seen Sighting) bool {
 	return l.Settled != 0 && seen.Commit <= l.Settled && l.index(seen.Run) < 0
 }
 
-// LastUsed returns the time of the last commit, restore or acceptance. It is zero if there was none.
-func (p *Lineage) LastUsed() time.Time {
-	last := max(p.Commit, p.list.Settled)
-	if last == 0 {
-		return time.Time{}
-	}
-	return time.Unix(0, last)
-}
+// Settled returns, in Unix nanoseconds, a time at which the world has run, or was restored or accepted. It may be 0.
+func (p *Lineage) Settled() int64 { return p.list.Settled }
 
 // ReadLineage, for otpd's own packages, reads a database of any known format, and changes nothing. A missing file and an
 // empty database have a Lineage without a world.

@@ -22,20 +22,9 @@ const (
 
 // compareClock returns an error if the time of a start needs a confirmation. found is the database's lineage.
 func compareClock(cfg Config, found *sqldb.Lineage, now time.Time) error {
-	memo, hasMemo := readClockFile(cfg.Data)
-	hasRun := hasMemo && lastProduction(cfg.Data).engine != ""
-
-	// An idle world commits nothing, so its last commit says too little unless a server's clock can speak for a start.
-	last := found.LastUsed()
-	if !hasRun && (found.Now.IsZero() || last.IsZero()) {
-		return nil
-	}
-	if ran := time.Unix(0, memo.Now); ran.After(last) {
-		last = ran
-	}
-
+	last := lastRun(cfg.Data, found)
 	agrees := !found.Now.IsZero() && now.Sub(found.Now).Abs() <= agreeWithin
-	if agrees || now.Sub(last) <= longDowntime {
+	if last.IsZero() || agrees || now.Sub(last) <= longDowntime {
 		return nil
 	}
 
@@ -46,6 +35,24 @@ func compareClock(cfg Config, found *sqldb.Lineage, now time.Time) error {
 	return fmt.Errorf("the clock says %s, but the world last ran at %s%s: if the clock is wrong, correct it, "+
 		"because all that is due by then would expire\nIf it is right, %s",
 		shownTime(now), shownTime(last), other, cfg.advise("accept clock "+now.UTC().Format(time.DateOnly)))
+}
+
+// lastRun returns when the world has last run in production, or was restored. It is zero if that is not known.
+func lastRun(data string, found *sqldb.Lineage) time.Time {
+	var last int64
+	if memo, ok := readClockFile(data); ok && lastProduction(data).engine != "" {
+		last = memo.Now
+	}
+
+	// An idle world commits nothing. So its last commit counts only where a server's clock can confirm a later date.
+	if !found.Now.IsZero() {
+		last = max(last, found.Commit)
+	}
+
+	if last == 0 {
+		return time.Time{}
+	}
+	return time.Unix(0, max(last, found.Settled()))
 }
 
 // AcceptClock records that the clock is right, if it shows a date in some time zone. The caller has locked the
