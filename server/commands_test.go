@@ -42,7 +42,7 @@ func TestGameHasTheOperatorsCommands(t *testing.T) {
 		{"status --data DATA", 0, "AI role hall"},
 		{"-c FILE status", 0, "AI role hall"},
 		{"--motto console -c FILE operator whoami --seats 3 --json", 0, `^\{`},
-		{"--data elsewhere status -c FILE", 0, `(?s)"data" before status is the game's own.*AI role hall`},
+		{"--url elsewhere status -c FILE", 0, `(?s)"url" before status is the game's own.*AI role hall`},
 		{"console -c FILE", 0, "^http://127.0.0.1"},
 		{"-c FILE maintenance --help", 0, "Usage: hall maintenance"},
 		{"-c FILE messages drop -- --motto", 2, `"--motto" is not the id`},
@@ -51,7 +51,7 @@ func TestGameHasTheOperatorsCommands(t *testing.T) {
 		{"say -5", 2, "and after --"},
 		{"undo --help", 0, "as hall history shows"},
 		{"config show -c FILE", 0, `\ndata: .*otpd.yaml:1`},
-		{"config check -c FILE", 0, `(?s)"data" hides.*the daemon would start`},
+		{"config check -c FILE", 0, `(?s)"bus" hides.*the daemon would start`},
 		{"--dev config show", 0, `\ndev: true`},
 		{"config check --listen=:0", 2, "no certificate"},
 		{"-c FILE migrate status", 0, "up to date"},
@@ -69,22 +69,37 @@ func TestGameHasTheOperatorsCommands(t *testing.T) {
 		for i := range args {
 			args[i] = fill.Replace(args[i])
 		}
-		require.Regexp(t, c.says, runGame(t, []string{moreFlags + "=data json"}, args...).exits(c.status), c.args)
+		require.Regexp(t, c.says, runGame(t, []string{moreFlags + "=bus url json"}, args...).exits(c.status), c.args)
 	}
 	require.NotContains(t, game.exits(0), "hides")
 }
 
 func TestHiddenFlagsAreWarnedOf(t *testing.T) {
 	t.Parallel()
-	env := []string{moreFlags + "=db c h"}
+	env := []string{moreFlags + "=config c h"}
 	for _, p := range []*program{
-		runGame(t, env, freePorts(t.TempDir(), "--db=maps")...).says("the game's db is maps").says(`"ready"`),
+		runGame(t, env, freePorts(t.TempDir(), "--config=maps")...).says("the game's config is maps").says(`"ready"`),
 		runGame(t, env, "--join=nowhere"),
 		runGame(t, env, "--listen=:0"),
 		runGame(t, env, "migrate", "status"),
 	} {
-		p.says("set otpd's by OTPD_CONFIG").says("set otpd's by OTPD_DB")
+		p.says("set otpd's by OTPD_CONFIG")
 		require.Equal(t, 2, strings.Count(p.output(), "hides otpd's flag"))
+	}
+}
+
+func TestFlagsThatHideTheWorldAreRefused(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"data", "db"} {
+		for _, args := range []string{"", "--join=nowhere", "--print-schema", "backup", "migrate up", "config check"} {
+			p := runGame(t, []string{moreFlags + "=" + name}, strings.Fields(args)...)
+			require.Contains(t, p.exits(2), `flag "`+name+`" hides`, args)
+		}
+
+		g := game()
+		g.Flags.String(name, "", "")
+		_, err := server.Start(t.Context(), g)
+		require.ErrorIs(t, err, server.ErrConfig)
 	}
 }
 
@@ -97,7 +112,7 @@ func TestStartWarnsOfHiddenFlags(t *testing.T) {
 	os.Stderr = log
 
 	g := game()
-	g.Flags.String("db", "", "")
+	g.Flags.String("version", "", "")
 	s, err := server.Start(t.Context(), g, freePorts(t.TempDir())...)
 	require.NoError(t, err)
 	require.NoError(t, s.Stop())

@@ -41,11 +41,11 @@ func TestCommandsFindTheWorldOfTheService(t *testing.T) {
 		require.Contains(t, runGame(t, env, "config", "show").exits(0), "per_address: 7 ")
 	}
 
-	env := installUnit(t, dir, "ExecStart=GAME --data=maps\nWorkingDirectory=DIR")
-	env = append(env, moreFlags+"=data c")
-	require.Contains(t, runGame(t, env, "migrate", "status").exits(0), "the game's data is maps")
+	env := installUnit(t, dir, "ExecStart=GAME --version=maps\nWorkingDirectory=DIR")
+	env = append(env, moreFlags+"=version c")
+	require.Contains(t, runGame(t, env, "migrate", "status").exits(0), "the game's version is maps")
 	require.Contains(t, runGame(t, env, "say", "--", "-hello").exits(1), "world: "+dir)
-	for _, other := range []string{"--data=copy", "-c=copy.yaml", "--db="} {
+	for _, other := range []string{"-c=copy.yaml", "--db="} {
 		require.Contains(t, runGame(t, env, "migrate", "up", other).exits(2), "name the database")
 	}
 }

@@ -42,7 +42,7 @@ func explainAttended(err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, sqldb.ErrAttended):
-		return fmt.Errorf("db: %w: stop it first, or check the setting db", err)
+		return fmt.Errorf("db: %w: stop it first, or check the setting db; one that was killed counts for 5s", err)
 	}
 	return fmt.Errorf("db: %w", err)
 }

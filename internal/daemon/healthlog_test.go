@@ -94,6 +94,6 @@ func TestHealthIsLoggedAlthoughNobodyAsks(t *testing.T) {
 	says(`not ready" reason="the certificate expired`)
 
 	require.NoError(t, os.Remove(filepath.Join(cfg.Data, DatabaseFile)))
-	says(`level=ERROR msg="the daemon is not ready" reason="otpd.db was deleted`)
+	says(`level=ERROR msg="the daemon is not ready" reason="otpd.db or its -wal was deleted`)
 	require.ErrorIs(t, d.Ready(), errFileGone)
 }

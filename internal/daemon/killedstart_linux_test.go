@@ -40,7 +40,7 @@ type doomedStart struct {
 func (s doomedStart) config() Config {
 	return Config{
 		Listen: "127.0.0.1:0", Data: s.Data, DB: s.DB, World: s.World, Dev: true, Migrate: "auto",
-		Partitions: 4, Shards: 2, Agents: 1, Heartbeat: time.Minute,
+		Partitions: 4, Shards: 2, Agents: 1, Heartbeat: time.Minute, DBWait: time.Minute,
 	}
 }
 
