@@ -210,8 +210,7 @@ func TestDaemonsOfAClusterRefuseAStaleCopyButJoinALiveOne(t *testing.T) {
 	// The second daemon has not written the commits itself.
 	second, leader := newCounter(t, first.db), first.start(append(cluster, "--go-on")...).says(`"ready"`)
 	follower := second.start(append(cluster, "--roles=agent")...).says(`"ready"`)
-	began := readFile(t, second.file("production"))
-	require.Eventually(t, func() bool { return readFile(t, second.file("production")) != began }, patience, time.Millisecond)
+	second.seesACommit()
 	follower.kill()
 	leader.kill()
 	first.with(stale).refuses(behind, cluster...)
@@ -220,6 +219,36 @@ func TestDaemonsOfAClusterRefuseAStaleCopyButJoinALiveOne(t *testing.T) {
 	stale.start(cluster...).says(`"ready"`)
 	second.with(stale).start(append(cluster, "--roles=agent")...).says("the running cluster does not have the world").
 		says(`"ready"`)
+}
+
+func TestClusterReportsCommitsThatNoRoleCanRepair(t *testing.T) {
+	tier.Integration(t)
+	t.Parallel()
+	const report = "has gone on without its last commits"
+	cluster := []string{"--cluster", "--bus-token=secret"}
+	primary := testpg.Own(t)
+	replica := primary.Replica(t)
+	first, second := newCounter(t, replica.FailoverURL()), newCounter(t, replica.FailoverURL())
+	writer := first.start(append(cluster, "--go-on")...).says(`"ready"`)
+	survivor := second.start(append(cluster, "--go-on")...).says(`"ready"`)
+
+	require.NoError(t, replica.Detach(t.Context()))
+	for range 2 {
+		second.seesACommit()
+	}
+	require.NotContains(t, survivor.output(), report)
+
+	writer.kill()
+	require.NoError(t, primary.Kill())
+	require.NoError(t, replica.Promote(t.Context()))
+	survivor.says(report)
+}
+
+// seesACommit waits until the record of a running daemon has changed.
+func (c counter) seesACommit() {
+	before := readFile(c.t, c.file("production"))
+	changed := func() bool { return readFile(c.t, c.file("production")) != before }
+	require.Eventually(c.t, changed, patience, time.Millisecond)
 }
 
 func TestStartWaitsForAReplicaThatIsBehind(t *testing.T) {

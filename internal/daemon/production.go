@@ -114,6 +114,12 @@ func (p *production) advance(to sqldb.Position) {
 	}
 }
 
+func (p *production) seen() sqldb.Sighting {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.mark.Sighting
+}
+
 func (p *production) close() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -172,9 +178,17 @@ func (d *Daemon) sightCommit(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, sightEvery)
 	defer cancel()
 
-	if found, err := d.backend.Lineage(ctx); err == nil && found.World == d.worldID {
-		d.production.advance(found.Position)
+	found, err := d.backend.Lineage(ctx)
+	if err != nil || found.World != d.worldID {
+		return
 	}
+
+	// A database role repairs the loss of its own commits before it makes a later one.
+	if seen := d.production.seen(); found.Commit > seen.Commit && !found.Has(seen) && !found.Supersedes(seen) {
+		d.log.Error("the database has gone back, and the cluster has gone on without its last commits: "+
+			"repeat the payments and bans of that time", "until", shownTime(time.Unix(0, seen.Commit)))
+	}
+	d.production.advance(found.Position)
 }
 
 // endProduction records the last commit that a stopping daemon can know of.

@@ -26,12 +26,13 @@ func TestClocksJump(t *testing.T) {
 	program := buildSundial(t)
 
 	for name, test := range map[string]func(*testing.T, *machine){
-		"slip":       slipIsNotFollowed,
-		"laptop":     laptopPlaysOn,
-		"bare start": bareStartIsGuarded,
-		"taken back": gameEndsWhenTimeGoesBack,
-		"cluster":    clusterOutlivesOneClock,
-		"lasting":    lastingJumpIsFollowed,
+		"slip":        slipIsNotFollowed,
+		"laptop":      laptopPlaysOn,
+		"bare start":  bareStartIsGuarded,
+		"taken back":  gameEndsWhenTimeGoesBack,
+		"wrong start": wrongStartIsRefused,
+		"cluster":     clusterOutlivesOneClock,
+		"lasting":     lastingJumpIsFollowed,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -105,6 +106,24 @@ func gameEndsWhenTimeGoesBack(t *testing.T, m *machine) {
 
 	m.joinGame(m.program)
 	require.Zero(t, must(t, m.visit()), "with a certificate that is valid today")
+}
+
+// PostgreSQL's clock is right, and the daemon's is not.
+func wrongStartIsRefused(t *testing.T, m *machine) {
+	args := clusterOn(testpg.URL(t))
+	m.bootDaemon(args...)
+	m.daemon.end()
+
+	m.setClock(year)
+	command := []string{"SUNDIAL_OFFSET=" + m.file, "SUNDIAL_DAEMON=1", m.program}
+	said := refusal(t, "env", command, onLoopback(m.data), inProduction, args)
+	require.Contains(t, said, "and PostgreSQL's clock says")
+
+	m.setClock(0)
+	other := newMachine(t, m.program)
+	other.bootDaemon(args...)
+	m.setClock(year)
+	m.bootDaemon(args...) // it takes the time of the running cluster
 }
 
 func clusterOutlivesOneClock(t *testing.T, first *machine) {

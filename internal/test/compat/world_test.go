@@ -249,7 +249,11 @@ func (w *world) serveBy(data, program string, args ...string) {
 	w.t.Helper()
 	ready := filepath.Join(data, "client.addr") // written last
 	require.NoError(w.t, os.RemoveAll(ready))   // a daemon that was killed leaves it behind
-	w.daemon = start(w.t, program, slices.Concat(args, onLoopback(data))...)
+	place := onLoopback(data)
+	if slices.Contains(args, "--dev=false") {
+		place = place[1:]
+	}
+	w.daemon = start(w.t, program, slices.Concat(args, place)...)
 	w.daemon.until("the daemon to be ready", func() bool {
 		_, err := os.Stat(ready)
 		return err == nil
