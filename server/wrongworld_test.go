@@ -206,6 +206,10 @@ func TestDaemonsOfAClusterRefuseAStaleCopyButJoinALiveOne(t *testing.T) {
 	first := newCounter(t, testpg.URL(t))
 	first.counts(1, cluster...)
 	stale := first.snapshot()
+	first.counts(2, cluster...)
+	late := first.snapshot()
+	first.counts(3, cluster...)
+	first.with(late).refuses(behind, cluster...)
 
 	// The second daemon has not written the commits itself.
 	second, leader := newCounter(t, first.db), first.start(append(cluster, "--go-on")...).says(`"ready"`)
@@ -215,6 +219,11 @@ func TestDaemonsOfAClusterRefuseAStaleCopyButJoinALiveOne(t *testing.T) {
 	leader.kill()
 	first.with(stale).refuses(behind, cluster...)
 	second.with(stale).refuses(behind, cluster...)
+
+	single := stale.start().says(`"ready"`)
+	waiting := second.with(stale).start(cluster...).says("waiting for the database")
+	single.ends()
+	require.Contains(t, waiting.exits(1), "To go on without those commits")
 
 	stale.start(cluster...).says(`"ready"`)
 	second.with(stale).start(append(cluster, "--roles=agent")...).says("the running cluster does not have the world").

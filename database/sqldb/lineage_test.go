@@ -13,6 +13,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/rig/testpg"
 )
 
 // committer is a process that commits as a database role does.
@@ -230,4 +231,43 @@ func TestOnlyOneOfSeveralDaemonsAttends(t *testing.T) {
 	}
 	require.Equal(t, 3, refused)
 	require.ErrorIs(t, Accept(t.Context(), address), ErrInUse)
+}
+
+func TestSingleDaemonCountsAsAliveAfterAnOutageOfItsDatabase(t *testing.T) {
+	server := testpg.Own(t)
+	address, silent, other := newWorld(t, server.URL()), do.NewID(0, 1, 1), do.NewID(0, 1, 2)
+	b := opened(t, address)
+	require.NoError(t, b.change(t.Context(), func(tx transaction) error {
+		return execute(t.Context(), tx, statement{attendText, []any{b.d.id(silent), ""}},
+			statement{sql: "UPDATE otpd_daemon SET asked = asked - interval '1 minute'"})
+	}))
+
+	require.NoError(t, server.Kill())
+	require.NoError(t, server.Restart(t.Context()))
+	b = opened(t, address)
+	require.ErrorIs(t, b.CheckUnattended(t.Context(), other), ErrAttended)
+	require.NoError(t, b.CheckUnattended(t.Context(), silent))
+}
+
+// BenchmarkCommit shows what a commit's number costs on SQLite.
+func BenchmarkCommit(b *testing.B) {
+	for _, follows := range []bool{false, true} {
+		b.Run(fmt.Sprint("numbered=", follows), func(b *testing.B) {
+			ctx, schema := b.Context(), declared(b, "Jar", "Gold db int64")
+			db, err := OpenSQLite(ctx, b.TempDir()+"/otpd.db")
+			require.NoError(b, err)
+			defer db.Close()
+			_, err = db.Replace(ctx, schema)
+			require.NoError(b, err)
+			if follows {
+				db.FollowCommits(func(Position) {})
+			}
+
+			for b.Loop() {
+				create := database.Op{Kind: database.OpCreate, ID: do.NewID(0, 1, rand.Uint64()), Class: schema.Class("Jar")}
+				_, err := db.Do(ctx, schema, []database.Op{create})
+				require.NoError(b, err)
+			}
+		})
+	}
 }
