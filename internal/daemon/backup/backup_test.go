@@ -132,7 +132,7 @@ func TestErrorsNameTheirCause(t *testing.T) {
 
 func TestOnlyTheRemainsOfAKilledBackupAreRemoved(t *testing.T) {
 	job, _ := newWorld(t, 1, 1)
-	running, cleanUp, err := beginPartial(job.Dir)
+	running, cleanUp, err := BeginPartial(job.Dir)
 	require.NoError(t, err)
 	defer cleanUp()
 	killed := filepath.Join(job.Dir, ".otpd-backup-1.partial", partialName)

@@ -9,4 +9,7 @@
 //	settings/...  the configuration file, and the files that it names
 //
 // A file gets its name only when it is complete, checked and on disk.
+//
+// Regular backups, which a daemon makes, thin out by age (thin.go), and give way when their disk is short of room
+// (room.go). Package bucket takes backups off the machine.
 package backup

@@ -214,6 +214,20 @@ func (f *File) CopyDatabase(ctx context.Context, w io.Writer) error {
 	return err
 }
 
+// Verify reads a whole backup, and returns the size of its file. It does not move the file's offset.
+func Verify(ctx context.Context, file *os.File) (size int64, err error) {
+	info, err := file.Stat()
+	if err != nil {
+		return 0, err
+	}
+
+	f, err := Read(file, info.Size())
+	if err != nil {
+		return 0, err
+	}
+	return info.Size(), f.CopyDatabase(ctx, io.Discard)
+}
+
 func checksum(ctx context.Context, r io.Reader) (string, error) {
 	hash := sha256.New()
 	for ctx.Err() == nil {

@@ -13,9 +13,12 @@ import (
 
 const extension = ".backup"
 
-// name returns the default name of a backup's file. The end of a world's id is random.
+// ShortWorld returns the end of a world's id, which is random, and stands for the world in the names of backups.
+func ShortWorld(id string) string { return id[max(0, len(id)-8):] }
+
+// name returns the default name of a backup's file.
 func (m Manifest) name() string {
-	name := m.Time.UTC().Format("20060102-150405-") + m.World[max(0, len(m.World)-8):]
+	name := m.Time.UTC().Format("20060102-150405-") + ShortWorld(m.World)
 	if m.Regular {
 		name += "-auto"
 	}
@@ -30,7 +33,8 @@ type Entry struct {
 
 // Folder has backups of a world, and perhaps other files. It is safe for concurrent use.
 type Folder struct {
-	Dir, World string
+	Dir   string
+	World string
 
 	mu sync.Mutex
 	// Guarded by mu.
@@ -75,10 +79,16 @@ func (f *Folder) look(now time.Time) {
 	f.looking = nil
 }
 
-// List returns the backups, the newest first. It leaves out those whose archive cannot be read,
-// and those from the future, which a wrong clock has made.
-func (f *Folder) List(now time.Time) (all []Entry, err error) {
-	files, err := os.ReadDir(f.Dir)
+// List returns the world's backups, the newest first, except for those that a wrong clock has dated in the future.
+func (f *Folder) List(now time.Time) ([]Entry, error) {
+	all, err := ListAll(f.Dir)
+	return slices.DeleteFunc(all, func(e Entry) bool { return e.World != f.World || e.Time.After(now) }), err
+}
+
+// ListAll returns the backups of all worlds in a folder, the newest first. It leaves out those whose archive cannot be
+// read.
+func ListAll(dir string) (all []Entry, err error) {
+	files, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -88,8 +98,8 @@ func (f *Folder) List(now time.Time) (all []Entry, err error) {
 			continue
 		}
 
-		path := filepath.Join(f.Dir, file.Name())
-		if m, ok := readManifest(path); ok && m.World == f.World && !m.Time.After(now) {
+		path := filepath.Join(dir, file.Name())
+		if m, ok := readManifest(path); ok && m.World != "" {
 			all = append(all, Entry{path, m})
 		}
 	}
@@ -107,17 +117,23 @@ func readManifest(path string) (Manifest, bool) {
 	return f.Manifest, true
 }
 
-// Prune removes the regular backups, except for the newest few. It spares a file that somebody has renamed.
-func (f *Folder) Prune(now time.Time, keep int) error {
+// IsAutomatic reports whether a daemon has made the backup, and nobody has renamed it since.
+func (e Entry) IsAutomatic() bool { return e.Regular && filepath.Base(e.Path) == e.name() }
+
+// regular returns the backups that otpd may remove, the newest first.
+func (f *Folder) regular(now time.Time) ([]Entry, error) {
 	all, err := f.List(now)
-	for _, e := range all {
-		switch {
-		case !e.Regular || filepath.Base(e.Path) != e.name():
-		case keep > 0:
-			keep--
-		default:
-			err = errors.Join(err, os.Remove(e.Path))
-		}
-	}
-	return err
+	return slices.DeleteFunc(all, func(e Entry) bool { return !e.IsAutomatic() }), err
 }
+
+// Prune thins the regular backups out, so that at most keep are left.
+func (f *Folder) Prune(now time.Time, keep int) error {
+	regular, err := f.regular(now)
+	if err != nil {
+		return err
+	}
+	return Expendable(Surplus(regular, keep, Entry.made)).Remove(func(Entry) {})
+}
+
+// Before returns the regular backups that are older than a time. The newest may be among them.
+func (f *Folder) Before(t time.Time) (Expendable, error) { return f.regular(t) }

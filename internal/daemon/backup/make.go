@@ -29,6 +29,10 @@ type Job struct {
 	Time     time.Time
 	Regular  bool
 
+	// If GaveWay is set, regular backups in Folder are removed when this one needs their room. It is told of each.
+	Folder  string
+	GaveWay func(Entry)
+
 	space func(dir string) disk.Space // nil: disk.SpaceOf
 }
 
@@ -58,7 +62,7 @@ func (j Job) run(ctx context.Context) (Entry, error) {
 		return Entry{}, err
 	}
 
-	partial, cleanUp, err := beginPartial(j.Dir)
+	partial, cleanUp, err := BeginPartial(j.Dir)
 	if err != nil {
 		return Entry{}, err
 	}
@@ -97,7 +101,7 @@ func (j Job) freePath(m Manifest) (string, error) {
 }
 
 func (j Job) write(ctx context.Context, f *File, out *os.File) (err error) {
-	paced := &pacedFile{file: out, fits: func(size int64) error { return j.space(j.Dir).Fits(size) }}
+	paced := &pacedFile{file: out, fits: func(size int64) error { return j.makeRoom(f.World, size) }}
 
 	if path, isFile := strings.CutPrefix(j.Database, "sqlite:"); isFile {
 		err = backUpSQLite(ctx, path, paced)
@@ -163,19 +167,13 @@ const (
 	partialName    = "partial"
 )
 
-// beginPartial returns the path under which a backup is written, and removes what killed ones have left.
-func beginPartial(dir string) (path string, cleanUp func(), err error) {
+// BeginPartial returns the path under which a backup is written, and removes what killed ones have left.
+func BeginPartial(dir string) (path string, cleanUp func(), err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return "", nil, cannotWrite(dir, err)
 	}
 
-	others, _ := fs.Glob(os.DirFS(dir), partialFolders+"/"+partialName) // the pattern is valid
-	for _, other := range others {
-		path := filepath.Join(dir, other)
-		if unlock, err := disk.Lock(filepath.Dir(path)); err == nil {
-			removePartial(path, unlock)
-		}
-	}
+	RemoveAbandoned(dir)
 
 	folder, err := os.MkdirTemp(dir, partialFolders)
 	if err != nil {
@@ -188,6 +186,17 @@ func beginPartial(dir string) (path string, cleanUp func(), err error) {
 
 	path = filepath.Join(folder, partialName)
 	return path, func() { removePartial(path, unlock) }, nil
+}
+
+// RemoveAbandoned removes what killed backups and downloads have left in a directory.
+func RemoveAbandoned(dir string) {
+	all, _ := fs.Glob(os.DirFS(dir), partialFolders+"/"+partialName) // the pattern is valid
+	for _, partial := range all {
+		path := filepath.Join(dir, partial)
+		if unlock, err := disk.Lock(filepath.Dir(path)); err == nil {
+			removePartial(path, unlock)
+		}
+	}
 }
 
 // cannotWrite explains an error of the folder for backups.

@@ -57,14 +57,23 @@ type Space struct {
 // maxReserve is the most that Fits keeps free.
 const maxReserve = 1e9
 
+func (s Space) reserve() int64 { return min(s.Total/10, maxReserve) }
+
+// Lacks returns how many bytes have to be freed so that size Fits, or 0.
+func (s Space) Lacks(size int64) int64 {
+	if s.Total == 0 {
+		return 0
+	}
+	return max(0, size+s.reserve()-s.Free)
+}
+
 // Fits returns an error unless a number of bytes leave a tenth of the disk free, or 1 GB if that is less.
 func (s Space) Fits(size int64) error {
-	reserve := min(s.Total/10, maxReserve)
-	if s.Total == 0 || s.Free-size >= reserve {
+	if s.Lacks(size) == 0 {
 		return nil
 	}
 	return fmt.Errorf("the disk has %s free, which is too little to write %s and leave %s",
-		Size(s.Free), Size(size), Size(reserve))
+		Size(s.Free), Size(size), Size(s.reserve()))
 }
 
 // IsFull reports whether not even a database's small helper files fit.

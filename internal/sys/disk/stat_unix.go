@@ -19,6 +19,12 @@ func SpaceOf(dir string) Space {
 	return Space{Total: int64(s.Blocks) * block, Free: int64(s.Bavail) * block}
 }
 
+// Same reports whether two directories exist, and are on one disk.
+func Same(a, b string) bool {
+	var first, second syscall.Stat_t
+	return syscall.Stat(a, &first) == nil && syscall.Stat(b, &second) == nil && first.Dev == second.Dev
+}
+
 // Owner returns the owner of a file as UID:GID, or "" if that is root or not known.
 func Owner(path string) string {
 	info, err := os.Stat(path)

@@ -1,6 +1,11 @@
 package disk
 
-import "golang.org/x/sys/windows"
+import (
+	"path/filepath"
+	"strings"
+
+	"golang.org/x/sys/windows"
+)
 
 // SpaceOf returns the room on the disk that has a directory.
 func SpaceOf(dir string) Space {
@@ -14,6 +19,13 @@ func SpaceOf(dir string) Space {
 		return Space{}
 	}
 	return Space{Total: int64(total), Free: int64(free)}
+}
+
+// Same reports whether two directories are on one drive.
+func Same(a, b string) bool {
+	a, _ = filepath.Abs(a) // after an error it has no drive
+	b, _ = filepath.Abs(b)
+	return strings.EqualFold(filepath.VolumeName(a), filepath.VolumeName(b))
 }
 
 // Owner returns "", because a process cannot become another user here.
