@@ -163,10 +163,7 @@ func (p *postgres) exchange(ctx context.Context) error {
 		return p.exchangeFiles()
 	}
 
-	const maxPrefix = 30 // a name has at most 63 bytes
-	kept := strings.ToValidUTF8(p.name[:min(len(p.name), maxPrefix)], "") + "_replaced_" +
-		strings.NewReplacer("-", "_", ".", "_").Replace(stamp())
-
+	kept := backup.ReplacedDatabase(p.name, time.Now())
 	err := pgx.BeginFunc(ctx, p.server, func(tx pgx.Tx) error {
 		for _, names := range [][2]string{{p.name, kept}, {p.unpacked, p.name}} {
 			if _, err := tx.Exec(ctx, "ALTER DATABASE "+quote(names[0])+" RENAME TO "+quote(names[1])); err != nil {
