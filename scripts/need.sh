@@ -5,6 +5,7 @@
 # PostgreSQL (initdb, postgres) and PgBouncer, nginx, Caddy, sqlite3, curl, the ACME server Pebble, Chromium, Node.js with npm, which compiles the client for browsers, Python, in
 # which one client is written, ip, by which tests make networks, and systemd-analyze, which checks the unit in deploy. What is missing is installed by apt-get, as root or by sudo without a password. No server is
 # started here: internal/rig/testpg starts its own, in a temporary directory.
+# SeaweedFS, the S3 server for the tests of backups, comes from conda-forge, by micromamba.
 # --long adds what only the tests of the C# client need: Emscripten, which links the C# client's .jslib.
 # --release adds MinGW, which builds the native library for Windows. CMake and cJSON are for the example in C.
 set -euo pipefail
@@ -104,6 +105,9 @@ if ! command -v caddy >/dev/null; then
 	fi
 fi
 echo "Caddy: $(command -v caddy)"
+# Where internal/rig/tests3 looks for it, too.
+weed=$(command -v weed || bash "$(dirname "$0")/conda.sh" seaweedfs bin/weed seaweedfs SeaweedFS)
+echo "SeaweedFS: $weed"
 command -v sqlite3 >/dev/null || install sqlite3 sqlite3
 command -v curl >/dev/null || install curl curl
 command -v pebble >/dev/null || install Pebble pebble
