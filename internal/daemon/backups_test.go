@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/internal/daemon/backup"
 )
 
 // Otherwise a daemon that restarts again and again would push all older backups out.
@@ -35,4 +37,25 @@ func TestEachIntervalHasOneRegularBackup(t *testing.T) {
 		require.NoError(t, err)
 		require.Len(t, all, step.files, step.after)
 	}
+}
+
+// A start without settings has the default of backup_keep, and production may have had a higher one.
+func TestAStartWithoutProductionsSettingsRemovesNoBackupForItsAge(t *testing.T) {
+	cfg := Config{
+		Listen: "127.0.0.1:0", Data: t.TempDir(), Proxies: "127.0.0.9", Partitions: 16, Shards: 1, Agents: 1,
+		Migrate: "auto", BackupEvery: 24 * time.Hour, BackupKeep: 1,
+	}
+	noon, log := time.Date(2027, 1, 3, 12, 0, 0, 0, time.UTC), slog.New(slog.DiscardHandler)
+
+	for day, implied := range []bool{false, true} {
+		cfg.Dev = implied
+		d, err := StartWith(t.Context(), cfg, log, Hosted{ImpliedDev: implied})
+		require.NoError(t, err)
+		require.NoError(t, d.backUpIfDue(t.Context(), noon.AddDate(0, 0, day)))
+		require.NoError(t, d.Stop())
+	}
+
+	all, err := backup.ListAll(cfg.BackupFolder())
+	require.NoError(t, err)
+	require.Len(t, all, 2)
 }

@@ -242,6 +242,7 @@ func Show(cfg Config, sources Sources) string {
 		case text == "":
 		case secret == "password":
 			text = WithoutPassword(text)
+		case secret == "login" && !strings.ContainsAny(text, "@?"): // the URL has no place for credentials
 		case secret != "":
 			text = hidden
 		}

@@ -26,6 +26,7 @@ var notInherited = map[string]string{
 	"it only tells players the way": "public drain_to",
 	"it is about the process":       "user node_name db_direct db_wait drain bus_queue bus_queues",
 	"it is about storage":           "data schema partitions world idle_unload backup_every backup_keep backup_dir",
+	"it is about the bucket":        "backup_to backup_public_key",
 	"it is about speed":             "write_every report_every shards states workers flush_most beat",
 	"only operators see it":         "record history history_mib sums sums_every log_level log_format",
 }

@@ -170,6 +170,7 @@ export type BackupStatus = {
   last?: string
   age_seconds: number
   failing?: boolean
+  upload?: UploadStatus
 }
 
 export type Ban = {
@@ -1200,6 +1201,12 @@ export type Undone = {
   field: string
   old?: unknown
   new?: unknown
+}
+
+export type UploadStatus = {
+  last?: string
+  waiting_seconds: number
+  failing?: boolean
 }
 
 export type Value = {
