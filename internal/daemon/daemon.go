@@ -315,9 +315,7 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 	if d.acme != nil && len(d.agents) > 0 {
 		d.serve(s, sctx, "domain", d.followACME)
 	}
-	if cfg.BackupEvery > 0 {
-		d.serve(s, sctx, "backups", d.keepBackups)
-	}
+	d.serve(s, sctx, "backups", d.keepBackups)
 	d.serve(s, sctx, "clock", d.watchClock)
 	d.serve(s, sctx, "level", d.followLevel)
 	lookAtFile := d.watchDatabaseFile()
