@@ -1,10 +1,12 @@
 package commands
 
 import (
+	"context"
 	"errors"
 	"path/filepath"
 
 	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/daemon/backup/bucket"
 	"github.com/otpd/otpd/internal/daemon/restore"
 	"github.com/otpd/otpd/internal/sys/disk"
 )
@@ -12,7 +14,7 @@ import (
 // restoreWorldCmd is `otpd restore`.
 type restoreWorldCmd struct {
 	storedWorld
-	Backup string `arg:"" help:"The backup: a path, or a name in the folder of the backups."`
+	Backup string `arg:"" help:"The backup: a path, a name in the folder of the backups, or an s3:// URL. A prefix means its newest."`
 	Yes    bool   `help:"Really restore. Without it, the command shows what would be lost, and fails."`
 
 	AccountsFromBackup bool `help:"Also take accounts and operators back, after an intruder or mistaken deletions."`
@@ -20,22 +22,24 @@ type restoreWorldCmd struct {
 
 // Run restores a backup.
 func (c *restoreWorldCmd) Run() error {
-	ctx, cfg := daemon.UntilSignal(), c.config()
-	if inFolder := filepath.Join(cfg.BackupFolder(), c.Backup); !disk.Exists(c.Backup) && disk.Exists(inFolder) {
-		c.Backup = inFolder
-	}
+	ctx := daemon.UntilSignal()
+	job := restore.Job{Config: c.config(), AccountsFromBackup: c.AccountsFromBackup, Preview: !c.Yes}
 
-	source, err := restore.Open(c.Backup)
+	open := c.open
+	if bucket.IsURL(c.Backup) {
+		open = c.fetch
+	}
+	source, err := open(ctx, job)
 	if err != nil {
 		return err
 	}
 	defer source.Close()
-	if err := becomeOwner(cfg.Data); err != nil {
-		return err
-	}
 
-	job := restore.Job{Config: cfg, Source: source, AccountsFromBackup: c.AccountsFromBackup, Preview: !c.Yes}
+	job.Source = source
 	result, err := job.Run(ctx)
+	for _, warning := range result.Warnings { // also after an error, since backups may have given way
+		Notef("warning: %s", warning)
+	}
 	if err != nil {
 		for _, place := range result.Kept { // by an earlier restore, which this one has finished
 			Notef("what was replaced is kept in %s", place)
@@ -48,12 +52,27 @@ func (c *restoreWorldCmd) Run() error {
 		return err
 	}
 
-	for _, warning := range result.Warnings {
-		Notef("warning: %s", warning)
-	}
 	warnOfDropped(result.Reconciled)
 	if err := c.print(result, func(p *Printer) { c.describe(p, result) }); err != nil || c.Yes {
 		return err
 	}
 	return errors.New("nothing was changed: add --yes")
+}
+
+// open opens a backup on this machine, with the privileges that the command was started with, and then drops these.
+func (c *restoreWorldCmd) open(_ context.Context, job restore.Job) (*restore.Source, error) {
+	inFolder := filepath.Join(job.Config.BackupFolder(), c.Backup)
+	if !disk.Exists(c.Backup) && disk.Exists(inFolder) {
+		c.Backup = inFolder
+	}
+
+	source, err := restore.Open(c.Backup)
+	if err != nil {
+		return nil, err
+	}
+	if err := becomeOwner(job.Config.Data); err != nil {
+		source.Close()
+		return nil, err
+	}
+	return source, nil
 }

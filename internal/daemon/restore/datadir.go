@@ -17,9 +17,9 @@ import (
 // Several files cannot be exchanged in one step. So the new ones are staged in a folder, whose name says how far the
 // restore has come:
 //
-//	restore.partial  It has the new files in new/. Nothing else has changed, and the next restore removes it.
-//	restoring        The present files move into it, and the new ones out. No daemon starts until that is done.
-//	replaced-TIME    It has what was replaced.
+//	restore.partial      It has the new files in new/. Nothing else has changed, and the next restore removes it.
+//	restoring            The present files move into it, and the new ones out. No daemon starts until that is done.
+//	replaced-until-TIME  It has what was replaced, until a daemon removes it at that time.
 const (
 	stagingFolder = "restore.partial"
 	newFolder     = "new"
@@ -120,7 +120,7 @@ func (d dataDir) finish() (kept string, err error) {
 		disk.SyncDir(d.path)
 		return "", nil
 	}
-	kept = d.file("replaced-" + stamp())
+	kept = d.file(backup.ReplacedFolder(time.Now()))
 	return kept, d.move(folder, kept)
 }
 
@@ -161,6 +161,3 @@ func (r *restorer) keep(place string) {
 		r.result.Kept = append(r.result.Kept, place)
 	}
 }
-
-// stamp is a part of the names under which replaced things are kept.
-func stamp() string { return time.Now().UTC().Format("20060102-150405.000") }

@@ -15,7 +15,7 @@ import (
 
 // tree returns the files below a directory, without the time in the name of a folder.
 func tree(t *testing.T, dir string) map[string]string {
-	files, stamp := map[string]string{}, regexp.MustCompile(`-[\d.-]+/`)
+	files, stamp := map[string]string{}, regexp.MustCompile(`-until-[\d.-]+/`)
 	require.NoError(t, fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
