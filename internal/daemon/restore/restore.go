@@ -123,6 +123,9 @@ func (r *restorer) run(ctx context.Context) error {
 		return err
 	}
 	defer r.dir.dropStaging()
+	if err := r.makeRoom(ctx); err != nil {
+		return err
+	}
 
 	var db engine = sqlite{r}
 	if r.Source.Postgres {
