@@ -163,6 +163,12 @@ groups:
         annotations:
           summary: "The regular backup of {{ $labels.job }} is overdue."
           description: "The log says why it has failed. Check the free space in backup_dir."
+      - alert: OtpdBackupNotUploaded
+        expr: otpd_backup_upload_wait_seconds > 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "The backups of {{ $labels.instance }} have not reached their bucket for an hour."
+          description: "The log says why. Check backup_to, and the bucket's credentials."
       - alert: OtpdSumJumped
         expr: increase(otpd_sum_jumps_total[10m]) > 0
         labels: {severity: critical}

@@ -484,6 +484,21 @@ tests:
             exp_annotations:
               summary: "Durable messages of otpd are more than five minutes late."
               description: "Check that the game runs their targets, and the load of the database."
+  - name: OtpdBackupNotUploaded
+    interval: 1m
+    input_series:
+      - {series: 'otpd_backup_upload_wait_seconds{job="otpd",instance="a"}', values: '0+60x61 0'}
+      - {series: 'otpd_backup_upload_wait_seconds{job="otpd",instance="b"}', values: '0x62'}
+    alert_rule_test:
+      - {eval_time: 60m, alertname: OtpdBackupNotUploaded}
+      - {eval_time: 62m, alertname: OtpdBackupNotUploaded}
+      - eval_time: 61m
+        alertname: OtpdBackupNotUploaded
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "otpd", instance: "a"}
+            exp_annotations:
+              summary: "The backups of a have not reached their bucket for an hour."
+              description: "The log says why. Check backup_to, and the bucket's credentials."
   - name: OtpdBackupOverdue
     interval: 1m
     input_series:

@@ -5,6 +5,9 @@
 #     docker compose -f deploy/compose.yaml exec one otpd status
 #
 # TOKEN and PASSWORD are secrets, which Compose reads from deploy/.env. HOST is where players reach this machine.
+#
+# The leader writes a backup into its volume each night. To upload them too, add OTPD_BACKUP_TO, OTPD_BACKUP_PUBLIC_KEY
+# and the AWS variables to deploy/.env: see docs/operations/backup.md.
 x-daemon: &daemon
   build: {context: .., dockerfile: deploy/Dockerfile} # without an image name: two services must not build the same tag
   restart: unless-stopped
@@ -19,6 +22,12 @@ x-settings: &settings
   OTPD_DB: postgres://postgres:${PASSWORD:?set it in deploy/.env}@postgres/postgres
   OTPD_BUS_TOKEN: ${TOKEN:?set it in deploy/.env}
   OTPD_MIGRATE: auto
+  OTPD_BACKUP_TO: "${OTPD_BACKUP_TO:-}"
+  OTPD_BACKUP_PUBLIC_KEY: "${OTPD_BACKUP_PUBLIC_KEY:-}"
+  AWS_ACCESS_KEY_ID: "${AWS_ACCESS_KEY_ID:-}"
+  AWS_SECRET_ACCESS_KEY: "${AWS_SECRET_ACCESS_KEY:-}"
+  AWS_ENDPOINT_URL: "${AWS_ENDPOINT_URL:-}"
+  AWS_REGION: "${AWS_REGION:-}"
   OTPD_PLAIN_FROM: 172.16.0.0/12,192.168.0.0/16 # Docker's networks: a browser on this machine comes from their gateway, without TLS
 
 services:
@@ -33,12 +42,16 @@ services:
     hostname: one
     environment: {<<: *settings, OTPD_BUS: "one:7199", OTPD_PUBLIC: "${HOST:-127.0.0.1}:7198"}
     ports: ["7198:7198/udp", "7198:7198/tcp", "127.0.0.1:7199:7199"]
+    volumes: [one:/data]
 
   two:
     <<: *daemon
     hostname: two
     environment: {<<: *settings, OTPD_BUS: "two:7199", OTPD_PUBLIC: "${HOST:-127.0.0.1}:7298"}
     ports: ["7298:7198/udp", "7298:7198/tcp"]
+    volumes: [two:/data]
 
 volumes:
   world:
+  one:
+  two:

@@ -4,10 +4,16 @@
 #     play.example.com          the address of the service play
 #     otpd-0.play.example.com   the address of the service otpd-0, and so on
 #
-# Replace example.com, then:
+# A pod's disk vanishes with it, so backups go to a bucket. `otpd backup --new-key` prints their keys: save the secret
+# one in your password manager. If your PostgreSQL's host makes backups, you can replace OTPD_BACKUP_TO below by
+# OTPD_BACKUP_EVERY: "0", and leave out the key and the credentials.
+#
+# Replace example.com and the bucket, then:
 #
 #     kubectl create secret generic otpd --from-literal=OTPD_BUS_TOKEN=$(openssl rand -hex 32) \
-#         --from-literal=OTPD_DB=postgres://otpd:PASSWORD@postgres/otpd
+#         --from-literal=OTPD_DB=postgres://otpd:PASSWORD@postgres/otpd \
+#         --from-literal=OTPD_BACKUP_PUBLIC_KEY=age1... \
+#         --from-literal=AWS_ACCESS_KEY_ID=... --from-literal=AWS_SECRET_ACCESS_KEY=...
 #     kubectl create secret tls otpd-cert --cert=cert.pem --key=key.pem
 #     kubectl apply --server-side -f kubernetes.yaml
 apiVersion: v1
@@ -21,6 +27,9 @@ data:
   OTPD_CERT: /cert/tls.crt
   OTPD_KEY: /cert/tls.key
   OTPD_MIGRATE: auto
+  OTPD_BACKUP_TO: s3://my-bucket/otpd
+  AWS_ENDPOINT_URL: https://s3.example.com # for AWS, remove this line
+  AWS_REGION: us-east-1
 ---
 # Where AI processes join, also before players are let in.
 apiVersion: v1
@@ -98,7 +107,7 @@ spec:
             - {name: data, mountPath: /data}
             - {name: cert, mountPath: /cert, readOnly: true}
       volumes:
-        - {name: data, emptyDir: {}} # all that must stay is in PostgreSQL
+        - {name: data, emptyDir: {}} # all that must stay is in PostgreSQL and the bucket
         - {name: cert, secret: {secretName: otpd-cert}}
 ---
 apiVersion: policy/v1

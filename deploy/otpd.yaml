@@ -9,3 +9,7 @@ public: play1.example.com:7198
 cert: /etc/otpd/cert.pem
 key: /etc/otpd/key.pem
 data: /var/lib/otpd
+# The leader writes a backup into its data directory each night, with pg_dump. To upload them too, set these on all
+# daemons, and give the service the bucket's AWS variables: see docs/operations/backup.md.
+# backup_to: s3://my-bucket/otpd
+# backup_public_key: PUBLIC_KEY

@@ -51,6 +51,7 @@ func TestDeployedByCompose(t *testing.T) {
 		} `yaml:"x-daemon"`
 		Services map[string]struct {
 			Environment map[string]string
+			Volumes     []string
 		}
 	}
 	variable := regexp.MustCompile(`\$\{\w+:-([^}]*)\}`) // with its default
@@ -63,6 +64,7 @@ func TestDeployedByCompose(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := accepts(t, file.Services[name].Environment)
 			require.Equal(t, (c.Drain + leaves).String(), file.Daemon.Grace)
+			require.Contains(t, file.Services[name].Volumes, name+":/data", "its backups must outlive the container")
 		})
 	}
 }
@@ -85,6 +87,7 @@ func TestDeployedByKubernetes(t *testing.T) {
 	}
 	require.NotContains(t, string(deployed(t, "kubernetes.yaml")), "OTPD_BUS_TOKEN:", "the operator makes the secret")
 	env := map[string]string{"OTPD_DB": "postgres://postgres/otpd", "OTPD_BUS_TOKEN": "given"}
+	env["OTPD_BACKUP_PUBLIC_KEY"], _ = newBackupKeys(t)
 	var grace float64
 	for in := yaml.NewDecoder(bytes.NewReader(deployed(t, "kubernetes.yaml"))); ; {
 		var o object
@@ -101,7 +104,10 @@ func TestDeployedByKubernetes(t *testing.T) {
 			}
 		}
 	}
-	require.Equal(t, (accepts(t, env).Drain + leaves).Seconds(), grace)
+
+	c := accepts(t, env)
+	require.Equal(t, (c.Drain + leaves).Seconds(), grace)
+	require.NotEmpty(t, c.BackupTo, "a pod's disk vanishes with its backups")
 }
 
 func TestDeployedBySystemd(t *testing.T) {
