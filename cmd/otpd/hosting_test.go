@@ -14,6 +14,7 @@ import (
 	"github.com/coder/websocket"
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/internal/rig/tests3"
 	"github.com/otpd/otpd/internal/rig/tier"
 	"github.com/otpd/otpd/internal/test/browser"
 )
@@ -32,8 +33,10 @@ func TestHosting(t *testing.T) {
 	h.install()
 	h.lookAfter()
 	h.updateAndRollBack()
+	h.setUpBucket()
 	h.backUpAndRestore()
 	h.loseTheServer()
+	h.loseAServerWithPostgres()
 	h.serveWithoutDomain()
 	h.serveOnHost("Fly.io", "%s, 203.0.113.7")
 	h.serveOnHost("Render", "%s, 104.22.17.40, 10.21.157.68")
@@ -57,8 +60,10 @@ type hostedGame struct {
 	token   string
 	score   int
 
-	fetched      string // the name of a backup in the game's folder
-	firstRelease string // the path of the program that wrote it
+	bucket       *tests3.Server
+	publicKey    string
+	secretKey    string
+	firstRelease string // the path of the program that has written the backups
 }
 
 // uncommented returns otpd.yaml with the group of settings that a section shows.

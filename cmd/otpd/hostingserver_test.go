@@ -59,6 +59,8 @@ func rentServer(t *testing.T) *rentedServer {
 
 	s.home.env = append([]string{
 		pathWith(s.rooted("/usr/local/bin")), "SYSTEMD_UNIT_PATH=" + s.rooted("/etc/systemd/system"),
+		"AWS_ACCESS_KEY_ID=", "AWS_SECRET_ACCESS_KEY=", "AWS_SESSION_TOKEN=", // not those of whoever runs the test
+		"AWS_ENDPOINT_URL=", "AWS_ENDPOINT_URL_S3=", "AWS_REGION=",
 	}, freeServerPorts...)
 	return s
 }
@@ -123,6 +125,8 @@ func (s *rentedServer) start() {
 	for _, line := range regexp.MustCompile(`(?m)^Environment=(.*)`).FindAllStringSubmatch(s.unit(), -1) {
 		env = append(env, line[1])
 	}
+	secrets, _ := os.ReadFile(s.rooted("/etc/mygame.env")) // the file is optional
+	env = slices.Concat(s.home.env, env, strings.Fields(string(secrets)))
 	s.game = start(s.t, slices.Concat(env, freeServerPorts, s.env), command[0], append(command[1:], "--drain=1s")...)
 }
 

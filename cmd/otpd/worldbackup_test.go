@@ -8,10 +8,13 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/daemon/backup"
 	"github.com/otpd/otpd/internal/daemon/restore"
 	"github.com/otpd/otpd/internal/rig/testpg"
 )
@@ -153,6 +156,13 @@ func TestRestoreOfPostgreSQLKeepsAccountsAndTheDatabasesProperties(t *testing.T)
 	askPostgres(t, pg.URL(), "ALTER ROLE guarded SUPERUSER")
 	onWorld(t, data, url, "restore", undo, "--yes").succeeds()
 	require.Equal(t, "anna cora", askPostgres(t, game, squires))
+
+	// What the restores have replaced expires, also while regular backups are off.
+	expired := backup.ReplacedDatabase("game", time.Now().AddDate(0, 0, -31))
+	askPostgres(t, game, "ALTER DATABASE "+kept+" RENAME TO "+expired)
+	s = serve(t, data, "--db", url, "--dev=false", "--proxies=127.0.0.9", "--backup-every=0")
+	s.says(expired)
+	require.Equal(t, "1", askPostgres(t, game, "SELECT count(*) FROM pg_database WHERE datname ~ 'replaced_until'"))
 }
 
 func TestTheFileThatAMoveToPostgreSQLLeavesIsNotServed(t *testing.T) {
@@ -215,6 +225,29 @@ func TestOnlyTheLeaderOfAClusterMakesBackups(t *testing.T) {
 	one.signal(syscall.SIGINT).succeeds()
 	require.Len(t, backups(one), 2)
 	two.says("backup made")
+
+	// A daemon that has led long ago, and has seen a restore, comes back.
+	former := daemon.Config{Data: t.TempDir(), DB: db}
+	var old []string
+	for _, b := range []struct {
+		days    int
+		regular bool
+	}{{31, true}, {29, true}, {31, false}} {
+		job, _ := daemon.BackupJob(former, "")
+		job.Time, job.Regular = time.Now().AddDate(0, 0, -b.days), b.regular
+		made, err := job.Run(t.Context())
+		require.NoError(t, err)
+		old = append(old, made.Path)
+	}
+	replaced := filepath.Join(former.Data, backup.ReplacedFolder(time.Now().AddDate(0, 0, -31)))
+	require.NoError(t, os.Mkdir(replaced, 0o700))
+
+	three := serve(t, former.Data, clustered(db, flags...)...)
+	three.says("removed what a restore had replaced")
+	three.says("removed an expired backup")
+	three.signal(syscall.SIGINT).succeeds()
+	require.ElementsMatch(t, old[1:], backups(three))
+	require.NoDirExists(t, replaced)
 	two.signal(syscall.SIGINT).succeeds()
 
 	onWorld(t, two.data, db, "restore", backups(one)[1], "--yes").succeeds()

@@ -17,7 +17,7 @@ func TestTemplatesAreReadyForHosting(t *testing.T) {
 		files = renamed(files, template, "example.com/ann/fun/v2")
 
 		require.Contains(t, string(files["fun.service"]), "ExecStart=/opt/fun/fun\n", template)
-		require.Contains(t, string(files["otpd.yaml"]), "\nbackup_every: 1d\n", template)
+		require.Contains(t, string(files["otpd.yaml"]), "\n# backup_to: s3://my-bucket/fun\n", template)
 		require.Regexp(t, `type=cache,target=\S+go-build \\\n.* go build`, string(files["Dockerfile"]), template)
 
 		for name, text := range files {

@@ -6,8 +6,10 @@ per_address: 100
 # In a cluster, each machine runs its share of the game's roles, such as its maps. A role that moves is restarted.
 spread_roles: true
 
-# In production, the game writes a backup into its data directory each night, and keeps the last seven.
-backup_every: 1d
+# In production, the game writes a backup into its data directory each night. To survive the loss of the server, have it
+# upload them, too. `otpd backup --new-key` prints the key.
+# backup_to: s3://my-bucket/mygame
+# backup_public_key: PUBLIC_KEY
 
 # Before you deploy, uncomment one of these three groups. `otpd dev` keeps its own address and database.
 # See https://github.com/otpd/otpd/blob/main/docs/games/hosting.md
