@@ -256,6 +256,23 @@ func TestOnlyTheLeaderOfAClusterMakesBackups(t *testing.T) {
 	playSquire(t, again, "anna")
 }
 
+func TestAFormerLeaderKeepsItsBackupsWhileNoOtherDaemonHasANewerOne(t *testing.T) {
+	_, path, _ := strings.Cut(pathWithPostgres(t), "=")
+	t.Setenv("PATH", path)
+	former := daemon.Config{Data: t.TempDir(), DB: testpg.URL(t)}
+	serve(t, t.TempDir(), clustered(former.DB, "--dev=false", "--backup-every=0")...)
+
+	longAgo := time.Now().AddDate(-1, 0, 0)
+	job, _ := daemon.BackupJob(former, "")
+	job.Time, job.Regular = longAgo, true
+	only, err := job.Run(t.Context())
+	require.NoError(t, err)
+	require.NoError(t, os.Mkdir(filepath.Join(former.Data, backup.ReplacedFolder(longAgo)), 0o700))
+
+	serve(t, former.Data, clustered(former.DB, "--dev=false")...).says("removed what a restore had replaced")
+	require.FileExists(t, only.Path)
+}
+
 func TestAFailingBackupIsReportedAndTriedAgain(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "backups")

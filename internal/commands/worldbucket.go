@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
+	"slices"
 	"time"
 
 	"golang.org/x/term"
@@ -131,8 +131,8 @@ func upload(ctx context.Context, cfg daemon.Config, made backup.Entry) (url stri
 // notUploaded explains that a backup is only on this machine.
 func notUploaded(cfg daemon.Config, made backup.Entry, err error) error {
 	advice := "move it into " + cfg.BackupFolder() + " as NAME.backup to have the daemon try again"
-	if isInside(cfg.BackupFolder(), filepath.Dir(made.Path)) && isInside(made.Path, cfg.BackupFolder()) &&
-		filepath.Ext(made.Path) == ".backup" {
+	found, _ := backup.ListAll(cfg.BackupFolder()) // after an error, the daemon would not find it either
+	if slices.ContainsFunc(found, func(e backup.Entry) bool { return e.Time.Equal(made.Time) }) {
 		advice = "the daemon tries again whenever it runs"
 	}
 	return fmt.Errorf("%s was written, but not uploaded: %w; %s", made.Path, err, advice)

@@ -14,7 +14,7 @@ import (
 // restoreWorldCmd is `otpd restore`.
 type restoreWorldCmd struct {
 	storedWorld
-	Backup string `arg:"" help:"The backup: a path, a name in the folder of the backups, or an s3:// URL. A prefix means its newest."`
+	Backup string `arg:"" help:"A path, a name in the folder of the backups, or s3://BUCKET/PREFIX for its newest."`
 	Yes    bool   `help:"Really restore. Without it, the command shows what would be lost, and fails."`
 
 	AccountsFromBackup bool `help:"Also take accounts and operators back, after an intruder or mistaken deletions."`

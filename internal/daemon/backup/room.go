@@ -29,8 +29,6 @@ func (f *Folder) Expendable(now time.Time, dir, spared string) Expendable {
 }
 
 // Covering returns as few of the backups as free so many bytes. If all of them are not enough, it returns all.
-//
-// It goes by the sizes of the files, because some file systems take seconds to report the room that a removal has made.
 func (all Expendable) Covering(bytes int64) (some Expendable, enough bool) {
 	for i, e := range all {
 		if bytes <= 0 {

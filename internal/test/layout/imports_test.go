@@ -90,7 +90,7 @@ modernc.org/libc          : database/sqldb                                      
 github.com/alecthomas/kong : server internal/commands/... internal/daemon/... cmd/...                              # flags are the command's
 go.opentelemetry.io       : tracing                                                                        # with gRPC and protobuf: nobody else links them
 github.com/coreos/go-oidc : uberdog/auth/oidc # only games with OpenID Connect link it
-github.com/minio          : internal/daemon/backup/bucket internal/rig/tests3 # only a daemon and its commands reach a bucket
+github.com/minio          : internal/daemon/backup/bucket internal/rig/tests3 # clients never reach a bucket
 filippo.io/age            : internal/daemon/backup/bucket # the same
 github.com/prometheus     : internal/daemon/... cmd/...                                                    # cores count in plain integers
 `

@@ -123,7 +123,8 @@ func (b *Bucket) Upload(ctx context.Context, e backup.Entry, key PublicKey) (Obj
 // Read returns the decrypted file of a backup. A wrong key is an error here, and a changed or missing byte is an error
 // of the reader.
 func (b *Bucket) Read(ctx context.Context, o Object, key SecretKey) (io.ReadCloser, error) {
-	stored, _, _, err := minio.Core{Client: b.client}.GetObject(ctx, b.bucket, b.prefix+o.Name, minio.GetObjectOptions{})
+	core := minio.Core{Client: b.client} // which sends one request, and at once
+	stored, _, _, err := core.GetObject(ctx, b.bucket, b.prefix+o.Name, minio.GetObjectOptions{})
 	if err != nil {
 		return nil, b.failed("download from", err)
 	}

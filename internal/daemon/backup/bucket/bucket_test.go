@@ -139,14 +139,15 @@ func TestWithAServer(t *testing.T) {
 		_, err = download(t, b, o, other)
 		require.ErrorContains(t, err, "encrypted for another key")
 
-		object, err := s3.Client.GetObject(t.Context(), tests3.Bucket, "secret/"+o.Name, minio.GetObjectOptions{})
+		name := "secret/" + o.Name
+		object, err := s3.Client.GetObject(t.Context(), tests3.Bucket, name, minio.GetObjectOptions{})
 		require.NoError(t, err)
 		stored, err := io.ReadAll(object)
 		require.NoError(t, err)
 		require.False(t, bytes.Contains(stored, []byte(treasure)))
 
 		cut := bytes.NewReader(stored[:len(stored)/2])
-		_, err = s3.Client.PutObject(t.Context(), tests3.Bucket, "secret/"+o.Name, cut, cut.Size(), minio.PutObjectOptions{})
+		_, err = s3.Client.PutObject(t.Context(), tests3.Bucket, name, cut, cut.Size(), minio.PutObjectOptions{})
 		require.NoError(t, err)
 		_, err = download(t, b, o, secret)
 		require.Error(t, err)
@@ -271,7 +272,8 @@ func TestMistakesAreExplainedWithoutTheirSecrets(t *testing.T) {
 	}
 
 	for _, url := range []string{
-		"s3://id:hunter2@bucket/a", "s3://id:hunter2/x@bucket", "s3://bucket?secret=hunter2", "https://hunter2/a", "s3://",
+		"s3://id:hunter2@bucket/a", "s3://id:hunter2/x@bucket", "s3://bucket?secret=hunter2",
+		"https://hunter2/a", "s3://",
 	} {
 		_, err := ParseLocation(url)
 		explained(err, "s3://BUCKET/PREFIX", "hunter2")
@@ -289,7 +291,7 @@ func TestMistakesAreExplainedWithoutTheirSecrets(t *testing.T) {
 
 	t.Setenv("AWS_ACCESS_KEY_ID", "id")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "hunter2")
-	for _, endpoint := range []string{"127.0.0.1:1", "localhost", "http://127.0.0.1/bucket", "http://a:hunter2@127.0.0.1"} {
+	for _, endpoint := range []string{"127.0.0.1:1", "localhost", "http://[::1]/bucket", "http://a:hunter2@[::1]"} {
 		t.Setenv("AWS_ENDPOINT_URL_S3", endpoint)
 		_, err = Open(Location{})
 		explained(err, "want https://HOST", "hunter2")

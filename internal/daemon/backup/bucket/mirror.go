@@ -66,7 +66,8 @@ func (m Mirror) Prune(ctx context.Context, stored []Object) error {
 
 // surplus applies the rule of the folder, where a backup from the future neither counts nor is removed.
 func (m Mirror) surplus(objects []Object) []Object {
-	regular := slices.DeleteFunc(slices.Clone(objects), func(o Object) bool { return !o.Regular || o.Time.After(m.Now) })
+	isSpared := func(o Object) bool { return !o.Regular || o.Time.After(m.Now) }
+	regular := slices.DeleteFunc(slices.Clone(objects), isSpared)
 	sortNewestFirst(regular)
 	return backup.Surplus(regular, m.Keep, Object.made)
 }
