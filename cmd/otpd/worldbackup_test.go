@@ -268,9 +268,13 @@ func TestAFormerLeaderKeepsItsBackupsWhileNoOtherDaemonHasANewerOne(t *testing.T
 	only, err := job.Run(t.Context())
 	require.NoError(t, err)
 	require.NoError(t, os.Mkdir(filepath.Join(former.Data, backup.ReplacedFolder(longAgo)), 0o700))
+	killedDownload := filepath.Join(former.Data, ".otpd-backup-1.partial", "partial")
+	require.NoError(t, os.Mkdir(filepath.Dir(killedDownload), 0o700))
+	require.NoError(t, os.WriteFile(killedDownload, nil, 0o600))
 
 	serve(t, former.Data, clustered(former.DB, "--dev=false")...).says("removed what a restore had replaced")
 	require.FileExists(t, only.Path)
+	require.NoFileExists(t, killedDownload)
 }
 
 func TestAFailingBackupIsReportedAndTriedAgain(t *testing.T) {
