@@ -363,6 +363,10 @@ func TestDevModeHoldsTheJobsOfProductionData(t *testing.T) {
 			p.countsOn().ends()
 			require.NotContains(t, p.output(), "mailed")
 		}
+		if c.db == "" {
+			copied := c.snapshot()
+			copied.command(freePorts(copied.data, "--dev", "--run-jobs")...).says("mailed ann")
+		}
 		c.start().says("mailed ann")
 	})
 }

@@ -126,7 +126,7 @@ func (d *Daemon) guardedBackend() database.Backend {
 	switch {
 	case d.guard == copyFirst:
 		return copyingBackend{d.backend, d}
-	case d.hasRunInProduction:
+	case d.hasRunInProduction && !d.cfg.RunJobs:
 		return d.holdJobs()
 	}
 	return d.backend

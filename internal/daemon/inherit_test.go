@@ -22,7 +22,7 @@ var notInherited = map[string]string{
 	"the default admits the fewest": "listen origins plain_from agents admin_hosts admin_proxies",
 	"it is only for this machine":   "bus bus_token admin",
 	"such a start never has it":     "db cert key domain acme_url acme_email cluster roles spread_roles",
-	"keepHandsOff sees to it":       "dev migrate ledger_keep",
+	"keepHandsOff sees to it":       "dev migrate ledger_keep run_jobs",
 	"it only tells players the way": "public drain_to",
 	"it is about the process":       "user node_name db_direct db_wait drain bus_queue bus_queues",
 	"it is about storage":           "data schema partitions world idle_unload backup_every backup_keep backup_dir",

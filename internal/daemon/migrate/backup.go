@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/daemon/backup"
 	"github.com/otpd/otpd/internal/sys/disk"
 )
 
@@ -43,6 +44,9 @@ func (s *session) backUp(ctx context.Context) error {
 	cfg := daemon.Config{Data: s.dataDir(), DB: s.DB, DBDirect: s.direct(), BackupDir: s.BackupDir}
 	job, _ := daemon.BackupJob(cfg, "") // a migration changes none of the other files
 	job.Time = time.Now()
+	job.GaveWay = func(e backup.Entry) {
+		s.log().Warn("removed a regular backup, because the disk is short of room", "file", e.Path)
+	}
 
 	isNewFolder := !disk.Exists(job.Dir)
 	made, err := job.Run(ctx)
