@@ -149,7 +149,7 @@ func (p *postgres) alone(ctx context.Context, text string) error {
 // Each is a transaction of its own, as CREATE INDEX CONCURRENTLY demands. All three are sent at once, because a pooler
 // keeps its connection to the server for a client only while that has requests open.
 func execUnlimited(ctx context.Context, conn *pgconn.PgConn, text string) error {
-	var lift, restore string
+	lift, restore := undoDumpInSession+";", ""
 	for _, name := range append(durationLimits(conn), "lock_timeout") {
 		lift += "SET " + name + " = 0;"
 		restore += "RESET " + name + ";"

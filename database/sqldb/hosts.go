@@ -288,9 +288,8 @@ func replaceUnusableMode(c *pgx.ConnConfig) {
 // heedPooler lets the connections of a pool find out whether they use a pooler. config has a BeforeConnect.
 func heedPooler(config *pgxpool.Config, address string) {
 	replaceUnusableMode(config.ConnConfig)
-	if strings.Contains(address, execMode) {
-		return
-	}
+	modeIsChosen := strings.Contains(address, execMode)
+
 	var pooled atomic.Bool
 	before := config.BeforeConnect
 	config.BeforeConnect = func(ctx context.Context, c *pgx.ConnConfig) error {
@@ -300,20 +299,19 @@ func heedPooler(config *pgxpool.Config, address string) {
 		return before(ctx, c)
 	}
 	config.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
-		if conn.Config().DefaultQueryExecMode == pgx.QueryExecModeCacheDescribe { // not the flag, which may be newer than the connection
-			return nil
-		}
-		if encoding := conn.PgConn().ParameterStatus("client_encoding"); encoding != "UTF8" {
+		// The connection's mode counts, and not the flag, which may be newer than the connection.
+		keepsMode := modeIsChosen || conn.Config().DefaultQueryExecMode == pgx.QueryExecModeCacheDescribe
+		if encoding := conn.PgConn().ParameterStatus("client_encoding"); encoding != "UTF8" && !keepsMode {
 			return fmt.Errorf("%w: the database must be UTF-8, and its connection has the encoding %s: "+
 				"use CREATE DATABASE name ENCODING 'UTF8' TEMPLATE template0", database.ErrAddress, encoding)
 		}
 
-		// A pooler sends clients a process id of its own instead of that of the server process.
-		var pid uint32
-		if err := conn.QueryRow(ctx, "SELECT pg_backend_pid()", pgx.QueryExecModeSimpleProtocol).Scan(&pid); err != nil {
+		proxied, err := IsProxied(ctx, conn)
+		if err != nil || !proxied {
 			return err
 		}
-		if pid == conn.PgConn().PID() {
+		if keepsMode {
+			conn.PgConn().CustomData()[pooledKey] = true
 			return nil
 		}
 		pooled.Store(true)

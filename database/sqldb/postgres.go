@@ -141,6 +141,7 @@ func (p *postgres) transact(ctx context.Context, mode mode, f func(tx transactio
 
 // atOnce runs a whole transaction in one round trip, or two if the connection has not prepared it yet. The server never waits for this
 // process in between, so a slow link does not make it hold locks for longer. It must be safe to repeat.
+// Behind a pooler, BEGIN takes a round trip of its own, since preparing the statements needs the right search_path.
 func (p *postgres) atOnce(ctx context.Context, statements ...statement) (answers [][]sqlRow, err error) {
 	began := time.Now()
 	err = p.try(ctx, func(conn *pgx.Conn) (bool, error) {
@@ -154,6 +155,14 @@ func (p *postgres) atOnce(ctx context.Context, statements ...statement) (answers
 		}
 		data, begin := conn.PgConn().CustomData(), []statement{{sql: "BEGIN ISOLATION LEVEL READ COMMITTED"}, limit}
 		delete(data, unreplicated)
+		if isPooled(conn.PgConn()) {
+			// After an error, the pool closes a connection that is still in its transaction.
+			if _, err := conn.Exec(ctx, beginSQL(ctx, conn.PgConn(), writing)); err != nil {
+				return false, postgresError(err)
+			}
+			begin = nil
+		}
+
 		all, err := sendBatch(ctx, conn.SendBatch, slices.Concat(begin, statements, []statement{{sql: "COMMIT"}}))
 		switch {
 		case err == nil && data[unreplicated] != nil:
@@ -258,6 +267,9 @@ func beginSQL(ctx context.Context, conn *pgconn.PgConn, mode mode) string {
 		text = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY" // one snapshot for all statements
 	}
 	text += fmt.Sprintf("; SET LOCAL idle_in_transaction_session_timeout = %d", idleLimit.Milliseconds())
+	if isPooled(conn) {
+		text += "; " + undoDumpLocally
+	}
 
 	// A migration, its dry run and the like have no deadline, and must outlast the limit of a hosted server.
 	if _, limited := ctx.Deadline(); mode == changing || !limited {
