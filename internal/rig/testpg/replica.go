@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -106,8 +107,8 @@ rm -rf -- "$3"
 `
 
 // Pooled returns another address for a database of URL: through a PgBouncer that runs each transaction on any free connection. It
-// ends with the test.
-func Pooled(t test, address string) string {
+// ends with the test. settings are further lines for its configuration.
+func Pooled(t test, address string, settings ...string) string {
 	t.Helper()
 	program, err := exec.LookPath("pgbouncer")
 	if err != nil {
@@ -116,14 +117,14 @@ func Pooled(t test, address string) string {
 	if !isProgram(program) {
 		t.Fatal(ErrNoPgBouncer)
 	}
-	pooled, err := startPooler(t, program, address)
+	pooled, err := startPooler(t, program, address, settings)
 	if err != nil {
 		t.Fatalf("testpg: pooled: %v", err)
 	}
 	return pooled
 }
 
-func startPooler(t test, program, address string) (pooled string, err error) {
+func startPooler(t test, program, address string, settings []string) (pooled string, err error) {
 	u, err := url.Parse(address)
 	if err != nil {
 		return "", err
@@ -137,7 +138,8 @@ func startPooler(t test, program, address string) (pooled string, err error) {
 	}
 	query := u.Query()
 	file := filepath.Join(s.dir, "pgbouncer.ini")
-	if err := os.WriteFile(file, fmt.Appendf(nil, poolerConfig, query.Get("host"), s.dir), 0o644); err != nil {
+	config := fmt.Sprintf(poolerConfig, query.Get("host"), s.dir) + strings.Join(settings, "\n")
+	if err := os.WriteFile(file, []byte(config), 0o644); err != nil {
 		return "", errors.Join(err, s.cleanUp())
 	}
 	cmd := s.command(exec.Command("/bin/sh", "-c", poolerScript, "otpd-pgbouncer", program, file, s.dir))

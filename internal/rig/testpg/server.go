@@ -46,6 +46,11 @@ func WithFsync() Option {
 	return func(s *Server) { s.fsync = true }
 }
 
+// WithPort makes the server listen on a port of 127.0.0.1, too.
+func WithPort(port string) Option {
+	return func(s *Server) { s.port = port }
+}
+
 // Server is one PostgreSQL server. Its methods must not be called concurrently.
 type Server struct {
 	// Set by Start, then read-only.
@@ -53,6 +58,7 @@ type Server struct {
 	dir   string      // everything the server has: data/, log, socket
 	owner *credential // the user that the server runs as; nil: that of this process
 	fsync bool
+	port  string // empty: it listens only on its socket
 	watch *watchdog
 
 	primary *Server // of a replica
@@ -151,6 +157,9 @@ func (s *Server) launch(ctx context.Context) error {
 		"-c", "listen_addresses=", "-c", "unix_socket_directories="+s.dir, "-c", "unix_socket_permissions=0777",
 		"-c", "fsync="+fsync, "-c", "full_page_writes="+fsync,
 		"-c", "shared_buffers=16MB", "-c", "max_connections=100", "-c", "max_wal_size=128MB", "-c", "autovacuum=off"))
+	if s.port != "" {
+		cmd.Args = append(cmd.Args, "-c", "listen_addresses=127.0.0.1", "-c", "port="+s.port)
+	}
 	cmd.Stdout, cmd.Stderr = log, log
 	process, err := subprocess.Start(cmd)
 	if err != nil {
@@ -191,7 +200,11 @@ func (s *Server) URL() string { return s.urlOf("postgres") }
 
 func (s *Server) urlOf(database string) string {
 	u := url.URL{Scheme: "postgres", Path: "/" + database}
-	u.RawQuery = url.Values{"host": {s.dir}, "user": {"postgres"}}.Encode()
+	query := url.Values{"host": {s.dir}, "user": {"postgres"}}
+	if s.port != "" { // it is a part of the socket's name
+		query.Set("port", s.port)
+	}
+	u.RawQuery = query.Encode()
 	return u.String()
 }
 
