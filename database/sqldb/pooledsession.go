@@ -21,7 +21,7 @@ func isPooled(conn *pgconn.PgConn) bool { return conn.CustomData()[pooledKey] !=
 // their clients a process id of their own instead of that of the server process.
 func IsProxied(ctx context.Context, conn *pgx.Conn) (bool, error) {
 	var pid uint32
-	err := conn.QueryRow(ctx, "SELECT pg_backend_pid()", pgx.QueryExecModeSimpleProtocol).Scan(&pid)
+	err := conn.QueryRow(ctx, "SELECT pg_backend_pid()", pgx.QueryExecModeExec).Scan(&pid)
 	if err != nil {
 		return false, err
 	}

@@ -17,7 +17,7 @@ func becomeOwner(data string) error {
 		return nil
 	}
 
-	// PostgreSQL's programs fail if they may not look for certificates in the home directory.
+	// The driver of PostgreSQL looks for passwords and certificates in the home directory.
 	home := data
 	uid, _, _ := strings.Cut(owner, ":")
 	if u, err := user.LookupId(uid); err == nil {

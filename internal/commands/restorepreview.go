@@ -2,24 +2,24 @@ package commands
 
 import (
 	"cmp"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/otpd/otpd/database/sqldb"
+	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/daemon/migrate"
 	"github.com/otpd/otpd/internal/daemon/restore"
+	"github.com/otpd/otpd/internal/stored/paymentrow"
 )
 
 func (c *restoreWorldCmd) describe(p *Printer, r restore.Result) {
-	cfg := c.config()
-	p.Linef("the backup %s is intact, and replaces %s", c.Backup, migrate.Shown(cfg.Database()))
-	if r.Taken.IsZero() {
-		p.Linef("it has neither a time nor a checksum, because another program has made it, or its end is cut off")
-	} else {
-		p.Linef("the world goes back to %s", r.Taken.Local().Format(time.DateTime+" MST"))
-	}
-
+	c.describeSource(p, r)
 	p.Linef("")
 	describeLosses(p, r)
+	describeReceipts(p, r.Receipts)
+	describeTables(p, r.Tables)
 	p.Linef("")
 	describeAccounts(p, r)
 
@@ -37,10 +37,30 @@ func (c *restoreWorldCmd) describe(p *Printer, r restore.Result) {
 	}
 }
 
+func (c *restoreWorldCmd) describeSource(p *Printer, r restore.Result) {
+	cfg := c.config()
+	present := migrate.Shown(cfg.Database())
+
+	switch {
+	case r.InPlace:
+		p.Linef("%s is the game's database already, and is accepted as it was recovered", present)
+	case daemon.IsPostgresURL(c.Backup):
+		p.Linef("a copy of %s replaces %s", migrate.Shown(c.Backup), present)
+	case r.Taken.IsZero():
+		p.Linef("the backup %s is intact, and replaces %s", c.Backup, present)
+		p.Linef("it has neither a time nor a checksum, because another program has made it, or its end is cut off")
+	default:
+		p.Linef("the backup %s is intact, and replaces %s", c.Backup, present)
+		p.Linef("the world goes back to %s", r.Taken.Local().Format(time.DateTime+" MST"))
+	}
+}
+
 func describeLosses(p *Printer, r restore.Result) {
 	switch {
 	case r.Lost == nil:
 		p.Linef("all that has happened since is lost, payments included")
+	case len(r.Lost) == 0 && len(r.Unreadable) > 0:
+		p.Linef("no stored object that can be read has changed since")
 	case len(r.Lost) == 0:
 		p.Linef("no stored object has changed since")
 	default:
@@ -49,6 +69,53 @@ func describeLosses(p *Printer, r restore.Result) {
 		for _, c := range r.Lost {
 			p.Row(c.Class, c.Created, c.Changed, c.Deleted)
 		}
+	}
+
+	if len(r.Unreadable) > 0 {
+		p.Linef("these tables go back, too, but cannot be read to see what is lost: %s", strings.Join(r.Unreadable, ", "))
+	}
+}
+
+func describeReceipts(p *Printer, receipts []sqldb.ChangedReceipt) {
+	if len(receipts) == 0 {
+		return
+	}
+
+	p.Linef("")
+	p.Linef("these receipts are taken back with their goods; have your payment provider send their events again:")
+	p.Row("PAYMENT", "RECEIPT", "FIELDS")
+	for _, r := range receipts {
+		var others []string
+		for _, name := range slices.Sorted(maps.Keys(r.Fields)) {
+			if name != paymentrow.KeyName {
+				others = append(others, name+"="+string(r.Fields[name]))
+			}
+		}
+
+		since := "changed"
+		if r.New {
+			since = "created"
+		}
+		p.Row(r.Fields[paymentrow.KeyName], since, strings.Join(others, " "))
+	}
+}
+
+func describeTables(p *Printer, tables []sqldb.ChangedTable) {
+	if len(tables) == 0 {
+		return
+	}
+	count := func(rows *int64) any {
+		if rows == nil {
+			return "no table"
+		}
+		return *rows
+	}
+
+	p.Linef("")
+	p.Linef("these tables of your own have changed, and go back, too:")
+	p.Row("TABLE", "ROWS NOW", "IN THE BACKUP")
+	for _, t := range tables {
+		p.Row(t.Name, count(t.Rows), count(t.InBackup))
 	}
 }
 

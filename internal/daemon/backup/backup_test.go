@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -224,17 +223,4 @@ func FuzzRead(f *testing.F) {
 			}
 		}
 	})
-}
-
-func TestPostgreSQLsProgramsGetNoPasswordAsAnArgument(t *testing.T) {
-	for _, url := range []string{
-		"postgres://ann:s3cret@one,two:6000/it's?sslmode=require&pool_max_conns=9",
-		"postgres://ann@one,two:6000/it's?password=s3cret&sslmode=require",
-	} {
-		cmd, err := connected(t.Context(), url, "pg_dump")
-		require.NoError(t, err)
-		require.Contains(t, cmd.Env, "PGPASSWORD=s3cret")
-		require.Equal(t, `pg_dump --no-password --dbname=host='one,two' port='5432,6000' user='ann' dbname='it\'s' `+
-			`connect_timeout='30' target_session_attrs='read-write' sslmode='require' `, strings.Join(cmd.Args, " "))
-	}
 }

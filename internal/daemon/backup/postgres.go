@@ -6,24 +6,39 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/url"
 	"os"
 	"os/exec"
-	"slices"
-	"strconv"
 	"strings"
 
-	"github.com/otpd/otpd/database/sqldb"
+	"github.com/jackc/pgx/v5"
+
+	"github.com/otpd/otpd/internal/sys/disk"
 )
 
-func backUpPostgres(ctx context.Context, address string, out *pacedFile) error {
-	dump, err := connected(ctx, address, "pg_dump", "--format=custom", "--lock-wait-timeout=60000")
+// Check returns why no backup of a database could be made, or nil. The address is that of Job.Database.
+func Check(ctx context.Context, database string) error {
+	if strings.HasPrefix(database, "sqlite:") {
+		return nil
+	}
+
+	var schema bytes.Buffer
+	used, err := dump(ctx, database, &schema, "--schema-only")
 	if err != nil {
 		return err
 	}
-	dump.Stdout = out
+	return used.unpack(ctx, &schema)
+}
 
-	err = run(dump)
+// CopyPostgres dumps a database into a new file.
+func CopyPostgres(ctx context.Context, address, to string) error {
+	return disk.Create(to, func(out *os.File) error {
+		_, err := dump(ctx, address, out)
+		return err
+	})
+}
+
+func backUpPostgres(ctx context.Context, address string, out *pacedFile) error {
+	used, err := dump(ctx, address, out)
 	if out.err != nil { // pg_dump only knows of a broken pipe
 		return out.err
 	}
@@ -35,25 +50,107 @@ func backUpPostgres(ctx context.Context, address string, out *pacedFile) error {
 	if err != nil {
 		return err
 	}
-	return CheckDump(ctx, io.NewSectionReader(out.file, 0, size))
+	return used.unpack(ctx, io.NewSectionReader(out.file, 0, size))
 }
 
-// CheckDump unpacks a whole dump, without a server.
-func CheckDump(ctx context.Context, dump io.Reader) error {
-	unpack := exec.CommandContext(ctx, "pg_restore", "--file=-")
-	unpack.Stdin = dump
-	return run(unpack)
+// dump runs pg_dump with further flags, and returns the programs that it has chosen.
+func dump(ctx context.Context, address string, out io.Writer, flags ...string) (programs, error) {
+	s, err := openSession(ctx, address, programsToDump)
+	if err != nil {
+		return programs{}, err
+	}
+	defer hangUp(s.conn)
+
+	flags = append(flags, "--format=custom", "--lock-wait-timeout=60000")
+	cmd := exec.CommandContext(ctx, s.programs.path("pg_dump"), flags...)
+	cmd.Stdout = out
+	return s.programs, s.run(ctx, cmd)
+}
+
+// CheckDump unpacks a whole dump with the programs that would load it into the server at an address.
+func CheckDump(ctx context.Context, dump io.Reader, address string) error {
+	s, err := openSession(ctx, address, programsToLoad)
+	if err != nil {
+		return err
+	}
+	hangUp(s.conn)
+
+	return s.programs.unpack(ctx, dump)
+}
+
+// unpack reads a whole dump, without a server.
+func (p programs) unpack(ctx context.Context, dump io.Reader) error {
+	cmd := exec.CommandContext(ctx, p.path("pg_restore"), "--file=-")
+	cmd.Stdin = dump
+
+	err := run(cmd)
+	if err != nil && strings.Contains(err.Error(), "unsupported version") {
+		return fmt.Errorf("%w; a pg_dump newer than %d has made the backup: "+
+			"install that version's programs, and restore into a server of that version", err, p.major)
+	}
+	return err
 }
 
 // LoadDump loads a dump into an empty database, wholly or not at all. flags are those of pg_restore.
 func LoadDump(ctx context.Context, dump io.Reader, address string, flags ...string) error {
-	load, err := connected(ctx, address, "pg_restore", append(flags, "--single-transaction")...)
+	s, err := openSession(ctx, address, programsToLoad)
 	if err != nil {
 		return err
 	}
+	defer hangUp(s.conn)
 
-	load.Stdin = dump
-	return run(load)
+	cmd := exec.CommandContext(ctx, s.programs.path("pg_restore"), append(flags, "--single-transaction")...)
+	cmd.Stdin = dump
+	return s.run(ctx, cmd)
+}
+
+// session is a connection that no pooler shares, and the programs that fit its server.
+type session struct {
+	conn     *pgx.Conn
+	programs programs
+}
+
+// openSession connects to a server. choose is programsToDump or programsToLoad. The caller hangs up.
+func openSession(
+	ctx context.Context, address string, choose func(map[int]programs, int) (programs, error),
+) (_ session, err error) {
+	installed := installedPrograms(ctx)
+
+	conn, err := connect(ctx, address)
+	if err != nil {
+		return session{}, err
+	}
+	defer func() {
+		if err != nil {
+			hangUp(conn)
+		}
+	}()
+
+	if err := refusePooler(ctx, conn, address); err != nil {
+		return session{}, err
+	}
+
+	var server int
+	const major = "SELECT current_setting('server_version_num')::integer / 10000"
+	if err := conn.QueryRow(ctx, major).Scan(&server); err != nil {
+		return session{}, err
+	}
+
+	chosen, err := choose(installed, server)
+	return session{conn, chosen}, err
+}
+
+// run gives the session's connection to a program, and waits for the end of that program.
+func (s session) run(ctx context.Context, cmd *exec.Cmd) error {
+	relay, err := startRelay(ctx, s.conn.PgConn())
+	if err != nil {
+		return err
+	}
+	defer relay.stop()
+
+	cmd.Args = append(cmd.Args, "--no-password", "--dbname="+relay.address())
+	cmd.Env = relay.environ()
+	return run(cmd)
 }
 
 func run(cmd *exec.Cmd) error {
@@ -63,63 +160,10 @@ func run(cmd *exec.Cmd) error {
 	switch err := cmd.Run(); {
 	case err == nil:
 		return nil
-	case errors.Is(err, exec.ErrNotFound):
-		return fmt.Errorf("%s is missing: install PostgreSQL's client programs, in the server's version", cmd.Args[0])
 	case said.Len() > 0:
 		first, _, _ := strings.Cut(said.String(), "\n") // the details may quote a row
 		return errors.New(first)
 	default:
 		return fmt.Errorf("%s: %w", cmd.Args[0], err)
 	}
-}
-
-// libpqOptions are passed on from a URL. PostgreSQL's programs would refuse those that only pgx knows.
-var libpqOptions = []string{
-	"sslmode", "sslcert", "sslkey", "sslrootcert", "sslsni", "sslnegotiation", "channel_binding", "require_auth",
-	"options", "service", "krbsrvname", "connect_timeout", "target_session_attrs",
-}
-
-// connected returns the command for one of PostgreSQL's programs. The password is in its environment, since all users
-// of a machine can read a command line.
-func connected(ctx context.Context, address, program string, flags ...string) (*exec.Cmd, error) {
-	config, err := sqldb.ConnConfig(address)
-	if err != nil {
-		return nil, err
-	}
-
-	var info strings.Builder
-	set := func(key, value string) {
-		fmt.Fprintf(&info, "%s='%s' ", key, strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(value))
-	}
-
-	hosts, ports := []string{config.Host}, []string{strconv.Itoa(int(config.Port))}
-	for _, other := range config.Fallbacks {
-		if other.Host != config.Host || other.Port != config.Port {
-			hosts = append(hosts, other.Host)
-			ports = append(ports, strconv.Itoa(int(other.Port)))
-		}
-	}
-	set("host", strings.Join(hosts, ","))
-	set("port", strings.Join(ports, ","))
-	set("user", config.User)
-	set("dbname", config.Database)
-	set("connect_timeout", "30")
-	if len(hosts) > 1 {
-		set("target_session_attrs", "read-write")
-	}
-
-	_, query, _ := strings.Cut(address, "?")
-	for option := range strings.SplitSeq(query, "&") {
-		key, escaped, _ := strings.Cut(option, "=")
-		if value, err := url.PathUnescape(escaped); err == nil && slices.Contains(libpqOptions, key) {
-			set(key, value)
-		}
-	}
-	if role := config.RuntimeParams["role"]; role != "" {
-		flags = append(flags, "--role="+role)
-	}
-
-	cmd := exec.CommandContext(ctx, program, append(flags, "--no-password", "--dbname="+info.String())...)
-	cmd.Env = append(os.Environ(), "PGPASSWORD="+config.Password)
-	return cmd, nil
 }

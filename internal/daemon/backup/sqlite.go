@@ -115,7 +115,25 @@ func endRead(conn *sql.Conn) {
 }
 
 // CheckSQLite reads a whole database that nobody writes to. It returns ErrDamaged unless all pages and indexes fit.
-func CheckSQLite(ctx context.Context, path string) (err error) {
+func CheckSQLite(ctx context.Context, path string) error {
+	return checkIntegrity(ctx, path, "PRAGMA integrity_check(1)")
+}
+
+// CheckSQLiteTables is CheckSQLite for some tables and their indexes. The database need not have all of them.
+func CheckSQLiteTables(ctx context.Context, path string, tables []string) error {
+	const ifItExists = `SELECT coalesce((SELECT integrity_check FROM sqlite_master t, pragma_integrity_check(t.name)
+		WHERE t.type = 'table' AND t.name = ?), 'ok')`
+
+	for _, table := range tables {
+		if err := checkIntegrity(ctx, path, ifItExists, table); err != nil {
+			return fmt.Errorf("table %s: %w", table, err)
+		}
+	}
+	return nil
+}
+
+// checkIntegrity runs a query whose first row is "ok" or describes the damage.
+func checkIntegrity(ctx context.Context, path, query string, args ...any) (err error) {
 	if path, err = filepath.EvalSymlinks(path); err != nil { // the log is beside the real file
 		return err
 	}
@@ -131,7 +149,7 @@ func CheckSQLite(ctx context.Context, path string) (err error) {
 	defer func() { err = errors.Join(err, db.Close()) }()
 
 	var verdict string
-	if err := db.QueryRowContext(ctx, "PRAGMA integrity_check(1)").Scan(&verdict); err != nil {
+	if err := db.QueryRowContext(ctx, query, args...).Scan(&verdict); err != nil {
 		return asDamage(err)
 	}
 	if verdict != "ok" {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/url"
 	"strings"
 	"time"
 
@@ -24,6 +25,8 @@ type postgres struct {
 	empty    bool
 	server   *pgx.Conn // to a third database, since one that is in use cannot be renamed; nil until it is needed
 	unpacked string    // the name of the second database, while it exists
+
+	closeDump func() // of a source that is a database; nil until that is dumped
 }
 
 func (p *postgres) examine(ctx context.Context) (sqldb.World, error) {
@@ -33,22 +36,30 @@ func (p *postgres) examine(ctx context.Context) (sqldb.World, error) {
 	}
 	defer hangUp(conn)
 
+	direct := p.Config.DirectDatabase()
+	if err := backup.CheckDirect(ctx, direct); err != nil {
+		return sqldb.World{}, err
+	}
+	if err := backup.CheckSame(ctx, p.Config.DB, p.Config.DBDirect); err != nil {
+		return sqldb.World{}, err
+	}
+
 	const describe = `SELECT datname, oid, NOT EXISTS (SELECT FROM pg_stat_user_tables)
 		FROM pg_database WHERE datname = current_database()`
 	if err := conn.QueryRow(ctx, describe).Scan(&p.name, &p.oid, &p.empty); err != nil {
 		return sqldb.World{}, err
 	}
-	if err := sqldb.CheckStopped(ctx, p.Config.DB); err != nil {
+	if err := sqldb.CheckStopped(ctx, direct); err != nil {
 		return sqldb.World{}, err
 	}
 
-	world, err := sqldb.Identify(ctx, p.Config.DB)
+	world, err := sqldb.Identify(ctx, direct)
 	return world, p.explainUnreadable(err)
 }
 
 // connect connects to a database of the server, or for "" to the present one.
-func (p *postgres) connect(ctx context.Context, name string) (*pgx.Conn, error) {
-	config, err := sqldb.ConnConfig(p.Config.DB)
+func (r *restorer) connect(ctx context.Context, name string) (*pgx.Conn, error) {
+	config, err := sqldb.ConnConfig(r.Config.DirectDatabase())
 	if err != nil {
 		return nil, err
 	}
@@ -68,10 +79,14 @@ func hangUp(conn *pgx.Conn) {
 }
 
 func (p *postgres) unpack(ctx context.Context) (address string, err error) {
-	if err := p.Source.CopyDatabase(ctx, io.Discard); err != nil {
+	source, err := p.openDump(ctx)
+	if err != nil {
 		return "", err
 	}
-	if err := backup.CheckDump(ctx, p.Source.Database()); err != nil {
+	if err := source.CopyDatabase(ctx, io.Discard); err != nil {
+		return "", err
+	}
+	if err := backup.CheckDump(ctx, source.Database(), p.Config.DirectDatabase()); err != nil {
 		return "", err
 	}
 
@@ -79,11 +94,15 @@ func (p *postgres) unpack(ctx context.Context) (address string, err error) {
 	case p.empty && p.Preview:
 		return "", nil
 	case p.empty:
+		if err := p.disconnectPooler(ctx); err != nil {
+			return "", err
+		}
+
 		// The objects of a later time must be gone before a daemon can find the world again.
 		if err := p.exchangeFiles(); err != nil {
 			return "", err
 		}
-		address, err = p.Config.DB, p.dir.beginStaging()
+		address, err = p.Config.DirectDatabase(), p.dir.beginStaging()
 	default:
 		address, err = p.createSecond(ctx)
 	}
@@ -91,8 +110,8 @@ func (p *postgres) unpack(ctx context.Context) (address string, err error) {
 		return "", err
 	}
 
-	if first := backup.LoadDump(ctx, p.Source.Database(), address); first != nil {
-		err := backup.LoadDump(ctx, p.Source.Database(), address, "--no-owner", "--no-privileges", "--no-comments")
+	if first := backup.LoadDump(ctx, source.Database(), address); first != nil {
+		err := backup.LoadDump(ctx, source.Database(), address, "--no-owner", "--no-privileges", "--no-comments")
 		if err != nil {
 			return "", fmt.Errorf("%w; if the role in db lacks a privilege, make it a superuser for the restore", err)
 		}
@@ -106,7 +125,7 @@ func (p *postgres) unpack(ctx context.Context) (address string, err error) {
 // createSecond creates the second database, in the place of one that an interrupted restore has left.
 func (p *postgres) createSecond(ctx context.Context) (address string, err error) {
 	name := fmt.Sprint("otpd_restoring_", p.oid)
-	address, err = withDatabase(p.Config.DB, name)
+	address, err = withDatabase(p.Config.DirectDatabase(), name)
 	if err != nil {
 		return "", err
 	}
@@ -141,11 +160,19 @@ func (p *postgres) createSecond(ctx context.Context) (address string, err error)
 
 // withDatabase returns the address of another database on the same server. Its name needs no escapes.
 func withDatabase(address, name string) (string, error) {
+	present, err := sqldb.ConnConfig(address)
+	if err != nil {
+		return "", err
+	}
+
 	separator := "?"
 	if strings.Contains(address, "?") {
 		separator = "&"
 	}
 	address += separator + "dbname=" + name
+	if present.Password != "" { // a password file may have it only for the present database
+		address += "&password=" + strings.ReplaceAll(url.QueryEscape(present.Password), "+", "%20")
+	}
 
 	if config, err := sqldb.ConnConfig(address); err != nil || config.Database != name {
 		return "", errors.New("db must name its database in the path of the URL")
@@ -167,10 +194,13 @@ func (p *postgres) exchange(ctx context.Context) error {
 	kept := strings.ToValidUTF8(p.name[:min(len(p.name), maxPrefix)], "") + "_replaced_" +
 		strings.NewReplacer("-", "_", ".", "_").Replace(stamp())
 
+	if err := p.disconnectPooler(ctx); err != nil {
+		return err
+	}
 	err := pgx.BeginFunc(ctx, p.server, func(tx pgx.Tx) error {
 		for _, names := range [][2]string{{p.name, kept}, {p.unpacked, p.name}} {
 			if _, err := tx.Exec(ctx, "ALTER DATABASE "+quote(names[0])+" RENAME TO "+quote(names[1])); err != nil {
-				return fmt.Errorf("%w; no program may be connected to it, not even a pooler", err)
+				return fmt.Errorf("%w; disconnect other programs, and behind a pooler, set db_direct", err)
 			}
 		}
 		return p.exchangeFiles()
@@ -185,6 +215,9 @@ func (p *postgres) exchange(ctx context.Context) error {
 }
 
 func (p *postgres) close() {
+	if p.closeDump != nil {
+		p.closeDump()
+	}
 	if p.server == nil {
 		return
 	}

@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"time"
@@ -21,7 +22,7 @@ import (
 
 // Job is a restore that is to be done.
 type Job struct {
-	Config daemon.Config // only Data and DB are read
+	Config daemon.Config // only Data, DB and DBDirect are read
 	Source *Source
 
 	AccountsFromBackup bool
@@ -33,6 +34,13 @@ type Result struct {
 	Taken time.Time `json:"taken,omitzero"` // of the backup, if it says
 	// Lost are the changes since the backup. It is nil if the present database cannot tell.
 	Lost []sqldb.Change `json:"lost"`
+	// Receipts are those among Lost that were created or changed, and Tables the user's own tables that go back.
+	Receipts []sqldb.ChangedReceipt `json:"receipts"`
+	Tables   []sqldb.ChangedTable   `json:"tables"`
+	// Unreadable names the tables of the present database whose changes are unknown.
+	Unreadable []string `json:"unreadable"`
+	// InPlace says that the source is the present database, which another program has taken back already.
+	InPlace bool `json:"in_place"`
 	// AccountsFromBackup says that accounts and operators have gone back, too.
 	AccountsFromBackup bool             `json:"accounts_from_backup"`
 	Reconciled         sqldb.Reconciled `json:"reconciled"`
@@ -48,7 +56,8 @@ func (r *Result) warn(format string, args ...any) {
 
 // engine is what a restore does differently for SQLite and PostgreSQL.
 type engine interface {
-	// examine returns the present world. The error is sqldb.ErrNoWorld or backup.ErrDamaged if that is gone.
+	// examine returns the present world. The error is sqldb.ErrNoWorld if there is none, or backup.ErrDamaged if it
+	// is unreadable and the operator has given up its accounts.
 	examine(ctx context.Context) (sqldb.World, error)
 	// unpack returns the address of a checked database with the backup's contents, or "" if a preview cannot make one.
 	unpack(ctx context.Context) (string, error)
@@ -87,13 +96,18 @@ func (j Job) Run(ctx context.Context) (_ Result, err error) {
 	defer func() { err = errors.Join(err, unlock()) }()
 
 	r := &restorer{Job: j, dir: dataDir{path: j.Config.Data, rename: os.Rename}}
-	r.result = Result{Taken: j.Source.Time, Kept: []string{}, Warnings: []string{}}
+	r.result = Result{
+		Taken: j.Source.Time, Receipts: []sqldb.ChangedReceipt{}, Tables: []sqldb.ChangedTable{},
+		Unreadable: []string{}, Kept: []string{}, Warnings: []string{},
+	}
 	err = r.run(ctx)
 	return r.result, err
 }
 
 func (j Job) check(ctx context.Context) error {
 	switch onPostgres := j.Config.DB != ""; {
+	case j.Config.DBDirect != "" && (!onPostgres || !daemon.IsPostgresURL(j.Config.DBDirect)):
+		return errors.New("db_direct: want a postgres:// URL of the same database as db")
 	case j.Source.Postgres && !onPostgres:
 		return fmt.Errorf("%s is a backup of PostgreSQL, but db is not set", j.Source.path)
 	case !j.Source.Postgres && onPostgres:
@@ -134,6 +148,15 @@ func (r *restorer) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
+	r.result.InPlace, err = r.sourceIsPresent(ctx)
+	if err != nil {
+		return r.Source.blame(err)
+	}
+	if r.result.InPlace {
+		return r.acceptInPlace(ctx, present)
+	}
+
 	address, err := db.unpack(ctx)
 	if err != nil || address == "" {
 		return r.Source.blame(err)
@@ -172,7 +195,7 @@ func (r *restorer) examine(ctx context.Context, db engine) (sqldb.World, error) 
 		return present, nil
 	case errors.Is(err, sqldb.ErrNoWorld):
 		r.result.warn("the present database is missing or empty, so the accounts are taken from the backup")
-	case errors.Is(err, backup.ErrDamaged):
+	case errors.Is(err, backup.ErrDamaged) && r.AccountsFromBackup:
 		r.result.warn("the accounts are taken from the backup, and not from the present database: %v", err)
 	default:
 		return sqldb.World{}, fmt.Errorf("the present database: %w", err)
@@ -182,18 +205,18 @@ func (r *restorer) examine(ctx context.Context, db engine) (sqldb.World, error) 
 
 const flagAdvice = "add --accounts-from-backup to replace the accounts, too"
 
-// explainUnreadable says whether an error of the present database counts as damage. One that may pass, such as a
-// missing permission, must not cost anybody an account.
+// explainUnreadable says what to do about an error of the present database. Only the operator can decide that it
+// costs the accounts: a backup's accounts may have passwords that were stolen since.
 func (r *restorer) explainUnreadable(err error) error {
 	switch {
-	case err == nil, errors.Is(err, sqldb.ErrNoWorld), errors.Is(err, backup.ErrDamaged):
+	case err == nil, errors.Is(err, sqldb.ErrNoWorld):
 		return err
-	case errors.Is(err, database.ErrSchema), errors.Is(err, database.ErrValue), r.AccountsFromBackup:
+	case r.AccountsFromBackup:
 		return fmt.Errorf("%w: %w", backup.ErrDamaged, err)
 	case errors.Is(err, database.ErrNewer):
 		return fmt.Errorf("%w for the restore, too", err)
 	}
-	return fmt.Errorf("%w; if that cannot be fixed, %s", err, flagAdvice)
+	return fmt.Errorf("its accounts cannot be read: %w; if that cannot be fixed, %s", err, flagAdvice)
 }
 
 // compare finds what will be lost.
@@ -202,7 +225,7 @@ func (r *restorer) compare(ctx context.Context, address string, restored, presen
 		return nil
 	}
 
-	changes, err := sqldb.ChangesSince(ctx, address, r.Config.Database())
+	changes, err := sqldb.ChangesSince(ctx, address, r.Config.DirectDatabase())
 	switch {
 	case errors.Is(err, sqldb.ErrNoWorld): // no game has joined it yet
 		r.result.AccountsFromBackup = true
@@ -213,10 +236,15 @@ func (r *restorer) compare(ctx context.Context, address string, restored, presen
 		return fmt.Errorf("compare with the present database: %w; if that is damaged, %s", err, flagAdvice)
 	}
 
+	r.result.Tables = append(r.result.Tables, changes.Tables...)
+	if err := r.noteUnreadable(changes.Unreadable); err != nil {
+		return err
+	}
+
 	// A new machine has usually started once, with a world of its own.
 	if restored.ID != present.ID {
-		hasPlayers := slices.ContainsFunc(changes, func(c sqldb.Change) bool { return c.Access && c.Created > 0 })
-		if hasPlayers && !r.AccountsFromBackup {
+		hasNewAccounts := func(c sqldb.Change) bool { return c.Access && c.Created > 0 }
+		if slices.ContainsFunc(changes.Classes, hasNewAccounts) && !r.AccountsFromBackup {
 			return errors.New("the backup is of another world than the present database, which has players of " +
 				"its own: if you mean to replace it, " + flagAdvice)
 		}
@@ -226,8 +254,9 @@ func (r *restorer) compare(ctx context.Context, address string, restored, presen
 		return nil
 	}
 
+	r.result.Receipts = append(r.result.Receipts, changes.Receipts...)
 	r.result.Lost = []sqldb.Change{}
-	for _, c := range changes {
+	for _, c := range changes.Classes {
 		if !c.Access || r.result.AccountsFromBackup {
 			r.result.Lost = append(r.result.Lost, c)
 		}
@@ -235,8 +264,23 @@ func (r *restorer) compare(ctx context.Context, address string, restored, presen
 	return nil
 }
 
+// noteUnreadable reports the tables that could not be compared. It returns an error for one with accounts, unless
+// those come from the backup anyway.
+func (r *restorer) noteUnreadable(tables map[string]error) error {
+	for _, name := range slices.Sorted(maps.Keys(tables)) {
+		err := fmt.Errorf("table %s: %w", name, tables[name])
+		if slices.Contains(sqldb.AccessTables(), name) && !r.AccountsFromBackup {
+			return fmt.Errorf("the present database: %w", r.explainUnreadable(err))
+		}
+
+		r.result.Unreadable = append(r.result.Unreadable, name)
+		r.result.warn("cannot compare %v", err)
+	}
+	return nil
+}
+
 func (r *restorer) reconcile(ctx context.Context, address string, present sqldb.World) (err error) {
-	from := r.Config.Database()
+	from := r.Config.DirectDatabase()
 	if r.result.AccountsFromBackup {
 		from = ""
 	}

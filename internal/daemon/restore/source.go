@@ -7,24 +7,30 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/daemon/backup"
 	"github.com/otpd/otpd/internal/sys/disk"
 )
 
-// Source is an open backup. It may also be a database that another program has copied, or a former data directory.
+// Source is an open backup. It may also be a database that another program has copied or recovered, or a former data
+// directory.
 type Source struct {
 	*backup.File
 	Close func()
 
-	path   string
-	hasLog bool // a part of it is in SQLite's write-ahead log, so only SQLite can copy it
+	path   string // or the URL without its password
+	url    string // of a PostgreSQL database. File is empty until that is dumped
+	hasLog bool   // a part of it is in SQLite's write-ahead log, so only SQLite can copy it
 }
 
-// Open opens a backup.
+// Open opens a backup by its path, or a database by its postgres:// URL.
 func Open(path string) (*Source, error) {
+	if daemon.IsPostgresURL(path) {
+		return openDatabase(path)
+	}
 	if strings.Contains(path, "://") || strings.Contains(path, "password=") { // an error must not quote it
-		return nil, errors.New("a backup is a file on this machine, not a URL")
+		return nil, errors.New("a backup is a file on this machine, or the postgres:// URL of a recovered database")
 	}
 	if database := filepath.Join(path, daemon.DatabaseFile); disk.Exists(database) {
 		path = database
@@ -48,6 +54,13 @@ func Open(path string) (*Source, error) {
 		return nil, s.blame(err)
 	}
 	return s, nil
+}
+
+func openDatabase(url string) (*Source, error) {
+	if _, err := sqldb.ConnConfig(url); err != nil {
+		return nil, fmt.Errorf("the URL of the recovered database: %w", err)
+	}
+	return &Source{File: &backup.File{Postgres: true}, Close: func() {}, path: daemon.WithoutPassword(url), url: url}, nil
 }
 
 // isIn reports whether this is the database of a data directory.

@@ -2,7 +2,6 @@ package restore
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 
@@ -26,15 +25,28 @@ func (s sqlite) examine(ctx context.Context) (sqldb.World, error) {
 			daemon.DatabaseFile, target)
 	}
 
-	world, err := sqldb.Identify(ctx, s.Config.Database())
-	if errors.Is(err, sqldb.ErrNoWorld) {
-		return world, err
+	if err := s.refuseOtherUsers(); err != nil {
+		return sqldb.World{}, err
 	}
 
-	if damage := backup.CheckSQLite(ctx, s.dir.file(daemon.DatabaseFile)); damage != nil {
-		err = damage
+	world, err := sqldb.Identify(ctx, s.Config.Database())
+	if err != nil || s.AccountsFromBackup {
+		return world, s.explainUnreadable(err)
 	}
+
+	// SQLite may read a damaged table without an error, and the accounts that it missed would count as deleted.
+	err = backup.CheckSQLiteTables(ctx, s.dir.file(daemon.DatabaseFile), sqldb.AccessTables())
 	return world, s.explainUnreadable(err)
+}
+
+// refuseOtherUsers keeps a restore from exchanging the file under another program. Litestream would go on with the
+// old file and the new one's log, and ruin its replica.
+func (s sqlite) refuseOtherUsers() error {
+	path := s.dir.file(daemon.DatabaseFile)
+	if !s.Preview && (isOpenElsewhere(path) || isOpenElsewhere(path+"-shm")) {
+		return fmt.Errorf("another program, such as Litestream or sqlite3, has %s open: stop it first", path)
+	}
+	return nil
 }
 
 func (s sqlite) unpack(ctx context.Context) (address string, err error) {

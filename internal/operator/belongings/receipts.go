@@ -7,20 +7,17 @@ import (
 	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/rules/secret"
+	"github.com/otpd/otpd/internal/stored/paymentrow"
 )
 
 // The receipts of docs/games/outside.md are a player's data, but no belongings: if one were deleted or restored, its
-// order could be paid or refunded twice. They are known by the recipe's names. Other rows that point to a player, such
-// as reports of cheating, are not for that player to read.
-const (
-	receiptClass = "Receipt"
-	receiptKey   = "Payment"
-)
+// order could be paid or refunded twice. Other rows that point to a player, such as reports of cheating, are not for
+// that player to read.
 
 // ReceiptsOf returns the receipts that point to an account or to its characters by an indexed field, without secrets.
 func (w *World) ReceiptsOf(account do.ID, set *Set) (receipts []api.ExportedObject, err error) {
-	class := w.Schema.Class(receiptClass)
-	if class == nil || class.FieldByName(receiptKey) == nil {
+	class := paymentrow.Class(w.Schema)
+	if class == nil {
 		return nil, nil
 	}
 
