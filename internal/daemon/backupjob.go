@@ -33,6 +33,7 @@ func IsBackedUp(name string) bool { return slices.Contains(backedUp, name) }
 // that cannot be read, without which a backup is still much better than none.
 func BackupJob(cfg Config, configFile string) (job backup.Job, skipped error) {
 	job = backup.Job{Database: cfg.DirectDatabase(), Dir: cfg.BackupFolder(), Files: map[string][]byte{}}
+	job.GameDatabase = cfg.Database()
 	add := func(folder, name string, contents []byte, err error) {
 		if err == nil {
 			job.Files[path.Join(folder, name)] = contents

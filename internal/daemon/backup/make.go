@@ -29,6 +29,9 @@ type Job struct {
 	Time     time.Time
 	Regular  bool
 
+	// GameDatabase is the game's own address of Database, which differs behind a pooler. It may be empty.
+	GameDatabase string
+
 	space func(dir string) disk.Space // nil: disk.SpaceOf
 }
 
@@ -47,6 +50,9 @@ func (j Job) Run(ctx context.Context) (Entry, error) {
 }
 
 func (j Job) run(ctx context.Context) (Entry, error) {
+	if err := CheckSame(ctx, j.GameDatabase, j.Database); err != nil {
+		return Entry{}, err
+	}
 	world, err := sqldb.Identify(ctx, j.Database)
 	if err != nil {
 		return Entry{}, err
