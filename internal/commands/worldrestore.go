@@ -12,7 +12,7 @@ import (
 // restoreWorldCmd is `otpd restore`.
 type restoreWorldCmd struct {
 	storedWorld
-	Backup string `arg:"" help:"The backup: a path, or a name in the folder of the backups."`
+	Backup string `arg:"" help:"The backup: a path, a name in the folder of the backups, or a postgres:// URL."`
 	Yes    bool   `help:"Really restore. Without it, the command shows what would be lost, and fails."`
 
 	AccountsFromBackup bool `help:"Also take accounts and operators back, after an intruder or mistaken deletions."`
