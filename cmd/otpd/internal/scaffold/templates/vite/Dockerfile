@@ -17,8 +17,12 @@ COPY --from=web /src/page page
 RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache/go-build \
     CGO_ENABLED=0 go build -o /server .
 
-FROM alpine:3.22
+FROM alpine:3.24
+# For backups of PostgreSQL 13 to 18. A game on SQLite does not need this line.
+RUN apk add --no-cache postgresql16-client postgresql17-client postgresql18-client
 RUN adduser -D game && install -d -o game /data
+# Render's SSH needs the folder ~/.ssh, and an account that is not locked. No password matches *.
+RUN install -d -m 0700 -o game /home/game/.ssh && sed -i 's/^game:!/game:*/' /etc/shadow
 COPY --from=build /server /usr/local/bin/server
 COPY otpd.yaml /etc/otpd/otpd.yaml
 USER game
