@@ -84,16 +84,20 @@ func TestLitestreamBesideAGame(t *testing.T) {
 	require.NotContains(t, b.s.errs.String(), "database: away")
 	require.NotContains(t, replicating.out.String()+replicating.errs.String(), "level=ERROR")
 
-	// The machine is lost.
+	// The machine is lost. The backup has its certificate, and the replica its latest state.
+	pin := b.s.pin
 	replicating.kill()
 	b.kill()
 	stop()
 	require.NoError(t, os.RemoveAll(b.data))
-	onWorld(t, b.data, "", "restore", l.fetch(), "--yes").succeeds()
+	onWorld(t, t.TempDir(), "", "restore", l.fetch(), "--yes").succeeds()
+	onWorld(t, b.data, "", "restore", night, "--yes").succeeds()
+	onWorld(t, b.data, "", "restore", l.fetch(), "--yes", "--accounts-from-backup").succeeds()
 	require.GreaterOrEqual(t, commitsIn(t, l.file), replicated)
 
 	// The same replica goes on from the restored world.
 	b.startDaemon()
+	require.Equal(t, pin, b.s.pin)
 	b.wake()
 	replicating, stop = l.replicate(), b.load()
 	b.progress(20)

@@ -3,6 +3,7 @@ package main
 import (
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -81,9 +82,12 @@ func TestRestoringADatabaseThatTheHostHasRecovered(t *testing.T) {
 	require.FileExists(t, filepath.Join(data, "world"))
 
 	require.Regexp(t, `(?s)a copy of .*Squire +1 `, restore(1, live, recovered))
-	restore(0, live, recovered, "--yes")
+	kept := regexp.MustCompile(`game_replaced_\w+`).FindString(restore(0, live, recovered, "--yes"))
 	require.Equal(t, "anna", askPostgres(t, live, squires))
 	require.Equal(t, "anna bert", askPostgres(t, live, players))
+
+	restore(0, live, strings.Replace(live, "/game?", "/"+kept+"?", 1), "--yes")
+	require.Equal(t, "anna bert", askPostgres(t, live, squires), "the restore is undone")
 
 	// The old server is lost, and the game moves to the recovered one.
 	s = serve(t, data, "--db", live)

@@ -86,7 +86,8 @@ func (p programs) unpack(ctx context.Context, dump io.Reader) error {
 	err := run(cmd)
 	if err != nil && strings.Contains(err.Error(), "unsupported version") {
 		return fmt.Errorf("%w; a pg_dump newer than %d has made the backup: "+
-			"install that version's programs, and restore into a server of that version", err, p.major)
+			"load it into a new database with that version's pg_restore, and restore from that database's URL",
+			err, p.major)
 	}
 	return err
 }

@@ -105,6 +105,15 @@ func TestADumpIsMadeOnlyIfItCanBeLoaded(t *testing.T) {
 	onlyProgramsIn(t, newer, filepath.Dir(own))
 	require.NoError(t, roundTrip())
 	require.NoError(t, Check(ctx, source))
+
+	// Release 0.7.0 took any version for its backups.
+	tooNew, err := exec.CommandContext(ctx, filepath.Join(newer, "pg_dump"), "--format=custom", source).Output()
+	require.NoError(t, err, "%s", stderrOf(err))
+	if err := CheckDump(ctx, bytes.NewReader(tooNew), source); majorOf(ctx, own) < 17 {
+		require.ErrorContains(t, err, "restore from that database's URL")
+	} else {
+		require.NoError(t, err)
+	}
 }
 
 func stderrOf(err error) []byte {
