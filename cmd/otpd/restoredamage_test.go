@@ -113,11 +113,23 @@ func TestADamagedPageDoesNotTakeTheAccountsBack(t *testing.T) {
 		require.Equal(t, "2", w.ask(accounts))
 		require.Equal(t, "anna", w.ask(`SELECT "Name" FROM "Squire"`))
 
-		for _, table := range []string{"otpd_audit", "Account"} {
-			w.damage(table)
-			w.command("restore", w.backup, "--yes").failsWith("add --accounts-from-backup")
+		needsTheFlag := func(reason string) {
+			t.Helper()
+			refused := w.command("restore", w.backup, "--yes")
+			refused.failsWith("add --accounts-from-backup")
+			refused.failsWith(reason)
 			w.command("restore", w.backup, "--yes", "--accounts-from-backup").succeeds()
 			require.Equal(t, "1", w.ask(accounts))
+		}
+		w.damage("Account")
+		needsTheFlag("its accounts cannot be read: table Account")
+		w.damage("otpd_audit")
+		needsTheFlag("the present database")
+
+		// PostgreSQL reads a page of zeros as one without rows.
+		for _, table := range []string{"otpd_partition", "otpd_schema"} {
+			w.ask("DELETE FROM " + table)
+			needsTheFlag("it has accounts, but")
 		}
 	})
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -81,6 +82,7 @@ func TestRestoringADatabaseThatTheHostHasRecovered(t *testing.T) {
 	require.Contains(t, restore(1, empty, empty, "--yes"), sqldb.ErrNoWorld.Error())
 	require.FileExists(t, filepath.Join(data, "world"))
 
+	require.NoError(t, os.WriteFile(filepath.Join(data, "restore.dump"), []byte("of a killed restore"), 0o600))
 	require.Regexp(t, `(?s)a copy of .*Squire +1 `, restore(1, live, recovered))
 	kept := regexp.MustCompile(`game_replaced_\w+`).FindString(restore(0, live, recovered, "--yes"))
 	require.Equal(t, "anna", askPostgres(t, live, squires))

@@ -80,6 +80,25 @@ func Identify(ctx context.Context, address string) (w World, err error) {
 	return w, err
 }
 
+// HasAccounts, for otpd's own packages, reports whether a database has an account, even if it has no world.
+func HasAccounts(ctx context.Context, address string) (_ bool, err error) {
+	b, err := openToRead(ctx, address)
+	if errors.Is(err, ErrNoWorld) || (errors.Is(err, os.ErrNotExist) && strings.HasPrefix(address, "sqlite:")) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	defer func() { err = errors.Join(err, b.Close()) }()
+
+	have, err := b.catalog(ctx)
+	if err != nil || !isOfClass(have.columns[accountClass]) {
+		return false, err
+	}
+	rows, err := b.readRows(ctx, "read an account", "SELECT 1 FROM "+quote(accountClass)+" LIMIT 1")
+	return len(rows) > 0, err
+}
+
 // LastEpoch, for otpd's own packages, returns World.Epoch.
 func (b *Backend) LastEpoch(ctx context.Context) (uint32, error) {
 	return read(ctx, b, "read the epoch", func(tx transaction) (uint32, error) { return lastEpoch(ctx, tx) })

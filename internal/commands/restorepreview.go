@@ -72,7 +72,8 @@ func describeLosses(p *Printer, r restore.Result) {
 	}
 
 	if len(r.Unreadable) > 0 {
-		p.Linef("these tables go back, too, but cannot be read to see what is lost: %s", strings.Join(r.Unreadable, ", "))
+		p.Linef("these tables go back, too, but cannot be read to see what is lost: %s",
+			strings.Join(r.Unreadable, ", "))
 	}
 }
 

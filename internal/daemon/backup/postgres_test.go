@@ -94,6 +94,12 @@ func TestADumpIsMadeOnlyIfItCanBeLoaded(t *testing.T) {
 	onlyProgramsIn(t, t.TempDir())
 	require.ErrorContains(t, Check(ctx, source), "pg_dump and pg_restore are missing")
 
+	t.Run("a relative folder in PATH", func(t *testing.T) {
+		t.Chdir(filepath.Dir(newer))
+		onlyProgramsIn(t, "./bin")
+		require.Empty(t, installedPrograms(ctx))
+	})
+
 	onlyProgramsIn(t, newer)
 	if err := roundTrip(); majorOf(ctx, own) < 17 {
 		require.ErrorContains(t, err, "(18 in "+newer+") does not fit the server")

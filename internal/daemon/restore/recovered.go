@@ -18,6 +18,9 @@ const dumpFile = "restore.dump"
 // openDump returns the source as a file, and dumps it first if it is a database.
 func (p *postgres) openDump(ctx context.Context) (*backup.File, error) {
 	url, path := p.Source.url, p.dir.file(dumpFile)
+	if err := os.RemoveAll(path); err != nil { // a killed restore may have left it
+		return nil, err
+	}
 	if url == "" {
 		return p.Source.File, nil
 	}
@@ -27,9 +30,6 @@ func (p *postgres) openDump(ctx context.Context) (*backup.File, error) {
 		return nil, err
 	}
 
-	if err := os.RemoveAll(path); err != nil {
-		return nil, err
-	}
 	p.closeDump = func() { _ = os.Remove(path) }
 	err := backup.CopyPostgres(ctx, url, path)
 	if errors.Is(err, backup.ErrPooled) { // its advice is about db

@@ -194,6 +194,9 @@ func (r *restorer) examine(ctx context.Context, db engine) (sqldb.World, error) 
 	case err == nil:
 		return present, nil
 	case errors.Is(err, sqldb.ErrNoWorld):
+		if err := r.refuseOrphanedAccounts(ctx); err != nil {
+			return sqldb.World{}, err
+		}
 		r.result.warn("the present database is missing or empty, so the accounts are taken from the backup")
 	case errors.Is(err, backup.ErrDamaged) && r.AccountsFromBackup:
 		r.result.warn("the accounts are taken from the backup, and not from the present database: %v", err)
@@ -219,6 +222,24 @@ func (r *restorer) explainUnreadable(err error) error {
 	return fmt.Errorf("its accounts cannot be read: %w; if that cannot be fixed, %s", err, flagAdvice)
 }
 
+// refuseOrphanedAccounts returns an error if a present database that seems unused has accounts. Damage can empty one
+// of otpd's own tables without an error.
+func (r *restorer) refuseOrphanedAccounts(ctx context.Context) error {
+	if r.AccountsFromBackup {
+		return nil
+	}
+
+	found, err := sqldb.HasAccounts(ctx, r.Config.DirectDatabase())
+	if err != nil {
+		return fmt.Errorf("the present database: %w", r.explainUnreadable(err))
+	}
+	if found {
+		return errors.New("the present database is damaged: it has accounts, but no record of their world or schema; " +
+			"if that cannot be fixed, " + flagAdvice)
+	}
+	return nil
+}
+
 // compare finds what will be lost.
 func (r *restorer) compare(ctx context.Context, address string, restored, present sqldb.World) error {
 	if present.ID.IsZero() {
@@ -228,6 +249,9 @@ func (r *restorer) compare(ctx context.Context, address string, restored, presen
 	changes, err := sqldb.ChangesSince(ctx, address, r.Config.DirectDatabase())
 	switch {
 	case errors.Is(err, sqldb.ErrNoWorld): // no game has joined it yet
+		if err := r.refuseOrphanedAccounts(ctx); err != nil {
+			return err
+		}
 		r.result.AccountsFromBackup = true
 	case err != nil && r.AccountsFromBackup:
 		r.result.warn("cannot tell what will be lost: %v", err)

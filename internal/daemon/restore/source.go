@@ -60,7 +60,9 @@ func openDatabase(url string) (*Source, error) {
 	if _, err := sqldb.ConnConfig(url); err != nil {
 		return nil, fmt.Errorf("the URL of the recovered database: %w", err)
 	}
-	return &Source{File: &backup.File{Postgres: true}, Close: func() {}, path: daemon.WithoutPassword(url), url: url}, nil
+
+	file := &backup.File{Postgres: true}
+	return &Source{File: file, Close: func() {}, path: daemon.WithoutPassword(url), url: url}, nil
 }
 
 // isIn reports whether this is the database of a data directory.

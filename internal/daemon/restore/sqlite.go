@@ -40,7 +40,7 @@ func (s sqlite) examine(ctx context.Context) (sqldb.World, error) {
 }
 
 // refuseOtherUsers keeps a restore from exchanging the file under another program. Litestream would go on with the
-// old file and the new one's log, and ruin its replica.
+// old file and the new one's log, which could ruin its replica.
 func (s sqlite) refuseOtherUsers() error {
 	path := s.dir.file(daemon.DatabaseFile)
 	if !s.Preview && (isOpenElsewhere(path) || isOpenElsewhere(path+"-shm")) {

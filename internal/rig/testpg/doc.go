@@ -1,7 +1,8 @@
 // Package testpg runs a throw-away PostgreSQL for tests, and for otpd demo --cluster.
 //
-// A [Server] lives in a temporary directory and by default listens only on a Unix socket there. It trusts everybody who can reach that
-// socket, except the role [Guarded], which needs a password. Server and directory are removed when it is stopped, or when the
+// A [Server] lives in a temporary directory and by default listens only on a Unix socket there.
+// It trusts everybody who can reach that socket, except the role [Guarded], which needs a password.
+// Server and directory are removed when it is stopped, or when the
 // process that started it ends in any way: a watchdog shell holds a pipe from that process and cleans up when the pipe closes.
 // Starting takes about a second, nearly all of it for initdb.
 //
