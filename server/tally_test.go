@@ -134,7 +134,7 @@ func (c counter) command(args ...string) *program {
 	self, err := os.Executable()
 	require.NoError(c.t, err)
 
-	env := []string{asTally + "=1", "OTPD_DATA=" + c.data, "OTPD_DB=" + c.db}
+	env := []string{asTally + "=1", "OTPD_DATA=" + c.data, "OTPD_DB=" + c.db, "AWS_ACCESS_KEY_ID="}
 	if c.db != "" {
 		dump, err := testpg.Program("pg_dump")
 		require.NoError(c.t, err)

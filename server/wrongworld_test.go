@@ -392,7 +392,7 @@ func TestProductionInPostgreSQLIsConvertedOnlyAfterABackup(t *testing.T) {
 	require.Equal(t, "bigint", c.askPostgres(countType))
 }
 
-func TestConfigCheckChecksTheGamesClasses(t *testing.T) {
+func TestConfigCheckChecksTheGamesClassesAndBackups(t *testing.T) {
 	tier.Integration(t)
 	onBothDatabases(t, func(t *testing.T, c counter) {
 		check := func(flags ...string) *program {
@@ -404,5 +404,16 @@ func TestConfigCheckChecksTheGamesClasses(t *testing.T) {
 		c.counts(1)
 		check().exits(0)
 		require.Contains(t, check("--narrow").exits(2), "Count")
+
+		keys := regexp.MustCompile(`age1\w+`).FindString(c.command("backup", "--new-key").exits(0))
+		noCredentials := []string{"--backup-to=s3://bucket", "--backup-public-key=" + keys}
+		require.Contains(t, check(noCredentials...).exits(2), "AWS_ACCESS_KEY_ID")
+
+		if direct := c.db; direct != "" {
+			c.db = testpg.Pooled(t, direct)
+			require.Contains(t, check().exits(2), "db_direct")
+			check("--backup-every=0").exits(0)
+			check("--db-direct=" + direct).exits(0)
+		}
 	})
 }

@@ -96,10 +96,7 @@ func (r *reconciler) run(ctx context.Context, restored, replaced string) (_ Reco
 		if err := r.checkOrder(ctx, backup); err != nil {
 			return Reconciled{}, err
 		}
-		later, err := r.replaced.Lineage(ctx)
-		if err != nil {
-			return Reconciled{}, fmt.Errorf("the replaced database: %w", err)
-		}
+		later, _ := r.replaced.Lineage(ctx) // damage there must not cost the accounts
 		r.lost = append(r.lost, later.Sighting)
 
 		if err := r.players(ctx); err != nil {

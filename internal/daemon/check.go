@@ -16,6 +16,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/daemon/backup"
 	"github.com/otpd/otpd/internal/transport"
 )
 
@@ -69,6 +70,9 @@ func CheckWith(ctx context.Context, cfg Config, game Hosted) (notices []string, 
 	if err == nil {
 		err = checkDatabase(ctx, cfg, game, schema, func(notice string) { notices = append(notices, notice) })
 	}
+	if err == nil && !cfg.Dev {
+		err = checkBackupCanBeMade(ctx, cfg)
+	}
 	if errors.Is(err, database.ErrUnavailable) || errors.Is(err, sqldb.ErrOlderDaemons) {
 		notices, err = append(notices, fmt.Sprintf("otpd run would wait, see db_wait: %v", err)), nil
 	}
@@ -105,6 +109,24 @@ func checkFiles(cfg Config) error {
 		if err := canWrite(cfg.Record); err != nil {
 			return fmt.Errorf("record: %w", err)
 		}
+	}
+	return nil
+}
+
+// checkBackupCanBeMade returns why the regular backups or their uploads would fail. Neither would stop a start.
+func checkBackupCanBeMade(ctx context.Context, cfg Config) error {
+	if cfg.BackupEvery > 0 && cfg.DB != "" {
+		err := backup.CheckSame(ctx, cfg.DB, cfg.DirectDatabase())
+		if err == nil {
+			err = backup.Check(ctx, cfg.DirectDatabase())
+		}
+		if err != nil { // not wrapped, since no start waits for db_direct
+			return fmt.Errorf("no backup could be made: %s; to run without backups, set backup_every to 0", err.Error())
+		}
+	}
+
+	if err := CheckBucket(ctx, cfg); err != nil {
+		return fmt.Errorf("backup_to: %w", err)
 	}
 	return nil
 }

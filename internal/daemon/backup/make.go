@@ -29,6 +29,9 @@ type Job struct {
 	Time     time.Time
 	Regular  bool
 
+	// GameDatabase is the game's own address of Database, which differs behind a pooler. It may be empty.
+	GameDatabase string
+
 	// If GaveWay is set, regular backups in Folder are removed when this one needs their room. It is told of each.
 	Folder  string
 	GaveWay func(Entry)
@@ -51,6 +54,9 @@ func (j Job) Run(ctx context.Context) (Entry, error) {
 }
 
 func (j Job) run(ctx context.Context) (Entry, error) {
+	if err := CheckSame(ctx, j.GameDatabase, j.Database); err != nil {
+		return Entry{}, err
+	}
 	world, err := sqldb.Identify(ctx, j.Database)
 	if err != nil {
 		return Entry{}, err
