@@ -84,10 +84,12 @@ func (k *Keeper) count(v Vote) {
 	}
 }
 
-// succeeds reports whether the registrar's port is closed, and this is the oldest of the other daemons. If all claimed at that moment, they
-// would take the registry from each other.
+// succeeds reports whether the registrar has left or its port is closed, and this is the oldest of the other daemons.
+// If all claimed at that moment, they would take the registry from each other.
 func (k *Keeper) succeeds() bool {
-	return k.view.Links[k.holder].Closed && !slices.ContainsFunc(k.nodes, func(n *node) bool {
+	link := k.view.Links[k.holder]
+	ended := link.Closed || (link.Left && !link.Connected) // while it is connected, it may still hold the registry
+	return ended && !slices.ContainsFunc(k.nodes, func(n *node) bool {
 		return n.Daemon && n.State == Alive && k.connected(n) && n.Epoch < k.own.Epoch
 	})
 }
@@ -154,6 +156,9 @@ func (k *Keeper) verdict(v Verdict) {
 		if k.keep(max(v.Election<<deputyBits, afterDeputy(k.term))); last != nil { // it alone did not need another registrar to renew
 			last.lapses = heard + k.lease
 		}
+
+		// Daemons that go on claiming because they have not heard of this one could make a majority against it.
+		k.emit(Change{Position: k.at, Record: k.own.Record})
 	}
 }
 

@@ -251,3 +251,37 @@ func TestDaemonIsBarredBeforeItIsDeclaredDead(t *testing.T) {
 		require.Equal(t, []do.ID{other}, all[Hold](r.out)[0].Bars, "it stays barred")
 	}
 }
+
+func TestOldestDaemonSucceedsALeaderThatHasLeft(t *testing.T) {
+	leader := newLeader(t)
+	oldest, younger := leader.follower(2, true), leader.follower(3, true)
+	old := leader.k.Own().Node
+
+	claims := func(r *rig, link Link) bool {
+		r.registrar, r.verdict = nil, Verdict{Election: 2}
+		r.view.Links[old] = link
+		r.run(Silence / 4)
+		return len(all[Claim](r.out)) > 0
+	}
+	require.False(t, claims(oldest, Link{Left: true, Connected: true}), "it may be waiting for acknowledgements")
+	require.False(t, claims(younger, Link{Left: true}))
+	require.True(t, claims(oldest, Link{Left: true}))
+}
+
+func TestWinnerOfAnElectionIsHeardAtOnce(t *testing.T) {
+	leader := newLeader(t)
+	winner, loser := leader.follower(2, true), leader.follower(3, true)
+	winner.registrar, loser.registrar = nil, nil
+	winner.run(Silence)
+	loser.run(Silence)
+
+	// Its last renewal has gone to the old leader, and gets no answer.
+	winner.k.own.busy, winner.verdict = true, Verdict{Election: 2}
+	winner.run(claimEvery)
+	for _, c := range all[Change](winner.out) {
+		loser.carryOut(loser.k.Step(loser.now, c))
+	}
+
+	loser.run(Silence / 2)
+	require.Empty(t, all[Claim](loser.out))
+}

@@ -19,6 +19,7 @@ type peer struct {
 	*process
 	left, dropped bool
 	synced        bool
+	watched       bool // its record says that it is alive. The shell probes no other port
 	has           placement.Daemon
 	queue         []func(from *peer) // packets to it, each of which runs there
 	sending       bool
@@ -70,12 +71,16 @@ func (p *process) seen(rec registry.Record) {
 	case q != nil && q.living() && rec.State == registry.Dead:
 		q.dropped = true
 	}
+
+	if q := p.peer(rec.Node); q != nil {
+		q.watched = rec.State == registry.Alive
+	}
 }
 
 func (p *process) links() registry.View {
 	v := registry.View{Links: map[do.ID]registry.Link{}, Synced: true, Hosts: p.placer != nil && len(p.view().Daemons[0].Shards) > 0}
 	for _, q := range p.peers {
-		v.Links[q.id] = registry.Link{Peer: q.living(), Connected: p.connected(q.process), Closed: p.closed(q.process), Will: true, Left: q.left, Dropped: q.dropped}
+		v.Links[q.id] = registry.Link{Peer: q.living(), Connected: p.connected(q.process), Closed: q.watched && p.closed(q.process), Will: true, Left: q.left, Dropped: q.dropped}
 	}
 	if p.placer == nil {
 		return v

@@ -60,6 +60,7 @@ type fleet struct {
 	thin     time.Duration // until when half of the daemons or more were dead
 	banned   time.Duration // until when a daemon may be passed over as a standby
 	verdicts int           // that a standby is too slow
+	downtime time.Duration // the longest time for which a machine is without a daemon
 	counts   *Counts
 	trace    []string
 	problem  string
@@ -92,7 +93,7 @@ func Run(seed uint64, counts *Counts) error {
 
 // run calls troubles before the first daemon starts.
 func run(seed uint64, counts *Counts, troubles func(*fleet)) error {
-	f := &fleet{rand: rand.New(rand.NewPCG(seed, 0x666c6565)), counts: counts}
+	f := &fleet{rand: rand.New(rand.NewPCG(seed, 0x666c6565)), counts: counts, downtime: 8 * second}
 	f.rough, f.shards = f.chance(50), make([]truth, 1+f.rand.IntN(2)*f.rand.IntN(5))
 	f.spaced = f.rough && f.chance(50)
 	f.rejects, f.resets, f.db.shards = f.chance(30), f.chance(30), make([]row, len(f.shards))

@@ -83,6 +83,37 @@ func TestLeaderIsCutOff(t *testing.T) {
 	}
 }
 
+// The daemons that lose an election must not make a majority against its winner, which they have not heard yet. The
+// second winner would not know a daemon that has joined the first.
+func TestOneDaemonSucceedsALeaderThatStops(t *testing.T) {
+	for s := range uint64(*seeds) {
+		require.NoError(t, run(s, new(Counts), func(f *fleet) {
+			f.downtime, f.alone = 2*second, playTime
+			for i := range time.Duration(5) {
+				f.after((15+15*i)*second+f.within(second), f.restartLeader)
+			}
+		}))
+	}
+}
+
+// restartLeader stops the leader in order, and requires one election, and no other end of a daemon.
+func (f *fleet) restartLeader() {
+	all, elections, started := f.daemons(), f.counts.Elections, len(f.all)
+	leader := all[slices.IndexFunc(all, func(p *process) bool { return p.keeper.Leads() != 0 })]
+	leader.end()
+
+	f.after(12*second, func() {
+		if n := f.counts.Elections - elections; n != 1 {
+			f.fail("%d daemons have succeeded %s", n, leader.name)
+		}
+		for _, p := range slices.Concat(all, f.all[started:]) {
+			if p != leader && p.placer != nil && p.gone {
+				f.fail("%s has ended after the stop of %s", p.name, leader.name)
+			}
+		}
+	})
+}
+
 // An owner without a complete standby stands still.
 func TestOnlyCopyStalls(t *testing.T) {
 	for name, c := range map[string]struct {

@@ -250,7 +250,7 @@ func (p *process) die() {
 	f.review()
 	p.machine.daemon = nil
 	f.noteThinning()
-	f.boot(p.machine, f.within(8*second), false)
+	f.boot(p.machine, f.within(f.downtime), false)
 }
 
 // database decides as package sqldb does.
