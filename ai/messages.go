@@ -51,6 +51,12 @@ func prefersRows(host repository.Host) bool {
 
 // logUndelivered logs a message that stays in the database. An unknown kind is expected during an update.
 func (r *Repository) logUndelivered(e *courier.UndeliveredError) {
+	if e.Parked {
+		r.log.Error("ai: a message is parked, because it has twice hung or crashed its process: deploy a fix, "+
+			"or use otpd messages retry or drop", "kind", e.Name, "do", e.Target, "message", e.Message)
+		return
+	}
+
 	level := slog.LevelError
 	if e.State == messagerow.Unknown {
 		level = slog.LevelWarn

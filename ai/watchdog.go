@@ -60,6 +60,7 @@ func (w *watchdog) run(r *Repository, polls bool) {
 		case <-w.stopped:
 			return
 		}
+		unhurried := r.loop.Unhurried() // before Stuck, which notices the end of such a handler
 		if !r.loop.Stuck(polls) {
 			if stuck >= stuckTime {
 				r.log.Info("ai: the loop runs again", "name", r.name, "blocked", stuck.String())
@@ -69,7 +70,7 @@ func (w *watchdog) run(r *Repository, polls bool) {
 			continue
 		}
 		switch stuck += watchdogEvery; {
-		case w.limit > 0 && stuck >= w.limit:
+		case w.limit > 0 && stuck >= w.limit && !unhurried:
 			w.giveUp(r)
 			return
 		case stuck == stuckTime && !r.dev: // dev mode has said it

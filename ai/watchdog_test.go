@@ -2,6 +2,7 @@ package ai
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"strings"
 	"sync"
@@ -112,6 +113,33 @@ func TestLoadAndIdlenessAreNoHang(t *testing.T) {
 		defer cancel()
 		require.NoError(t, r.Run(ctx))
 		require.NotContains(t, log.String(), "stuck")
+	})
+}
+
+func TestRestoreMayBeSlowAtTheStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg, restored := newCluster(t, accept).config(t), false
+		cfg.HangTimeout, cfg.RestoreAtStart, cfg.Log = 5*time.Second, true, slog.New(slog.DiscardHandler)
+		cfg.Restore = func(ctx context.Context, r *Repository) error {
+			time.Sleep(7 * time.Second)
+			err := r.Sleep(ctx, time.Millisecond)
+			time.Sleep(7 * time.Second)
+			restored = true
+			return errors.Join(err, r.Do(blockFor(time.Second)))
+		}
+		r, err := Connect(t.Context(), cfg)
+		require.NoError(t, err)
+
+		began := time.Now()
+		r.After(time.Minute, blockFor(time.Minute))
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+		defer cancel()
+		require.ErrorIs(t, r.Run(ctx), ErrHung, "other handlers have the limit")
+		require.InDelta(t, 65, time.Since(began).Seconds(), 0.3)
+
+		time.Sleep(time.Minute)
+		synctest.Wait()
+		require.True(t, restored)
 	})
 }
 

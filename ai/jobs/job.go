@@ -15,6 +15,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/internal/repository/storedargs"
+	"github.com/otpd/otpd/internal/stored/crashes"
 )
 
 // Errors of this package.
@@ -107,9 +108,10 @@ type Info struct {
 func infoOf(row ai.Row[Job]) Info {
 	o := row.Object
 	name, key, _ := strings.Cut(o.Key, "/")
+	text, _ := crashes.Split(o.Error)
 	return Info{
 		ID: row.ID, Name: name, Key: key, State: stateOf(o.State), Args: o.Args,
-		Created: o.Created, Due: o.Due, Tries: int(o.Tries), Error: o.Error, Every: periodOf(o),
+		Created: o.Created, Due: o.Due, Tries: int(o.Tries), Error: text, Every: periodOf(o),
 	}
 }
 
@@ -255,7 +257,7 @@ func List(ctx context.Context, r *ai.Repository, name string, s State, limit int
 	return out, nil
 }
 
-// Retry makes a failed job wait again, with all its attempts. For a job in another state it fails with ai.CodeConflict.
+// Retry makes a failed or parked job wait again, with all its attempts. For a job in another state it fails with ai.CodeConflict.
 func Retry(ctx context.Context, r *ai.Repository, id do.ID) error {
 	row, err := ai.Load[Job](ctx, r, id)
 	if err == nil && stateOf(row.Object.State) != Failed {

@@ -12,6 +12,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/stored/crashes"
 	"github.com/otpd/otpd/internal/sys/backoff"
 	"github.com/otpd/otpd/wire"
 )
@@ -32,6 +33,9 @@ type run struct {
 
 	attempt uint32 // Job.Tries since this worker took the job
 	spared  bool   // the run was undone through no fault of its own before it had any effect, and is no attempt
+
+	suspect   bool                  // the job may have crashed a worker, so it runs alone
+	admission *repository.Admission // nil: the job has not asked for one yet
 
 	replanned bool  // the handler has moved or cancelled its own job
 	next      *plan // with replanned: what follows if it succeeds; nil: nothing
@@ -56,6 +60,9 @@ func (w *Worker) begin(t *run) {
 		if err != nil && !errors.Is(err, ai.ErrClosed) {
 			w.cfg.Log.Warn("jobs: could not claim a job", "job", t.job.Key, "do", t.id, "err", err)
 		}
+		if mine && !t.suspect {
+			mine = w.enter(ctx, t) == nil // it only fails when the repository is closed
+		}
 		if !mine {
 			w.over(t)
 			return nil
@@ -67,6 +74,7 @@ func (w *Worker) begin(t *run) {
 
 // over removes a run and makes room for others.
 func (w *Worker) over(t *run) {
+	t.admission.End()
 	delete(w.running, t.id)
 	w.fill()
 	if w.full && len(w.found) == 0 && len(w.running) <= w.cfg.Concurrency/2 {
@@ -77,12 +85,25 @@ func (w *Worker) over(t *run) {
 // take writes this worker into the job's row, if the row is still as it was found. mine reports whether there is something
 // to do.
 func (w *Worker) take(ctx context.Context, t *run) (mine bool, err error) {
-	now := w.r.Now()
-	if int(t.job.Tries) >= t.h.policy.Attempts {
-		// The worker of the last attempt died.
-		t.job.Error = cut("the last attempt did not end: "+t.job.Error, maxError)
-		return false, w.write(ctx, t, Failed.in(t.h.name), now)
+	text, record := crashesOf(t.job)
+	switch {
+	case record.Parks(w.runner()):
+		t.job.Error = crashes.Join(crashes.Parked, record, maxError)
+		return false, w.write(ctx, t, Failed.in(t.h.name), w.r.Now())
+	case int(t.job.Tries) >= t.h.policy.Attempts: // the worker of the last attempt died
+		t.job.Error = crashes.Join(unended+text, record, maxError)
+		return false, w.write(ctx, t, Failed.in(t.h.name), w.r.Now())
 	}
+
+	t.suspect = isSuspect(t.job)
+	if t.suspect {
+		if err := w.enter(ctx, t); err != nil {
+			return false, err
+		}
+		t.job.Error = crashes.Join(text, record.Begin(w.runner()), maxError)
+	}
+
+	now := w.r.Now()
 	t.job.Tries++
 	t.attempt = t.job.Tries
 	err = w.write(ctx, t, Taken.in(t.h.name), now.Add(w.cfg.Lease))
@@ -129,7 +150,7 @@ func (t *run) following(s State, now time.Time) *plan {
 	switch {
 	case s == Done && t.replanned:
 		return t.next
-	case s == Done || s == Failed:
+	case s == Done || (s == Failed && !isParked(t.job)):
 		return planOf(t.id, t.job).following(now)
 	}
 	return nil
@@ -146,7 +167,10 @@ func (w *Worker) perform(t *run) {
 		Last: int(t.job.Tries) >= t.h.policy.Attempts, Created: t.job.Created,
 	}
 	args := t.job.Args
-	effects := &repository.JobRun{}
+	effects := &repository.JobRun{
+		Pause:  func(ctx context.Context) { w.pause(ctx, t) },
+		Resume: func(ctx context.Context) { w.resume(ctx, t) },
+	}
 	t.h.stats.running.Add(1)
 	err := w.r.DoThen(limited, func(ctx context.Context) error {
 		t.replanned, t.ending = false, false // after a conflict the handler runs again

@@ -66,7 +66,7 @@ func Repeat[A any](ctx context.Context, r *ai.Repository, name, key string, args
 		switch {
 		case err != nil:
 			return nil, err
-		case old == nil || old.every != every || old.state == Done || old.state == Failed:
+		case old == nil || old.every != every || old.state == Done || (old.state == Failed && !old.parked):
 			p := &plan{args: text, at: first, every: every}
 			p.at = p.latest(r.Now())
 			return p, nil
@@ -163,10 +163,13 @@ type plan struct {
 	every   time.Duration // 0: it runs once
 	created time.Time     // zero: it is a new job
 	state   State         // of the row that it was read from
+	parked  bool          // that row has failed because of its crashes
 }
 
 func planOf(id do.ID, o *Job) *plan {
-	return &plan{args: o.Args, at: dueOf(id), every: periodOf(o), created: o.Created, state: stateOf(o.State)}
+	return &plan{
+		args: o.Args, at: dueOf(id), every: periodOf(o), created: o.Created, state: stateOf(o.State), parked: isParked(o),
+	}
 }
 
 // dueOf returns the time for which a job was scheduled, which leases and retries do not change.

@@ -53,6 +53,8 @@ type handler struct {
 	policy Policy
 	run    func(ctx context.Context, t Task, args string) error
 	stats  stats
+
+	revived bool // the jobs that other builds have parked are waiting again
 }
 
 // Worker runs jobs. Except for Metrics, its methods are called on the repository's loop, or before that runs.
@@ -187,6 +189,11 @@ func (w *Worker) look(ctx context.Context) error {
 	var err error
 	for i := range w.handlers {
 		h := w.handlers[(i+w.turn)%len(w.handlers)]
+		if err == nil && !h.revived {
+			err = w.revive(ctx, h)
+			h.revived = err == nil
+		}
+
 		// Jobs that were begun already come first.
 		for _, s := range []State{Taken, Retried, Waiting} {
 			if err == nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/operator/belongings"
+	"github.com/otpd/otpd/internal/stored/crashes"
 	"github.com/otpd/otpd/internal/stored/messagerow"
 	"github.com/otpd/otpd/wire"
 )
@@ -152,7 +153,9 @@ func (r *Request) ShowMessages(schema *do.Schema, rows []messagerow.Row) []api.M
 		shown[i] = belongings.ShowMessage(m)
 		shown[i].State = string(m.State)
 		shown[i].Tries = int(m.Tries)
-		shown[i].Next = m.Next
+		if !m.ParkedAfterCrashes() {
+			shown[i].Next = m.Next
+		}
 		shown[i].Error = m.Error
 		if !r.Operator.Role.Includes(api.RoleSupport) {
 			hidePrivate(&shown[i])
@@ -179,7 +182,9 @@ func hidePrivate(m *api.Message) {
 func (*Server) retryMessages(r *Request) (any, error) {
 	return r.changeMessages("messages retry", stuckStates, func(w *belongings.World, m *messagerow.Row) error {
 		_, err := w.Ask(do.Control(do.RoleDatabase), func(context uint32) wire.Body {
-			write := m.Retry()
+			anew := *m
+			anew.Crashes = crashes.Record{}
+			write := anew.Retry()
 			write.Context = context
 			return write
 		})

@@ -101,7 +101,11 @@ func (c *messagesListCmd) Run() error {
 func printMessages(p *Printer, list []api.Message) {
 	p.Head(len(list), "", "ID", "KIND", "TARGET", "ARGUMENT", "SENT BY", "STATE", "TRIES", "NEXT", "ERROR")
 	for _, m := range list {
-		p.Row(m.ID, m.Kind, m.Target, argumentOf(&m), m.Handler, m.State, m.Tries, m.Next, m.Error)
+		var next any = m.Next
+		if m.Next.IsZero() {
+			next = "parked"
+		}
+		p.Row(m.ID, m.Kind, m.Target, argumentOf(&m), m.Handler, m.State, m.Tries, next, m.Error)
 	}
 }
 

@@ -54,6 +54,7 @@ type scheduler struct {
 	spawned    uint64      // the last handler from before it
 	progressed atomic.Bool // set by the loop, cleared by Loop.Stuck
 	halted     atomic.Bool // see Loop.Halt
+	unhurried  atomic.Bool // the running handler has Handler.Unhurried
 }
 
 // Runnable is one of: a handler to start, a coroutine to resume, a step of the loop itself.
@@ -127,6 +128,10 @@ func (d *scheduler) enter(c *coroutine) {
 	}
 	d.current, c.piece = c, d.piece
 	d.running.Store(c.gid)
+	if c.Run != nil && c.Run.Unhurried {
+		d.unhurried.Store(true)
+		defer d.endUnhurried()
+	}
 	defer func() {
 		d.current = nil
 		d.running.Store(0)
@@ -143,6 +148,12 @@ func (d *scheduler) enter(c *coroutine) {
 		}
 		d.idle = append(d.idle, c)
 	}
+}
+
+// endUnhurried is called when such a handler returns or waits. Its time is not held against the next handler.
+func (d *scheduler) endUnhurried() {
+	d.progress()
+	d.unhurried.Store(false)
 }
 
 // retire ends a coroutine that has no handler.
@@ -255,6 +266,10 @@ func (s *State) Sleep(ctx context.Context, d time.Duration) error {
 	if err := a.SavePoint(); err != nil {
 		return err
 	}
+	if a.job != nil {
+		a.job.Pause(ctx)
+		defer a.job.Resume(ctx)
+	}
 	a.sent = true // another run would sleep again
 	w := &Waiter{what: "sleep", ctx: ctx}
 	end := later(s.now, d)
@@ -278,6 +293,10 @@ func (s *State) Elsewhere(ctx context.Context, what string, start func(done func
 	}
 	if err := a.SavePoint(); err != nil {
 		return err
+	}
+	if a.job != nil {
+		a.job.Pause(ctx)
+		defer a.job.Resume(ctx)
 	}
 	a.sent = true // what start does cannot be undone
 	a.acted = true

@@ -111,6 +111,7 @@
 //	message.go       what the method of a durable message may do
 //	atstart.go       which messages Start and Restore may send
 //	jobrun.go        what the run of a job has done, and the end of the job
+//	isolation.go     lets a message or job run alone that may have crashed the last process
 //	reach.go         what a handler has touched in other processes
 //
 // Timers, ticks and inputs:

@@ -45,6 +45,7 @@ type Handler struct {
 	forAI     bool  // it handles an event that this side was sent as the object's AI
 	missed    bool  // it handles a value that was set earlier, when this side was not told
 	AtStart   bool  // it runs at every start of the game: it is Restore, or Start has asked for it
+	Unhurried bool  // HangTimeout does not apply to it
 	Durable   bool  // its work is stored, so another process does it if this one is cut off
 	overtakes bool  // its requests do not wait for the writes of their object: see SaveAfter
 	reusable  bool  // its method takes no context, so the game cannot have kept a reference to it
@@ -53,6 +54,8 @@ type Handler struct {
 	After   func(error)     // is called once, when no other run follows
 	Refused func(err error) // tells a waiting caller why it failed; nil if Call is answered instead, or nobody waits
 	replied bool            // the caller of Call has been sent the error
+
+	job *JobRun // that it performs; nil: none
 
 	waitedFor bool // After is that of DoWait: see confirm.go
 

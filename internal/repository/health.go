@@ -153,6 +153,9 @@ func (l *Loop) Stuck(polls bool) bool {
 	return !l.owner.sched.progressed.Swap(false) && (l.since.Load() != 0 || polls && l.polled.Load())
 }
 
+// Unhurried reports whether the running handler may take any time. Any goroutine may call it.
+func (l *Loop) Unhurried() bool { return l.owner.sched.unhurried.Load() }
+
 // Stack returns the stack of the running handler, or of the loop itself. Any goroutine may call it.
 func (l *Loop) Stack() string { return string(l.owner.handlerStack()) }
 

@@ -10,13 +10,16 @@ import (
 // JobRun is one run of a job of package jobs. It learns whether the run has had an effect, and adds the end of the job
 // to the run's last transaction.
 type JobRun struct {
+	// Pause and Resume are called in the handler before and after a Sleep or an Elsewhere. They may wait.
+	Pause, Resume func(ctx context.Context)
+
 	handler *Handler
 }
 
 // Attach makes the handler with this context report to the run.
 func (j *JobRun) Attach(ctx context.Context) {
 	if a, ok := ctx.Value(handlerKey{}).(*Handler); ok {
-		j.handler = a
+		j.handler, a.job = a, j
 	}
 }
 

@@ -136,6 +136,7 @@ type State struct {
 	// ParentsLoading counts the parents that are not paged and still lack children. It can be read on any goroutine.
 	ParentsLoading atomic.Int64
 	health         health
+	Isolation      Isolation
 	overload       overload
 	retryLog       retryLog
 	advised        map[string]bool
@@ -201,6 +202,7 @@ func (s *State) Setup(cfg Config, p port) {
 	s.Requests.Open = make(map[uint32]any)
 	s.Arrivals = make(map[do.ID]*Waitlist)
 	s.health.s, s.Scheduler.health = s, &s.health
+	s.Isolation.s = s
 	s.Scheduler.timers, s.strays.s, s.Writes.s = &s.Timers, s, s
 	s.Writes.lanePort, _ = p.(laneSender)
 	s.loopOwner.dev, s.loopOwner.sched = cfg.Dev, &s.Scheduler

@@ -45,6 +45,10 @@ type AIConfig struct {
 	Differs func(text string)
 	// PreferRows delivers durable messages to the row of an object in memory, too, where that is safe. It is for tests.
 	PreferRows bool
+	// BuildID is the result of the function of that name.
+	BuildID string
+	// CleanStart says that the last process of this AI is known to have ended in order.
+	CleanStart bool
 }
 
 // AI is the repository of an AI process, a participant of a director: it exchanges messages with States, agents and the
@@ -103,7 +107,9 @@ func NewAI(cfg repository.Config, ac AIConfig) *AI {
 	a.arrivals.a = a
 	a.substitutes = make(substitutes)
 	a.SharedGrids = make(map[do.ID]do.Grid)
-	a.courier = courier.New(&a.State, courierHost{a}, courier.Config{Guest: ac.Guest, PreferRows: ac.PreferRows})
+	a.courier = courier.New(&a.State, courierHost{a}, courier.Config{
+		Guest: ac.Guest, PreferRows: ac.PreferRows, Build: ac.BuildID, CleanStart: ac.CleanStart,
+	})
 	a.MessageSender = a.courier
 	a.scores = scorekeeper.New(&a.State, courierHost{a})
 	a.mistakes = mistakes{

@@ -183,6 +183,7 @@ type restorer struct {
 	need    bool // objects were lost since it last ran
 	doubts  bool // a handler was interrupted since then that may have been making some
 	runs    bool
+	atStart bool // it is building the world for a process that begins, and has not succeeded yet
 	retries int
 	after   int64 // it does not run before this time; unix nanoseconds
 }
@@ -201,9 +202,9 @@ func (a *AI) Restores() bool {
 	return a.ac.Restore != nil && !a.role.waitsForBegin() && (a.restorer.need || a.restorer.doubts || a.restorer.runs)
 }
 
-// Restore has AIConfig.Restore run, though nothing was lost.
+// Restore has AIConfig.Restore run at the start, though nothing was lost.
 func (a *AI) Restore() {
-	a.restorer.need = true
+	a.restorer.need, a.restorer.atStart = true, true
 	a.restorer.begin(a)
 }
 
@@ -223,10 +224,11 @@ func (m *restorer) begin(a *AI) {
 	}
 	lost := m.need
 	m.need, m.doubts, m.runs = false, false, true
-	a.Spawn(&repository.Handler{What: RestoreName, Task: a.ac.Restore, AtStart: true, After: func(err error) {
+	h := &repository.Handler{What: RestoreName, Task: a.ac.Restore, AtStart: true, Unhurried: m.atStart}
+	h.After = func(err error) {
 		m.runs = false
 		if err == nil || !lost && errors.Is(err, wire.CodeExists) { // it creates what is still there
-			m.retries = 0
+			m.retries, m.atStart = 0, false
 			return
 		}
 		a.Report(&repository.HandlerError{Handler: RestoreName, Err: err})
@@ -234,7 +236,8 @@ func (m *restorer) begin(a *AI) {
 		wait := backoff.Doubling{First: mendFirst, Max: mendMost}.After(m.retries)
 		m.need, m.doubts, m.after = m.need || lost, true, a.Now()+int64(wait)
 		a.Timers.Add(m.after, 0, func() {}) // makes the loop call begin again
-	}})
+	}
+	a.Spawn(h)
 	a.Scheduler.Drain()
 	a.settleLocal()
 }

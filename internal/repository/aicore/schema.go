@@ -344,6 +344,9 @@ func ProgramOf(s *do.Schema, of, build string) wire.Program {
 	}
 }
 
+// modified ends the name of a build with uncommitted changes.
+const modified = " modified"
+
 // buildOf returns version and revision of a program, and the time of its commit, as far as the Go command has recorded them.
 func buildOf(info *debug.BuildInfo) (name string, committed time.Time) {
 	if info == nil {
@@ -360,7 +363,7 @@ func buildOf(info *debug.BuildInfo) (name string, committed time.Time) {
 		version = ""
 	}
 	if name = strings.TrimSpace(version + " " + revision); vcs["vcs.modified"] == "true" {
-		name += " modified"
+		name += modified
 	}
 	return name, committed
 }

@@ -23,6 +23,7 @@ type batch struct {
 	visit     *visit
 	at        place
 	gone      bool      // the methods are those for a target that is gone
+	alone     bool      // it has one message, which is a suspect
 	class     *do.Class // of the target, unless it is gone
 	behaviour *binding.Behaviour
 	rowClass  *do.Class             // of the messages
@@ -48,11 +49,12 @@ func (v *visit) newBatch(at place, page []messagerow.Row, first route) *batch {
 
 	size := min(cmp.Or(v.atMost, len(page)), len(page))
 	v.atMost = 0
-	if v.singly || first.method.Reads {
+	b.alone = v.suspects(&page[0])
+	if b.alone || v.singly || first.method.Reads {
 		return b
 	}
 
-	for i := 1; i < size && b.mayShare(&page[0], &page[i]); i++ {
+	for i := 1; i < size && b.mayShare(&page[0], &page[i]) && !v.suspects(&page[i]); i++ {
 		r := v.c.routeOf(at, &page[i])
 		alike := r.state == first.state && r.behaviour == first.behaviour && (at.only == "" || r.claim == at.only)
 		if r.method == nil || r.method.Reads || !alike {

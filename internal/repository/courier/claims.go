@@ -43,6 +43,7 @@ type peer struct {
 	awaited int64 // until when their messages wait for it, or for its successor
 
 	claims map[string]bool
+	leads  bool // it has neither resigned, nor been taken for dead
 }
 
 // learn notes the methods of a behaviour, under the present and earlier names of their messages.
@@ -100,6 +101,12 @@ func (c *Courier) untilPeersAreKnown() time.Duration {
 
 // elect finds the claims that this process leads. For a moment another one may lead them, too.
 func (c *Courier) elect() {
+	for _, p := range c.peers {
+		if p.leads && p.until <= c.repo.Now() {
+			p.leads = false
+			c.suspectDueMessages()
+		}
+	}
 	c.peers = slices.DeleteFunc(c.peers, func(p *peer) bool { return p.awaited <= c.repo.Now() })
 
 	clear(c.leads)
@@ -170,7 +177,10 @@ func (c *Courier) ReceiveClaim(from do.Channel, b *wire.Dispatching) {
 
 	p, now := c.peerAt(from), c.repo.Now()
 	isNew, resigns := p.since != b.Since || p.until <= now, len(b.Classes) == 0
-	p.since, p.until = b.Since, now
+	if p.leads && p.since != b.Since { // the last process of that role has not resigned
+		c.suspectDueMessages()
+	}
+	p.since, p.until, p.leads = b.Since, now, !resigns
 	if !resigns {
 		p.until += int64(claimLasts)
 		c.readClaims(p, b.Classes)

@@ -33,10 +33,11 @@ type Courier struct {
 	running int               // visits that have started
 	notices *wire.MessagesDue // in the outbox, so that more can be added; nil: there is none
 
-	sent     sequence
-	nextWake int64 // when the next zone may be woken
-	failures failures
-	missing  map[do.ID]bool // messages that a handler has tried to cancel, and that are gone
+	sent      sequence
+	nextWake  int64 // when the next zone may be woken
+	failures  failures
+	suspicion suspicion
+	missing   map[do.ID]bool // messages that a handler has tried to cancel, and that are gone
 
 	// Counts can be read on any goroutine.
 	Counts Counts
@@ -64,6 +65,10 @@ func (c *Courier) Start() {
 		}
 	}
 
+	if !c.cfg.CleanStart {
+		c.suspectDueMessages()
+	}
+
 	c.Join()
 	c.repo.Timers.Add(c.repo.Now()+int64(firstLook), int64(claimEvery), c.tick)
 }
@@ -86,6 +91,10 @@ func (c *Courier) Join() {
 func (c *Courier) tick() {
 	if !c.works() {
 		return
+	}
+
+	if !c.host.Restores() { // sweeps wait for Restore
+		c.suspicion.age += claimEvery
 	}
 
 	c.claim()

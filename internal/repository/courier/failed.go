@@ -46,6 +46,7 @@ type UndeliveredError struct {
 	Target  do.ID
 	State   messagerow.State
 	Retry   time.Duration // until the next attempt
+	Parked  bool          // there is no next attempt: the message has hung or crashed its process
 	Cause   error
 }
 
@@ -174,6 +175,9 @@ func (c *Courier) retry(ctx context.Context, m *messagerow.Row) error {
 		hasMethod = hasMethod || c.known[m.Name()] || (c.known[m.Kind] && c.isFormerName(m.TargetClass))
 	}
 	if !hasMethod || m.Due.UnixNano() >= c.since {
+		return nil
+	}
+	if m.ParkedAfterCrashes() && m.Crashes.Parks(c.runner()) {
 		return nil
 	}
 

@@ -15,6 +15,10 @@ type Config struct {
 	Guest bool
 	// PreferRows delivers to the row of an object in memory, too, where that is safe. It is for tests.
 	PreferRows bool
+	// Build is one word that tells this build of the game from others.
+	Build string
+	// CleanStart says that the last process of this AI has ended in order, so no message is a suspect.
+	CleanStart bool
 }
 
 // Host is the AI process for which a Courier works. The methods that take a context wait inside of a handler.

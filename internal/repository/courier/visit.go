@@ -52,6 +52,8 @@ type visit struct {
 	atMost    int  // the size of the next batch, which ends before a method that has failed; 0: any
 	inMemory  bool // the method cannot run on the row of an active object, as a test would prefer
 
+	acquitted do.ID // the last suspect whose method has returned
+
 	// earliest is the time of the first message that was sent to the target during the present batch.
 	earliest time.Time
 }
@@ -228,9 +230,17 @@ func (v *visit) deliverSome(
 		return page[1:], 0, v.postpone(ctx, first, r.state, r.cause)
 	}
 
+	if first.Crashes.Parks(c.runner()) && v.suspects(first) {
+		return page[1:], 0, v.parkAfterCrashes(ctx, first)
+	}
+
 	b := v.newBatch(at, page, r)
-	if err := b.deliver(ctx); err != nil {
-		rest, err = v.afterFailure(ctx, b, err)
+	failure, err := v.deliverBatch(ctx, b)
+	if err != nil {
+		return nil, 0, err
+	}
+	if failure != nil {
+		rest, err = v.afterFailure(ctx, b, failure)
 		return rest, 0, err
 	}
 
@@ -238,6 +248,23 @@ func (v *visit) deliverSome(
 	v.again = v.again || b.current < len(page)
 	c.Counts.Delivered.Add(uint64(b.done))
 	return page[b.done:b.current], b.done, nil
+}
+
+// deliverBatch delivers a batch as soon as no suspect is in its way. The results are those of deliverAlone.
+func (v *visit) deliverBatch(ctx context.Context, b *batch) (failure, err error) {
+	admission, err := v.c.repo.Isolation.Enter(ctx, b.alone)
+	if err != nil {
+		return nil, err
+	}
+	defer admission.End()
+
+	switch {
+	case !v.c.works():
+		return nil, errStartAnew
+	case b.alone:
+		return v.deliverAlone(ctx, b)
+	}
+	return b.deliver(ctx), nil
 }
 
 // afterFailure decides what follows from the error of a batch, and returns the messages with which the visit goes on. A

@@ -13,6 +13,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/messagekind"
+	"github.com/otpd/otpd/internal/stored/crashes"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -48,6 +49,8 @@ type Row struct {
 	Error string // of the last one; without details if the message is secret
 
 	Parked bool // it waits for a root that does not exist: see Park
+
+	Crashes crashes.Record // stored with Error. Every write keeps it
 
 	Sender        do.ID  // the object whose handler has sent it; zero: that had none
 	SenderHandler string // as in "Hero.Give"
@@ -134,7 +137,7 @@ func Read(o *wire.DBObject) Row {
 			tries, _, _ := fields.ReadUint(value)
 			r.Tries = uint32(tries)
 		case FieldError:
-			r.Error = readText(value)
+			r.Error, r.Crashes = crashes.Split(readText(value))
 		case FieldSender:
 			r.Sender = readID(value)
 		case FieldSenderHandler:
@@ -158,7 +161,7 @@ func (r *Row) Fields() fields.Map {
 		fields.Pair{Number: FieldNext, Value: r.NextValue()},
 		fields.Pair{Number: FieldState, Value: Text(string(r.State))},
 		fields.Pair{Number: FieldTries, Value: fields.AppendUint(nil, uint64(r.Tries))},
-		fields.Pair{Number: FieldError, Value: Text(clip(r.Error))},
+		fields.Pair{Number: FieldError, Value: r.errorValue(r.Error)},
 		fields.Pair{Number: FieldSender, Value: ID(r.Sender)},
 		fields.Pair{Number: FieldSenderHandler, Value: Text(clip(r.SenderHandler))},
 		fields.Pair{Number: FieldSenderAccount, Value: ID(r.SenderAccount)},
@@ -174,11 +177,16 @@ func (r *Row) Postpone(state State, why string, next time.Time) *wire.DBSet {
 // since it was read.
 func (r *Row) Retry() *wire.DBSet { return r.set(Waiting, 0, "", r.Due) }
 
+// errorValue returns what the column Error has for a text.
+func (r *Row) errorValue(text string) []byte {
+	return Text(crashes.Join(clip(text), r.Crashes, messagekind.MaxText))
+}
+
 func (r *Row) set(state State, tries uint32, why string, next time.Time) *wire.DBSet {
 	return &wire.DBSet{DO: r.ID, Row: r.Version, Fields: fields.MapOf(
 		fields.Pair{Number: FieldNext, Value: Time(next)},
 		fields.Pair{Number: FieldState, Value: Text(string(state))},
 		fields.Pair{Number: FieldTries, Value: fields.AppendUint(nil, uint64(tries))},
-		fields.Pair{Number: FieldError, Value: Text(clip(why))},
+		fields.Pair{Number: FieldError, Value: r.errorValue(why)},
 	)}
 }

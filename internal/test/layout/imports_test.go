@@ -47,7 +47,7 @@ stateserver/...     : messagedirector internal/stored/... internal/rules/... int
 clientagent/...     : messagedirector internal/transport internal/rules/... internal/class/... internal/sys/... wire do do/dc fields # the same
 database/...        : messagedirector internal/stored/... internal/rules/... internal/class/... internal/sys/... wire do fields # the same
 ai                  : internal/repository/... internal/web/... messagedirector internal/stored/... internal/class/... internal/sys/... wire do fields # joins the cluster's bus; no server role
-ai/jobs             : ai internal/repository/... internal/class/... internal/sys/... wire do fields # durable jobs; the repository says what a run has done
+ai/jobs             : ai internal/repository/... internal/stored/crashes internal/class/... internal/sys/... wire do fields # durable jobs; the repository says what a run has done
 ai/boards           : ai internal/repository/aicore internal/repository/scorekeeper internal/stored/scores do # leaderboards; operators share the code of their rows
 ai/groups           : ai do                             # groups of accounts, as a game could have written them
 ai/matchmaking      :                                   # one pure function

@@ -21,6 +21,11 @@ const states = {
 }
 
 /** @param {Message} m */
+// A parked message has failed, and has no next try.
+function nextTry(m) {
+  return m.state === 'failed' && !m.next ? 'parked' : date(m.next ?? m.due)
+}
+
 function state(m) {
   const [tone, meaning] = states[m.state ?? ''] ?? []
   return tag(m.state, tone, meaning)
@@ -72,7 +77,7 @@ const details = m => h(Modal, {
       ['Sender', m.sender && objectLink({ id: m.sender })],
       ['Player', m.account && html`<a href=${inspect('account', m.account)}>${m.account}</a>`],
       ['Due', date(m.due)],
-      ['Next try', m.next && date(m.next)],
+      ['Next try', nextTry(m)],
       ['ID', html`<code>${m.id}</code>`],
     ])}
     <div class="row">
@@ -89,7 +94,7 @@ const columns = [
   { title: 'Argument', width: 70, grow: 2, cell: argument },
   { title: 'Error', width: 100, grow: 4, cell: m => m.error },
   { title: 'Tries', width: 40, number: true, optional: true, cell: m => count(m.tries ?? 0) },
-  { title: 'Next try', width: 156, optional: true, cell: m => date(m.next ?? m.due) },
+  { title: 'Next try', width: 156, optional: true, cell: nextTry },
   { title: '', width: 62, number: true, cell: m => button('viewer', 'Details', () => dialog.set(details(m))) },
 ]
 
