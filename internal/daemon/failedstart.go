@@ -38,7 +38,14 @@ type FailedStart struct {
 
 // pauseAfterFailure reports a failed start, and waits until the game may ask for its role again, or ctx ends.
 func (d *Daemon) pauseAfterFailure(ctx context.Context, a *runningAI, err error) {
+	d.giveBack(ctx, a, "a role cannot start here, and is given back: fix the cause", 0, err)
+}
+
+// giveBack is pauseAfterFailure with a text for the log, and the least pause.
+func (d *Daemon) giveBack(ctx context.Context, a *runningAI, text string, least time.Duration, err error) {
 	pause, again := d.bids.failed(a)
+	pause = max(pause, least)
+
 	failure := FailedStart{Role: a.name(), Attempts: 1, Last: time.Now().UTC(), Retries: again}
 	failure.Error, _, _ = strings.Cut(err.Error(), "\n")
 	if before := a.failure.Load(); before != nil {
@@ -47,7 +54,6 @@ func (d *Daemon) pauseAfterFailure(ctx context.Context, a *runningAI, err error)
 	a.failure.Store(&failure)
 	a.failures.Add(1)
 
-	const text = "a role cannot start here, and is given back: fix the cause"
 	if !again {
 		d.log.Error(text+", and restart the daemon", "role", a.name(), "err", err)
 		<-ctx.Done()

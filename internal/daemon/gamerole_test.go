@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -185,11 +186,59 @@ func TestSingleDaemonWhoseGameHangsSavesItsWorld(t *testing.T) {
 	defer s.hang(t)()
 	require.ErrorIs(t, s.Wait(), ai.ErrHung)
 
-	stuck := o
-	stuck.restoring = func() { <-t.Context().Done() }
-	_, err := tryTally(t, stuck)
-	require.ErrorIs(t, err, ai.ErrHung, "it hangs before it is ready")
-	require.EqualValues(t, 2, startTally(t, o).count(t))
+	require.NoFileExists(t, filepath.Join(o.data, gameStoppedFile))
+
+	slow := o
+	slow.restoring = func() { time.Sleep(o.hangTimeout + time.Second) }
+	s = startTally(t, slow)
+	require.EqualValues(t, 2, s.count(t))
+	require.NoError(t, s.Stop())
+	require.FileExists(t, filepath.Join(o.data, gameStoppedFile))
+
+	s = startTally(t, o)
+	defer s.hang(t)()
+	require.ErrorIs(t, s.Wait(), ai.ErrHung, "a single daemon exits each time")
+	require.NoFileExists(t, filepath.Join(o.data, gameStoppedFile))
+}
+
+func TestRoleThatHasHungEndsNoFurtherDaemon(t *testing.T) {
+	t.Parallel()
+	o := tallyOptions{name: "alpha", db: testpg.URL(t), hangTimeout: 2 * time.Second}
+	alpha := startTally(t, o)
+	require.EqualValues(t, 1, alpha.count(t))
+	o.name = "beta"
+	beta := startTally(t, o)
+	alpha.awaitStandby(t)
+
+	defer alpha.hang(t)()
+	require.ErrorIs(t, alpha.Wait(), ai.ErrHung)
+	require.EqualValues(t, 2, beta.count(t))
+
+	outlives := func(s *wholeServer, pause string) {
+		t.Cleanup(s.hang(t))
+		eventually(t, "the role is given back", func() bool {
+			return regexp.MustCompile(`ERROR.*a role has hung again.*pause=` + pause).MatchString(s.logged())
+		})
+		eventually(t, "it runs again", func() bool { return s.repo.Load() != nil })
+	}
+	outlives(beta, "1s")
+	outlives(beta, "2s")
+	require.EqualValues(t, 3, beta.count(t))
+
+	// A daemon that has started since then learns of the earlier hangs from the others.
+	o.name = "gamma"
+	gamma := startTally(t, o)
+	eventually(t, "the daemons have met", func() bool { return len(gamma.Status(t.Context()).Daemons) >= 2 })
+	require.True(t, gamma.cluster.reportHang(t.Context(), "tally"))
+	require.False(t, gamma.cluster.reportHang(t.Context(), "other"))
+}
+
+func TestOldHangIsForgotten(t *testing.T) {
+	var hung hungRoles
+	now := time.Now()
+	require.False(t, hung.note("town", now))
+	require.True(t, hung.note("town", now.Add(hangMemory-1)))
+	require.False(t, hung.note("town", now.Add(2*hangMemory)))
 }
 
 // A process that has joined by the bus says goodbye, although its loop cannot.

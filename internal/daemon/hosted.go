@@ -61,7 +61,7 @@ type HostedAI struct {
 	Name string
 	Pool bool
 	// Run runs it until ctx ends. It calls ready once it serves. If it returns earlier, the daemon ends, except
-	// for an error before ready in a cluster: see pauseAfterFailure.
+	// for an error before ready in a cluster: see pauseAfterFailure and pauseAfterHang.
 	Run func(ctx context.Context, director *messagedirector.Director, ready func(ai.Measured)) error
 	// Restartable says that Run may be called again, so the AI can give its role to the owner of the world: see nearOwner.
 	Restartable bool
@@ -74,6 +74,7 @@ type runningAI struct {
 	metrics atomic.Pointer[ai.Measured]        // nil: it does not serve
 	yield   atomic.Pointer[context.CancelFunc] // has it give up its role; nil: it cannot now
 	stuck   error                              // Set by runGame, and read when that has returned.
+	hangs   int                                // that this daemon has outlived. Owned by nearOwner.
 
 	failure  atomic.Pointer[FailedStart] // nil: its last start has not failed
 	failures atomic.Uint64               // of all its starts
@@ -155,9 +156,12 @@ func (d *Daemon) startGame(ctx context.Context) error {
 	ready := make(chan struct{}, len(d.ais))
 	s, running := d.begin()
 	running = aicore.WithLeaveDeadline(running, d.leaveDeadline)
+	running, noteEnd := d.trackCleanStops(running)
 	for _, a := range d.ais {
 		d.serve(s, running, "game", func(ctx context.Context) error {
-			return d.runGame(ctx, a, sync.OnceFunc(func() { ready <- struct{}{} }))
+			err := d.runGame(ctx, a, sync.OnceFunc(func() { ready <- struct{}{} }))
+			noteEnd(err == nil && a.stuck == nil)
+			return err
 		})
 	}
 	if d.cluster != nil { // another daemon may have the game's role, for as long as it lives
@@ -252,13 +256,18 @@ const settleAsks = 3
 
 var errKeepsRole = errors.New("the game here does not give up its role")
 
-// nearOwner runs the game until ctx ends. After it has given up its role, or failed to start, it waits for it again.
+// nearOwner runs the game until ctx ends. After it has given up its role, or failed, it waits for it again.
 func (d *Daemon) nearOwner(ctx context.Context, a *runningAI, ready func()) error {
 	for {
 		yielded, err := d.runTurn(ctx, a, ready)
 		switch served := a.metrics.Load() != nil; {
-		case ctx.Err() != nil, errors.Is(err, ai.ErrHung):
+		case ctx.Err() != nil:
 			return err
+		case errors.Is(err, ai.ErrHung):
+			if d.cluster == nil || !d.cluster.reportHang(ctx, a.name()) {
+				return err
+			}
+			d.pauseAfterHang(ctx, a, err)
 		case yielded:
 			if a.metrics.Store(nil); err != nil {
 				d.log.Warn("the game has given up its role with an error", "err", err)
