@@ -2,12 +2,14 @@ package ai
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"time"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/internal/repository/courier"
 	"github.com/otpd/otpd/internal/stored/messagerow"
 )
@@ -47,6 +49,16 @@ func Pending(ctx context.Context, r *Repository, message do.ID) (bool, error) {
 func prefersRows(host repository.Host) bool {
 	world, ok := host.(interface{ PrefersRows() bool })
 	return ok && world.PrefersRows()
+}
+
+// buildID names this build in the records of crashes. In a test's world, only kills end a process. So each process
+// there counts as another build, and parks nothing.
+func (r *Repository) buildID(ctx context.Context, instance do.ID, now int64) string {
+	program := r.program
+	if r.host != nil && !aicore.KillsAreCrashes(ctx) {
+		program.Build = fmt.Sprint(instance, now)
+	}
+	return aicore.BuildID(program)
 }
 
 // logUndelivered logs a message that stays in the database. An unknown kind is expected during an update.

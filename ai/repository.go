@@ -267,7 +267,7 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 		Instance: cfg.Instance, Guest: cfg.Guest, Keep: cfg.Keep, Restore: restore, Role: cfg.Role, Grace: cfg.Grace,
 		Program: r.program, Differs: r.logDifference, Rank: aicore.RankOf(ctx), Trial: aicore.OnTrial(ctx),
 		PreferRows: prefersRows(host), Pool: cfg.Pool,
-		BuildID: aicore.BuildID(r.program), CleanStart: aicore.IsCleanStart(ctx),
+		BuildID: r.buildID(ctx, cfg.Instance, core.Now()), CleanStart: aicore.IsCleanStart(ctx),
 	})
 	r.holder = aicore.Hold(r.core)
 	r.core.Limits.Log = r.logRefusals

@@ -93,6 +93,8 @@ func (w *Worker) take(ctx context.Context, t *run) (mine bool, err error) {
 	case int(t.job.Tries) >= t.h.policy.Attempts: // the worker of the last attempt died
 		t.job.Error = crashes.Join(unended+text, record, maxError)
 		return false, w.write(ctx, t, Failed.in(t.h.name), w.r.Now())
+	case record.Delay(w.runner()) > 0: // a later look finds it again
+		return false, nil
 	}
 
 	t.suspect = isSuspect(t.job)

@@ -21,7 +21,8 @@ const unended = "the last attempt did not end: "
 
 // runner describes this worker in the records of crashes.
 func (w *Worker) runner() crashes.Runner {
-	return crashes.Runner{Build: aicore.Of(w.r).BuildID(), Process: w.id.String()}
+	uptime := w.r.Now().Sub(time.UnixMilli(w.id.UnixMilli()))
+	return crashes.Runner{Build: aicore.Of(w.r).BuildID(), Process: w.id.String(), Uptime: uptime}
 }
 
 // isSuspect reports whether a job that was found has to run alone. The next run of a series has the last one's error.

@@ -10,6 +10,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/ai/jobs"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/otpdtest"
 )
 
@@ -41,7 +42,7 @@ func newQuarry(t *testing.T) *quarry {
 func (q *quarry) start() {
 	classes := do.NewRegistry()
 	require.NoError(q.t, jobs.Register(classes))
-	r, err := ai.Connect(q.Context("worker"), ai.Config{Registry: classes, Build: q.build})
+	r, err := ai.Connect(aicore.WithKillsAsCrashes(q.Context("worker")), ai.Config{Registry: classes, Build: q.build})
 	require.NoError(q.t, err)
 	q.SetLink("worker", otpdtest.Link{RoundTrip: 4 * time.Millisecond})
 
@@ -162,6 +163,26 @@ func TestKillsDuringItsWaitsParkNoJob(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestKillsAtTheSameTimeAfterEachStartParkNoJob(t *testing.T) {
+	q := newQuarry(t)
+	q.blast = func(ctx context.Context, r *ai.Repository, key string) (err error) {
+		for i := 0; i < 100 && err == nil; i++ {
+			_, err = jobs.Find(ctx, r, "blast", key)
+		}
+		return err
+	}
+	q.add("a")
+
+	for range 6 {
+		q.start()
+		q.Advance(300 * time.Millisecond)
+		q.Kill("worker")
+		q.Advance(2 * time.Second)
+	}
+	q.supervise()
+	require.Equal(t, jobs.Done, q.find("a").State)
 }
 
 func TestParkedSeriesStaysParked(t *testing.T) {

@@ -32,3 +32,13 @@ func WithCleanStart(ctx context.Context) context.Context {
 
 // IsCleanStart reports whether a context comes from WithCleanStart.
 func IsCleanStart(ctx context.Context) bool { return ctx.Value(cleanStartKey{}) != nil }
+
+type killsAreCrashesKey struct{}
+
+// WithKillsAsCrashes returns a context with which a process in a test's world parks messages and jobs as in production.
+func WithKillsAsCrashes(ctx context.Context) context.Context {
+	return context.WithValue(ctx, killsAreCrashesKey{}, true)
+}
+
+// KillsAreCrashes reports whether a context comes from WithKillsAsCrashes.
+func KillsAreCrashes(ctx context.Context) bool { return ctx.Value(killsAreCrashesKey{}) != nil }

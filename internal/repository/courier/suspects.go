@@ -37,7 +37,8 @@ func (c *Courier) suspectDueMessages() {
 
 // runner describes this process in the records of crashes.
 func (c *Courier) runner() crashes.Runner {
-	return crashes.Runner{Build: c.cfg.Build, Process: strconv.FormatInt(c.since, 36)}
+	uptime := time.Duration(c.repo.Now() - c.since)
+	return crashes.Runner{Build: c.cfg.Build, Process: strconv.FormatInt(c.since, 36), Uptime: uptime}
 }
 
 // suspects reports whether a message has to run alone.

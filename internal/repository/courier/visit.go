@@ -233,6 +233,10 @@ func (v *visit) deliverSome(
 	if first.Crashes.Parks(c.runner()) && v.suspects(first) {
 		return page[1:], 0, v.parkAfterCrashes(ctx, first)
 	}
+	if wait := first.Crashes.Delay(c.runner()); wait > 0 {
+		v.again = true
+		return nil, 0, c.repo.Sleep(ctx, wait)
+	}
 
 	b := v.newBatch(at, page, r)
 	failure, err := v.deliverBatch(ctx, b)

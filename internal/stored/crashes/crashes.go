@@ -9,6 +9,7 @@ package crashes
 import (
 	"slices"
 	"strings"
+	"time"
 )
 
 // Parked is the error of a message or job that is not tried any more.
@@ -20,8 +21,12 @@ const (
 	// maxBuilds keeps a record shorter than the error columns.
 	maxBuilds = 16
 
+	// earlyTime is the uptime below which an attempt is early. The next attempt waits for twice that.
+	earlyTime = time.Second
+
 	opening   = " [ran alone in builds "
 	separator = "; process "
+	earlyWord = ", early"
 	closing   = "]"
 )
 
@@ -29,12 +34,14 @@ const (
 type Record struct {
 	builds  string // one word for each attempt, oldest first
 	process string // that has begun the last attempt; empty if that attempt is known to have crashed
+	early   bool   // that process had only just started
 }
 
-// Runner is a process that runs messages or jobs. Both members are single words.
+// Runner is a process that runs messages or jobs. Build and Process are single words.
 type Runner struct {
 	Build   string // the same in all processes of a build
 	Process string // unique
+	Uptime  time.Duration
 }
 
 // Split separates the content of an error column into the error and the record.
@@ -44,7 +51,8 @@ func Split(column string) (text string, r Record) {
 		return column, Record{}
 	}
 
-	r.builds, r.process, _ = strings.Cut(strings.TrimSuffix(rest, closing), separator)
+	rest, r.early = strings.CutSuffix(strings.TrimSuffix(rest, closing), earlyWord)
+	r.builds, r.process, _ = strings.Cut(rest, separator)
 	return text, r
 }
 
@@ -55,6 +63,8 @@ func Join(text string, r Record, size int) string {
 	case r.IsZero():
 	case r.process == "":
 		end = opening + r.builds + closing
+	case r.early:
+		end = opening + r.builds + separator + r.process + earlyWord + closing
 	default:
 		end = opening + r.builds + separator + r.process + closing
 	}
@@ -72,10 +82,20 @@ func (r Record) Parks(by Runner) bool {
 	return len(builds) >= limit && slices.Contains(builds, by.Build)
 }
 
+// Delay returns how long a runner has to wait before its attempt. A game's code crashes whenever it runs. But if each
+// process is killed at the same time after its start, the kill would hit each attempt that is made at that time.
+func (r Record) Delay(by Runner) time.Duration {
+	if !r.Withdraw(by).early {
+		return 0
+	}
+	return max(0, 2*earlyTime-by.Uptime)
+}
+
 // Begin returns the record with a further attempt.
 func (r Record) Begin(by Runner) Record {
 	builds := append(strings.Fields(r.Withdraw(by).builds), by.Build)
-	return Record{builds: strings.Join(builds[max(0, len(builds)-maxBuilds):], " "), process: by.Process}
+	builds = builds[max(0, len(builds)-maxBuilds):]
+	return Record{builds: strings.Join(builds, " "), process: by.Process, early: by.Uptime < earlyTime}
 }
 
 // Withdraw returns the record without the runner's own attempt, which has not crashed, since the runner is alive.

@@ -47,6 +47,7 @@ type yard struct {
 	clerk   *ai.Repository // sends, and delivers nothing
 	build   string
 	defused bool
+	plain   bool                   // its processes are those of a game's own test
 	ran     map[time.Time][]string // the labels, by the time at which their methods ran
 	crashed bool
 }
@@ -78,6 +79,9 @@ func (y *yard) open(label string) error {
 func (y *yard) startIn(ctx context.Context, name string) *ai.Repository {
 	classes := do.NewRegistry()
 	require.NoError(y.t, classes.Behave(func() *DepotAI { return &DepotAI{yard: y} }))
+	if !y.plain {
+		ctx = aicore.WithKillsAsCrashes(ctx)
+	}
 	repo, err := ai.Connect(ctx, ai.Config{Registry: classes, Name: name, Role: name, Build: y.build})
 	require.NoError(y.t, err)
 	y.SetLink(name, otpdtest.Link{RoundTrip: 2 * time.Millisecond})
@@ -175,6 +179,16 @@ func TestMessageThatCrashesItsProcessIsParkedAndNoOtherIs(t *testing.T) {
 	})
 }
 
+func TestKillsOfAGamesTestParkNothing(t *testing.T) {
+	y := newYard(t)
+	y.plain = true
+	y.send(y.depot(), y.in(time.Second), "bomb")
+	for range 5 {
+		require.True(t, y.crashesWithin(6*time.Second))
+		y.restart()
+	}
+}
+
 func TestAlarmsAndGoneMethodsAreParkedToo(t *testing.T) {
 	for name, plant := range map[string]func(y *yard){
 		"alarm": func(y *yard) {
@@ -265,6 +279,27 @@ func TestKillsParkAndReorderNothing(t *testing.T) {
 	y.Advance(10 * time.Second)
 	require.Equal(t, labels, y.opened(depot))
 	require.Empty(t, y.messages())
+}
+
+func TestKillsAtTheSameTimeAfterEachStartParkNothing(t *testing.T) {
+	for _, uptime := range []time.Duration{400, 700, 1000, 1500, 2000, 2300, 3000} {
+		y := newYard(t)
+		depot, labels := y.depot(), numbered(200)
+		y.send(depot, y.in(time.Second), labels...)
+		y.Kill("yard")
+		y.Advance(2 * time.Second)
+
+		for range 8 {
+			y.startIn(y.Context("yard"), "yard")
+			y.SetLink("yard", otpdtest.Link{RoundTrip: 80 * time.Millisecond})
+			y.Advance(uptime * time.Millisecond)
+			y.Kill("yard")
+		}
+
+		y.startIn(y.Context("yard"), "yard")
+		y.Advance(10 * time.Second)
+		require.Equal(t, labels, y.opened(depot))
+	}
 }
 
 func TestSuspectThatReturnsAnErrorHasNotCrashed(t *testing.T) {
