@@ -224,3 +224,31 @@ func TestSlowSuspectHoldsUpOthersForFiveSeconds(t *testing.T) {
 	require.WithinDuration(t, added.Add(5*time.Second), began["quick"], time.Second/2)
 	q.Kill("worker")
 }
+
+func TestSuspectDoesNotBeginBesideAnotherJob(t *testing.T) {
+	q := newQuarry(t)
+	q.add("bomb")
+	q.start()
+	for !q.crashed {
+		q.Advance(time.Millisecond)
+	}
+	q.Kill("worker")
+
+	busy, ran := false, false
+	q.blast = func(ctx context.Context, r *ai.Repository, key string) (err error) {
+		if key == "bomb" {
+			ran = !busy
+			return nil
+		}
+
+		busy = true
+		for end := r.Now().Add(2 * time.Second); r.Now().Before(end) && err == nil; {
+			_, err = jobs.Find(ctx, r, "blast", key)
+		}
+		busy = false
+		return err
+	}
+	q.add("slow")
+	q.supervise()
+	require.True(t, ran)
+}

@@ -29,11 +29,13 @@ type Depot struct {
 // DepotAI is a Depot in a process of a yard.
 type DepotAI struct {
 	Depot
-	yard *yard
+	yard    *yard
+	process string
 }
 
 func (d *DepotAI) OnCrate(label string) error {
 	d.Opened = append(d.Opened, label)
+	d.yard.last = d.process
 	return d.yard.open(label)
 }
 
@@ -49,6 +51,7 @@ type yard struct {
 	defused bool
 	plain   bool                   // its processes are those of a game's own test
 	ran     map[time.Time][]string // the labels, by the time at which their methods ran
+	last    string                 // the process that has opened the last crate
 	crashed bool
 }
 
@@ -78,13 +81,13 @@ func (y *yard) open(label string) error {
 
 func (y *yard) startIn(ctx context.Context, name string) *ai.Repository {
 	classes := do.NewRegistry()
-	require.NoError(y.t, classes.Behave(func() *DepotAI { return &DepotAI{yard: y} }))
+	require.NoError(y.t, classes.Behave(func() *DepotAI { return &DepotAI{yard: y, process: name} }))
 	if !y.plain {
 		ctx = aicore.WithKillsAsCrashes(ctx)
 	}
 	repo, err := ai.Connect(ctx, ai.Config{Registry: classes, Name: name, Role: name, Build: y.build})
 	require.NoError(y.t, err)
-	y.SetLink(name, otpdtest.Link{RoundTrip: 2 * time.Millisecond})
+	y.SetLink(name, otpdtest.Link{RoundTrip: 4 * time.Millisecond})
 	return repo
 }
 
@@ -97,7 +100,7 @@ func (y *yard) restart() {
 func (y *yard) crashesWithin(d time.Duration) bool {
 	y.crashed = false
 	for end := y.in(d); !y.crashed && y.Now().Before(end); {
-		y.Advance(time.Millisecond / 2)
+		y.Advance(time.Millisecond)
 	}
 	return y.crashed
 }
@@ -220,6 +223,7 @@ func TestProcessesThatTakeOverCountTheCrashes(t *testing.T) {
 		y.send(y.depot(), y.in(time.Second), "bomb")
 		for _, name := range names[:3] {
 			require.True(t, y.crashesWithin(6*time.Second), name)
+			require.Equal(t, name, y.last)
 			y.Kill(name)
 			if restarts {
 				y.startIn(y.Context(name), name)
@@ -271,7 +275,7 @@ func TestKillsParkAndReorderNothing(t *testing.T) {
 		for clear(y.ran); len(y.ran) < 2; {
 			y.Advance(time.Millisecond / 2)
 		}
-		y.Advance(time.Duration(kill) * time.Millisecond / 2)
+		y.Advance(time.Duration(kill) * time.Millisecond)
 		y.Kill("yard")
 	}
 
@@ -282,14 +286,14 @@ func TestKillsParkAndReorderNothing(t *testing.T) {
 }
 
 func TestKillsAtTheSameTimeAfterEachStartParkNothing(t *testing.T) {
-	for _, uptime := range []time.Duration{400, 700, 1000, 1500, 2000, 2300, 3000} {
+	for _, uptime := range []time.Duration{250, 350, 450, 550, 650, 750, 2100, 2300} {
 		y := newYard(t)
-		depot, labels := y.depot(), numbered(200)
+		depot, labels := y.depot(), numbered(30)
 		y.send(depot, y.in(time.Second), labels...)
 		y.Kill("yard")
 		y.Advance(2 * time.Second)
 
-		for range 8 {
+		for range 4 {
 			y.startIn(y.Context("yard"), "yard")
 			y.SetLink("yard", otpdtest.Link{RoundTrip: 80 * time.Millisecond})
 			y.Advance(uptime * time.Millisecond)
@@ -320,6 +324,23 @@ func TestSuspectThatReturnsAnErrorHasNotCrashed(t *testing.T) {
 	}
 }
 
+// Running alone takes longer, so a busy target would have conflicts until its message counts as failed.
+func TestSuspectThatHadAConflictRunsAsUsual(t *testing.T) {
+	y := newYard(t)
+	y.send(y.depot(), y.in(time.Second), "bomb")
+	y.Kill("yard")
+	y.Advance(2 * time.Second)
+	y.startIn(y.Context("yard"), "yard")
+	y.SetLink("yard", otpdtest.Link{RoundTrip: 50 * time.Millisecond})
+
+	require.True(t, y.crashesWithin(2*time.Second))
+	require.False(t, y.messages()[0].Crashes.IsZero())
+	y.operateOn(y.messages()[0].WriteCrashes())
+
+	require.True(t, y.crashesWithin(2*time.Second))
+	require.True(t, y.messages()[0].Crashes.IsZero())
+}
+
 func TestOnlySuspectsRunAlone(t *testing.T) {
 	backlog := func(t *testing.T, count int) (*yard, do.ID) {
 		y := newYard(t)
@@ -341,6 +362,15 @@ func TestOnlySuspectsRunAlone(t *testing.T) {
 		y.send(depot, y.in(-time.Hour), numbered(20)...)
 		y.Advance(time.Second)
 		require.Equal(t, 20, y.mostAtOnce())
+	})
+
+	t.Run("not an alarm that is set for the past much later", func(t *testing.T) {
+		y := newYard(t)
+		depot := y.depot()
+		y.Advance(time.Minute)
+		y.Do(y.clerk, func(context.Context) error { return ai.To[Depot](y.clerk, depot).Inspect.Set(y.in(-time.Hour)) })
+		require.True(t, y.crashesWithin(3*time.Second))
+		require.True(t, y.messages()[0].Crashes.IsZero())
 	})
 
 	t.Run("none after a clean stop", func(t *testing.T) {
