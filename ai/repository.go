@@ -98,9 +98,9 @@ type Config struct {
 	// if it had crashed, so a standby takes its role. Run returns ErrHung, and the program should exit. If the handler ever returns, its
 	// changes are dropped. 0: no limit. Dev mode has none either.
 	//
-	// A long queue of handlers does not count, nor does time in which the process is stopped, nor the time before Run, nor the
-	// Restore of RestoreAtStart. With a limit, Run drives the loop on another goroutine. A game that uses Poll must call
-	// it that often, and gets ErrHung only if it wakes.
+	// A long queue of handlers does not count, nor does time in which the process is stopped, nor the time before
+	// Run, nor the Restore of RestoreAtStart. With a limit, Run drives the loop on another goroutine. A game that uses
+	// Poll must call it that often, and gets ErrHung only if it wakes.
 	HangTimeout time.Duration
 }
 

@@ -257,7 +257,8 @@ func List(ctx context.Context, r *ai.Repository, name string, s State, limit int
 	return out, nil
 }
 
-// Retry makes a failed or parked job wait again, with all its attempts. For a job in another state it fails with ai.CodeConflict.
+// Retry makes a failed or parked job wait again, with all its attempts. For a job in another state it fails with
+// ai.CodeConflict.
 func Retry(ctx context.Context, r *ai.Repository, id do.ID) error {
 	row, err := ai.Load[Job](ctx, r, id)
 	if err == nil && stateOf(row.Object.State) != Failed {

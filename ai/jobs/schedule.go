@@ -168,7 +168,8 @@ type plan struct {
 
 func planOf(id do.ID, o *Job) *plan {
 	return &plan{
-		args: o.Args, at: dueOf(id), every: periodOf(o), created: o.Created, state: stateOf(o.State), parked: isParked(o),
+		args: o.Args, at: dueOf(id), every: periodOf(o), created: o.Created, state: stateOf(o.State),
+		parked: isParked(o),
 	}
 }
 

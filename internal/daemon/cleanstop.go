@@ -10,8 +10,8 @@ import (
 )
 
 // gameStoppedFile exists after all AIs of a single daemon have stopped in order. No durable message has ended that
-// daemon, so the next one delivers its backlog at full speed. runningFile cannot tell, because a daemon whose game hangs
-// ends in order.
+// daemon, so the next one delivers its backlog at full speed. runningFile cannot tell, because a daemon whose game
+// hangs ends in order.
 const gameStoppedFile = "game.stopped"
 
 // trackCleanStops returns the context for the AIs, and a function that is called once at the end of each.

@@ -6,7 +6,8 @@
 //
 //   - A node renews its record six times per lease. A node that has seen no renewal of another for a whole lease, in which it ran and
 //     renewed its own, declares that one dead and runs its will.
-//   - A daemon that hears nothing of the registry for a second, or finds the registrar's port closed, claims it from the arbiter, which is the database. The daemon that the
+//   - A daemon that hears nothing of the registry for a second, claims it from the arbiter, which is the database. If
+//     the registrar has left or its port is closed, the oldest daemon claims at once. The daemon that the
 //     arbiter has elected is the leader. The others get time to renew their leases with it, but that of its predecessor counts from when it fell silent.
 //   - If the arbiter is away, too, the daemons tell each other so, and the oldest of a majority continues the registry as a deputy. A
 //     deputy does not lead. It keeps leases alive, so that the world goes on.

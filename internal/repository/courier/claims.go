@@ -101,10 +101,10 @@ func (c *Courier) untilPeersAreKnown() time.Duration {
 
 // elect finds the claims that this process leads. For a moment another one may lead them, too.
 func (c *Courier) elect() {
+	led, lostPeer := len(c.leads), false
 	for _, p := range c.peers {
 		if p.leads && p.until <= c.repo.Now() {
-			p.leads = false
-			c.suspectDueMessages()
+			p.leads, lostPeer = false, true
 		}
 	}
 	c.peers = slices.DeleteFunc(c.peers, func(p *peer) bool { return p.awaited <= c.repo.Now() })
@@ -118,6 +118,10 @@ func (c *Courier) elect() {
 				q.leads = true
 			}
 		}
+	}
+
+	if lostPeer && len(c.leads) > led {
+		c.suspectDueMessages()
 	}
 }
 
@@ -177,10 +181,8 @@ func (c *Courier) ReceiveClaim(from do.Channel, b *wire.Dispatching) {
 
 	p, now := c.peerAt(from), c.repo.Now()
 	isNew, resigns := p.since != b.Since || p.until <= now, len(b.Classes) == 0
-	if p.leads && p.since != b.Since { // the last process of that role has not resigned
-		c.suspectDueMessages()
-	}
-	p.since, p.until, p.leads = b.Since, now, !resigns
+	p.leads = !resigns || (p.leads && p.since != b.Since) // a new process does not resign for the last one of its role
+	p.since, p.until = b.Since, now
 	if !resigns {
 		p.until += int64(claimLasts)
 		c.readClaims(p, b.Classes)

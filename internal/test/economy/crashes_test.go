@@ -196,7 +196,9 @@ func TestAlarmsAndGoneMethodsAreParkedToo(t *testing.T) {
 	for name, plant := range map[string]func(y *yard){
 		"alarm": func(y *yard) {
 			depot := y.depot()
-			y.Do(y.clerk, func(context.Context) error { return ai.To[Depot](y.clerk, depot).Inspect.Set(y.in(time.Second)) })
+			y.Do(y.clerk, func(context.Context) error {
+				return ai.To[Depot](y.clerk, depot).Inspect.Set(y.in(time.Second))
+			})
 		},
 		"gone": func(y *yard) { y.send(do.NewID(1, 1, 1), y.in(time.Second), "bomb") },
 	} {
@@ -219,6 +221,7 @@ func TestProcessesThatTakeOverCountTheCrashes(t *testing.T) {
 			y.startIn(y.Context(name), name)
 			y.Advance(time.Second)
 		}
+		y.Advance(5 * time.Second) // the claims with which they have started are over
 
 		y.send(y.depot(), y.in(time.Second), "bomb")
 		for _, name := range names[:3] {
@@ -369,6 +372,18 @@ func TestOnlySuspectsRunAlone(t *testing.T) {
 		depot := y.depot()
 		y.Advance(time.Minute)
 		y.Do(y.clerk, func(context.Context) error { return ai.To[Depot](y.clerk, depot).Inspect.Set(y.in(-time.Hour)) })
+		require.True(t, y.crashesWithin(3*time.Second))
+		require.True(t, y.messages()[0].Crashes.IsZero())
+	})
+
+	t.Run("none because another process starts", func(t *testing.T) {
+		y := newYard(t)
+		depot := y.depot()
+		y.startIn(y.Context("second"), "second")
+		y.Advance(5 * time.Second)
+		y.Do(y.clerk, func(context.Context) error {
+			return ai.To[Depot](y.clerk, depot).Inspect.Set(y.in(-4 * time.Second))
+		})
 		require.True(t, y.crashesWithin(3*time.Second))
 		require.True(t, y.messages()[0].Crashes.IsZero())
 	})

@@ -49,7 +49,8 @@ func (s *site) logged() string {
 
 func (s *site) await(text string) {
 	s.t.Helper()
-	require.Eventually(s.t, func() bool { return strings.Contains(s.logged(), text) }, 2*time.Minute, time.Second/20, text)
+	logged := func() bool { return strings.Contains(s.logged(), text) }
+	require.Eventually(s.t, logged, 2*time.Minute, time.Second/20, text)
 }
 
 func (s *site) program(ctx context.Context, daemon string, args ...string) *exec.Cmd {

@@ -80,7 +80,10 @@ func (p *process) seen(rec registry.Record) {
 func (p *process) links() registry.View {
 	v := registry.View{Links: map[do.ID]registry.Link{}, Synced: true, Hosts: p.placer != nil && len(p.view().Daemons[0].Shards) > 0}
 	for _, q := range p.peers {
-		v.Links[q.id] = registry.Link{Peer: q.living(), Connected: p.connected(q.process), Closed: q.watched && p.closed(q.process), Will: true, Left: q.left, Dropped: q.dropped}
+		v.Links[q.id] = registry.Link{
+			Peer: q.living(), Connected: p.connected(q.process), Closed: q.watched && p.closed(q.process),
+			Will: true, Left: q.left, Dropped: q.dropped,
+		}
 	}
 	if p.placer == nil {
 		return v
