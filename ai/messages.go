@@ -2,12 +2,14 @@ package ai
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"time"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/internal/repository/courier"
 	"github.com/otpd/otpd/internal/stored/messagerow"
 )
@@ -49,8 +51,24 @@ func prefersRows(host repository.Host) bool {
 	return ok && world.PrefersRows()
 }
 
+// buildID names this build in the records of crashes. In a test's world, only kills end a process. So each process
+// there counts as another build, and parks nothing.
+func (r *Repository) buildID(ctx context.Context, instance do.ID, now int64) string {
+	program := r.program
+	if r.host != nil && !aicore.KillsAreCrashes(ctx) {
+		program.Build = fmt.Sprint(instance, now)
+	}
+	return aicore.BuildID(program)
+}
+
 // logUndelivered logs a message that stays in the database. An unknown kind is expected during an update.
 func (r *Repository) logUndelivered(e *courier.UndeliveredError) {
+	if e.Parked {
+		r.log.Error("ai: a message is parked, because it has twice hung or crashed its process: deploy a fix, "+
+			"or use otpd messages retry or drop", "kind", e.Name, "do", e.Target, "message", e.Message)
+		return
+	}
+
 	level := slog.LevelError
 	if e.State == messagerow.Unknown {
 		level = slog.LevelWarn

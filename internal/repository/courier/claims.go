@@ -43,6 +43,7 @@ type peer struct {
 	awaited int64 // until when their messages wait for it, or for its successor
 
 	claims map[string]bool
+	leads  bool // it has neither resigned, nor been taken for dead
 }
 
 // learn notes the methods of a behaviour, under the present and earlier names of their messages.
@@ -100,6 +101,12 @@ func (c *Courier) untilPeersAreKnown() time.Duration {
 
 // elect finds the claims that this process leads. For a moment another one may lead them, too.
 func (c *Courier) elect() {
+	led, lostPeer := len(c.leads), false
+	for _, p := range c.peers {
+		if p.leads && p.until <= c.repo.Now() {
+			p.leads, lostPeer = false, true
+		}
+	}
 	c.peers = slices.DeleteFunc(c.peers, func(p *peer) bool { return p.awaited <= c.repo.Now() })
 
 	clear(c.leads)
@@ -111,6 +118,10 @@ func (c *Courier) elect() {
 				q.leads = true
 			}
 		}
+	}
+
+	if lostPeer && len(c.leads) > led {
+		c.suspectDueMessages()
 	}
 }
 
@@ -170,6 +181,7 @@ func (c *Courier) ReceiveClaim(from do.Channel, b *wire.Dispatching) {
 
 	p, now := c.peerAt(from), c.repo.Now()
 	isNew, resigns := p.since != b.Since || p.until <= now, len(b.Classes) == 0
+	p.leads = !resigns || (p.leads && p.since != b.Since) // a new process does not resign for the last one of its role
 	p.since, p.until = b.Since, now
 	if !resigns {
 		p.until += int64(claimLasts)
