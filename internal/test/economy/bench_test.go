@@ -14,6 +14,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/internal/sys/cputime"
 	"github.com/otpd/otpd/server"
 )
@@ -70,7 +71,8 @@ func openShop(b *testing.B, data string, methods bool, active []do.ID) *shop {
 	daemon, err := server.Start(b.Context(), server.Game{}, flags...)
 	require.NoError(b, err)
 
-	ctx, stop := context.WithCancel(b.Context())
+	// The backlog stands for one that comes due in a running game, where no message is a suspect.
+	ctx, stop := context.WithCancel(aicore.WithCleanStart(b.Context()))
 	ended := make(chan error, 1)
 	log := slog.New(slog.NewTextHandler(b.Output(), &slog.HandlerOptions{Level: slog.LevelError}))
 	go func() { ended <- game.Run(ctx, ai.Config{URL: "file:" + filepath.Join(data, "join.url"), Log: log}) }()
