@@ -48,11 +48,12 @@ type Config struct {
 type Watching struct {
 	History      time.Duration // how long changes are kept
 	HistoryBytes int
-	Ledger       time.Duration // how long its entries and the jumps of sums are kept; 0: for ever
 	Sums         []watch.Sum
 	SumsEvery    time.Duration
 	// CountsSums reports whether this daemon is the one that counts them.
 	CountsSums func() bool
+	// Ledger returns how long the ledger's entries and the jumps of sums are kept, or 0 if it cannot tell. It may be nil.
+	Ledger func(context.Context) time.Duration
 }
 
 // State is a state server of this daemon. Its Inspect fails with stateserver.ErrStopped once its shard has moved away.

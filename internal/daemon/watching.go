@@ -64,7 +64,7 @@ func (d *Daemon) watching() adminapi.Watching {
 	sums, _ := watch.ParseSums(d.cfg.Sums)
 	return adminapi.Watching{
 		History: keep, HistoryBytes: cmp.Or(d.cfg.HistoryMiB, 64) << 20, Sums: sums, SumsEvery: cmp.Or(d.cfg.SumsEvery, 10*time.Second),
-		Ledger:     cmp.Or(d.cfg.LedgerKeep, defaultLedgerKeep),
+		Ledger:     d.ledgerKeep,
 		CountsSums: func() bool { return d.hosting.databaseServer() != nil },
 	}
 }

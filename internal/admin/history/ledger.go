@@ -40,7 +40,8 @@ func (s *Service) searchLedger(r *admin.Request) (any, error) {
 		return nil, err
 	}
 
-	page := api.Ledger{Entries: []api.LedgerEntry{}, Keep: when.Format(s.Watching.Ledger), Fields: markedFields(schema)}
+	page := api.Ledger{Entries: []api.LedgerEntry{}, Fields: markedFields(schema)}
+	page.Keep = when.Format(s.ledgerKeep(r.Context()))
 	page.Oldest, err = s.Database.LedgerBegins(r.Context())
 	if err != nil || page.Oldest.IsZero() {
 		return page, err
@@ -181,11 +182,23 @@ func entryID(r *admin.Request, name string) (id do.ID, _ error) {
 	return id, nil
 }
 
+// ledgerKeep returns how long entries are kept. With 0, none is removed.
+func (s *Service) ledgerKeep(ctx context.Context) time.Duration {
+	if s.Watching.Ledger == nil {
+		return 0
+	}
+	return s.Watching.Ledger(ctx)
+}
+
 // expireLedger removes old entries and jumps until ctx ends. The daemon that counts the sums does that.
 func (s *Service) expireLedger(ctx context.Context) {
-	keep, failing := s.Watching.Ledger, false
-	for keep > 0 && sleep.For(ctx, min(keep, time.Minute)) {
+	pause := min(cmp.Or(s.ledgerKeep(ctx), time.Minute), time.Minute)
+	for failing := false; sleep.For(ctx, pause); {
 		if !s.Watching.CountsSums() {
+			continue
+		}
+		keep := s.ledgerKeep(ctx) // another daemon may have changed it
+		if keep == 0 {
 			continue
 		}
 

@@ -20,12 +20,15 @@ const states = {
   waiting: ['', 'It has not been tried yet'],
 }
 
-/** @param {Message} m */
-// A parked message has failed, and has no next try.
+/**
+ * A parked message has failed, and has no next try.
+ * @param {Message} m
+ */
 function nextTry(m) {
   return m.state === 'failed' && !m.next ? 'parked' : date(m.next ?? m.due)
 }
 
+/** @param {Message} m */
 function state(m) {
   const [tone, meaning] = states[m.state ?? ''] ?? []
   return tag(m.state, tone, meaning)
