@@ -77,7 +77,9 @@ func (c counter) refuses(why string, flags ...string) []string {
 	require.Contains(c.t, output, why)
 	require.Equal(c.t, before, c.contents())
 	check := slices.Concat([]string{"config", "check"}, freePorts(c.data, flags...), inProduction)
-	require.Contains(c.t, c.command(check...).exits(2), why)
+	checked := c.command(check...).exits(2)
+	require.Contains(c.t, checked, why)
+	require.NotContains(c.t, checked, "bad configuration", "the command can be copied")
 
 	command := regexp.MustCompile(` (accept .*)`).FindStringSubmatch(output)
 	require.NotNil(c.t, command, output)
@@ -106,6 +108,17 @@ func TestStaleCopyIsRefusedUntilItIsAccepted(t *testing.T) {
 		accept := c.refuses(behind)
 		require.Contains(t, c.command("accept", "database").exits(1), "add --yes")
 		c.refuses(behind)
+		require.NotContains(t, c.start().exits(1), "xxxxx lacks")
+
+		require.Contains(t, c.command("backup").exits(1), behind)
+		require.Contains(t, c.command("backup", filepath.Join(t.TempDir(), "kept")).exits(0), "not uploaded")
+		if c.db != "" {
+			rehearsal := counter{t, t.TempDir(), c.snapshot().db}
+			copyFile(t, c.file("production"), rehearsal.file("production"))
+			require.Contains(t, rehearsal.command("migrate", "up", "--replace").exits(0), "backup made")
+			require.NoDirExists(t, rehearsal.file("backups"))
+		}
+		require.NoDirExists(t, c.file("backups"))
 
 		c.command(accept...).exits(0)
 		require.NotContains(t, c.counts(2), "world restored", "its objects are newer than the rows")
@@ -316,6 +329,7 @@ func TestDaemonWhoseFileIsGoneConfirmsNothing(t *testing.T) {
 	copies, err := filepath.Glob(c.file("rescued-*"))
 	require.NoError(t, err)
 	require.Len(t, copies, 1)
+	c.refuses("restore " + copies[0])
 	c.command("restore", copies[0], "--yes").exits(0)
 	c.counts(p.lastCount() + 1)
 }

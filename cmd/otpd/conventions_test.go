@@ -43,7 +43,7 @@ var synonyms = map[string]string{
 }
 
 // localCommands work only on the daemon's machine.
-var localCommands = []string{"console", "backup", "restore", "upgrade"}
+var localCommands = []string{"accept", "console", "backup", "restore", "upgrade"}
 
 func TestTheSameThingHasTheSameFlag(t *testing.T) {
 	for _, top := range topCommands(t) {

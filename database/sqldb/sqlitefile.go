@@ -98,8 +98,7 @@ func (s *sqliteEngine) checkFiles() error {
 
 // disownJournal renames the journal if another file has taken the place of its database. SQLite would apply the pages
 // of the one to the other. All connections are closed.
-func (s *sqliteEngine) disownJournal() error {
-	journal := s.journalFile.Load()
+func (s *sqliteEngine) disownJournal(journal *openFile) error {
 	if journal == nil || journal.info == nil || journal.check() != nil {
 		return nil
 	}

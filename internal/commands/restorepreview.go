@@ -48,7 +48,7 @@ func (c *restoreWorldCmd) describeSource(p *Printer, r restore.Result) {
 		p.Linef("a copy of %s replaces %s", migrate.Shown(c.Backup), present)
 	case r.Taken.IsZero():
 		p.Linef("the backup %s is intact, and replaces %s", c.Backup, present)
-		p.Linef("it has neither a time nor a checksum, because another program has made it, or its end is cut off")
+		p.Linef("it has neither a time nor a checksum, because it is a plain copy of a database, or its end is cut off")
 	default:
 		p.Linef("the backup %s is intact, and replaces %s", c.Backup, present)
 		p.Linef("the world goes back to %s", r.Taken.Local().Format(time.DateTime+" MST"))

@@ -94,6 +94,9 @@ func (c *backupCmd) Run(parsed daemon.Parsed) error {
 	if err := cfg.ValidateBucket(); err != nil {
 		return parsed.Sources.Locate(err)
 	}
+	if err := c.guardAgainstWrongDatabase(ctx, &cfg); err != nil {
+		return err
+	}
 	made, err := c.write(ctx, cfg, parsed.File)
 	if err != nil {
 		return err
@@ -122,15 +125,32 @@ func (m madeBackup) describe(p *Printer) {
 	}
 }
 
-// write makes the backup's file.
-func (c *backupCmd) write(ctx context.Context, cfg daemon.Config, configFile string) (none backup.Entry, _ error) {
-	if err := daemon.RefuseForgottenDB(ctx, cfg); err != nil {
-		return none, err
+// guardAgainstWrongDatabase keeps a database that a start would refuse out of the folder of the backups and the bucket.
+// With today's date, it would pass for the newest state of the world.
+func (c *backupCmd) guardAgainstWrongDatabase(ctx context.Context, cfg *daemon.Config) error {
+	if err := daemon.RefuseForgottenDB(ctx, *cfg); err != nil {
+		return err
 	}
-	if err := daemon.RefuseLostWorld(ctx, cfg); err != nil {
-		return none, err
+	if err := daemon.RefuseLostWorld(ctx, *cfg); err != nil {
+		return err
 	}
 
+	wrong, isWrong := errors.AsType[*daemon.WrongDatabase](daemon.RefuseWrongDatabase(ctx, *cfg))
+	switch {
+	case !isWrong: // the backup meets any other error itself
+		return nil
+	case c.To == "" || isInside(c.To, cfg.BackupFolder()):
+		return fmt.Errorf("no backup was made: %s\nTo copy this database anyway, name a file outside of %s",
+			wrong.Problem, cfg.BackupFolder())
+	}
+
+	Notef("warning: this copy is not uploaded, because a start would refuse its database")
+	cfg.BackupTo = ""
+	return nil
+}
+
+// write makes the backup's file.
+func (c *backupCmd) write(ctx context.Context, cfg daemon.Config, configFile string) (none backup.Entry, _ error) {
 	job, skipped := daemon.BackupJob(cfg, configFile)
 	job.Time = time.Now()
 	job.GaveWay = func(e backup.Entry) {
@@ -219,6 +239,9 @@ func describeUpload(u *daemon.UploadStatus) string {
 		state = "under way for " + formatSeconds(u.Waiting)
 	}
 
+	if u.Last.IsZero() && !u.Failing && u.Waiting == 0 {
+		return "the bucket has no backup of this world yet"
+	}
 	if u.Last.IsZero() {
 		return state
 	}

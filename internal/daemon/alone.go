@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon/worldfile"
 	"github.com/otpd/otpd/internal/sys/disk"
+	"github.com/otpd/otpd/internal/sys/sleep"
 )
 
 // singleID returns the id under which a single daemon reports to PostgreSQL. Daemons that cannot run side by side,
@@ -45,4 +47,19 @@ func explainAttended(err error) error {
 		return fmt.Errorf("db: %w: stop it first, or check the setting db; one that was killed counts for 5s", err)
 	}
 	return fmt.Errorf("db: %w", err)
+}
+
+// watchTakeover ends a single daemon whose database another daemon has taken while this one stood still. Its States
+// would only notice that at their next write, and the game could create accounts until then.
+func (d *Daemon) watchTakeover(ctx context.Context) error {
+	for sleep.For(ctx, sightEvery) {
+		asking, cancel := context.WithTimeout(ctx, usageTime)
+		last, err := d.backend.LastEpoch(asking)
+		cancel()
+
+		if err == nil && last > d.world.epoch {
+			return fmt.Errorf("%w: another daemon has taken over the database", database.ErrEpoch)
+		}
+	}
+	return nil
 }

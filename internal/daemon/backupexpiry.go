@@ -3,9 +3,11 @@ package daemon
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
+	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/internal/daemon/backup"
 	"github.com/otpd/otpd/internal/sys/disk"
 	"github.com/otpd/otpd/internal/sys/sleep"
@@ -21,20 +23,40 @@ const (
 // keepRoom removes regular backups when their disk fills up, since the database may be on it.
 func (d *Daemon) keepRoom(ctx context.Context) {
 	for pause := roomLookEvery; sleep.For(ctx, pause); {
-		pause = roomLookEvery
-		folder := d.backups.folder
-		lacking := disk.SpaceOf(folder.Dir).Lacks(0)
-		if lacking == 0 {
-			continue
-		}
-
-		pause = time.Second // the file system may need a moment to report the new room
-		going, _ := folder.Expendable(d.director.Now(), folder.Dir, "").Covering(lacking)
-		if err := going.Remove(d.logGaveWay); err != nil {
-			d.log.Warn("cannot remove an old backup", "err", err)
-			pause = backupLookEvery
-		}
+		pause = d.makeRoom(d.backups.folder)
 	}
+}
+
+// makeRoom removes regular backups if their disk is short of room, and returns when to look again.
+func (d *Daemon) makeRoom(folder *backup.Folder) time.Duration {
+	lacking := disk.SpaceOf(folder.Dir).Lacks(0)
+	if lacking == 0 {
+		return roomLookEvery
+	}
+
+	going, _ := folder.Expendable(d.director.Now(), folder.Dir, "").Covering(lacking)
+	if err := going.Remove(d.logGaveWay); err != nil {
+		d.log.Warn("cannot remove an old backup", "err", err)
+		return backupLookEvery
+	}
+	return time.Second // the file system may need a moment to report the new room
+}
+
+// makeRoomToStart is for a disk that has filled up while no daemon ran. It is called once the start has admitted its
+// database, because a refused one may need any of the backups.
+func (d *Daemon) makeRoomToStart() {
+	world := lastProduction(d.cfg.Data).World
+	if d.isProduction() && d.cfg.BackupEvery > 0 && !world.IsZero() {
+		d.makeRoom(&backup.Folder{Dir: d.cfg.BackupFolder(), World: world.String()})
+	}
+}
+
+// explainFullDisk adds the likely cause to the error of a start, for which SQLite only says "disk I/O error".
+func (d *Daemon) explainFullDisk(err error) error {
+	if !errors.Is(err, database.ErrUnavailable) || d.cfg.DB != "" || !disk.SpaceOf(d.cfg.Data).IsFull() {
+		return err
+	}
+	return fmt.Errorf("the disk of %s is full: make room on it: %w", d.cfg.Data, err)
 }
 
 func (d *Daemon) logGaveWay(e backup.Entry) {

@@ -76,7 +76,11 @@ func CheckWith(ctx context.Context, cfg Config, game Hosted) (notices []string, 
 	if errors.Is(err, database.ErrUnavailable) || errors.Is(err, sqldb.ErrOlderDaemons) {
 		notices, err = append(notices, fmt.Sprintf("otpd run would wait, see db_wait: %v", err)), nil
 	}
-	if err != nil && !errors.Is(err, ErrConfig) {
+	switch {
+	case err == nil || errors.Is(err, ErrConfig):
+	case strings.Contains(err.Error(), "\n"): // its last line is a command to copy
+		err = namedError{errors.Join(err, ErrConfig), err.Error()}
+	default:
 		err = fmt.Errorf("%w: %w", err, ErrConfig)
 	}
 	return notices, err

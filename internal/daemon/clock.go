@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// clockFile has a worldtime.Memo. Without it, a start trusts the wall clock.
+	// clockFile has a clockRecord. Without it, a start trusts the wall clock.
 	clockFile = "clock"
 
 	clockLookEvery = 250 * time.Millisecond
@@ -30,23 +30,32 @@ func (d *Daemon) now() time.Time {
 	return d.director.Now()
 }
 
+type clockRecord struct {
+	worldtime.Memo
+	// Reached is the time of an earlier run, if the clock of the last one was behind that.
+	Reached int64 `json:"reached,omitempty"`
+}
+
+func (r clockRecord) latest() int64 { return max(r.Now, r.Reached) }
+
 // readClockFile reports false if the file is missing or damaged.
-func readClockFile(data string) (memo worldtime.Memo, ok bool) {
+func readClockFile(data string) (r clockRecord, ok bool) {
 	text, err := os.ReadFile(filepath.Join(data, clockFile))
-	if err != nil || json.Unmarshal(text, &memo) != nil {
-		return worldtime.Memo{}, false
+	if err != nil || json.Unmarshal(text, &r) != nil {
+		return clockRecord{}, false
 	}
-	return memo, true
+	return r, true
 }
 
 // resumeClock keeps a restart from following a jump that the last run was waiting out.
 func (d *Daemon) resumeClock() {
-	memo, ok := readClockFile(d.cfg.Data)
+	record, ok := readClockFile(d.cfg.Data)
 	if !ok {
 		return
 	}
+	d.reached = record.latest()
 
-	if behind := d.director.ResumeClock(memo); behind > 0 {
+	if behind := d.director.ResumeClock(record.Memo); behind > 0 {
 		d.log.Warn("the clock is behind the time of the last run: if it is wrong, correct it now",
 			"by", behind.Round(time.Second))
 	}
@@ -79,7 +88,11 @@ func (d *Daemon) watchClock(ctx context.Context) error {
 
 func (d *Daemon) saveClock() worldtime.Memo {
 	memo := d.director.Clock().Memo
-	text, _ := json.Marshal(memo) // two numbers
+	record := clockRecord{Memo: memo}
+	if d.reached > memo.Now {
+		record.Reached = d.reached
+	}
+	text, _ := json.Marshal(record) // only numbers
 
 	// A full disk has louder symptoms, so a failure is only worth a line if a restart would do harm.
 	if err := d.writeFile(clockFile, string(text)); err != nil && memo.Ahead > 0 {

@@ -48,6 +48,7 @@ type Daemon struct {
 	fileGone   atomic.Bool // see errFileGone
 	production production
 	dbDeadline time.Time // until which this start waits for its database
+	reached    int64     // the latest time of the earlier runs: see clockRecord
 	backups    backups
 	game       Hosted
 	ais        []*runningAI // of game
@@ -210,7 +211,7 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 	}
 	defer func() {
 		if err != nil {
-			err = errors.Join(d.explainGuard(err), d.stop(nil))
+			err = errors.Join(d.explainFullDisk(d.explainGuard(err)), d.stop(nil))
 			d = nil
 		}
 	}()
@@ -244,6 +245,7 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 	if err := d.awaitDatabase(ctx, d.admit); err != nil {
 		return d, err
 	}
+	d.makeRoomToStart()
 	if !cfg.trusted() && !cfg.issues() {
 		cert, err := sameAsBefore(cfg.Data, d.cert.Load(), d.now())
 		if err != nil {
@@ -324,6 +326,8 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 	d.serve(s, sctx, "level", d.followLevel)
 	if cfg.DB == "" {
 		d.serve(s, sctx, DatabaseFile, d.watchDatabaseFile)
+	} else if !cfg.Cluster {
+		d.serve(s, sctx, "db", d.watchTakeover)
 	}
 	if cfg.Cluster && d.isProduction() {
 		d.serve(s, sctx, productionFile, d.watchCommits)

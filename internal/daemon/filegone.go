@@ -3,9 +3,11 @@ package daemon
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 
+	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/internal/sys/sleep"
 )
 
@@ -31,9 +33,26 @@ func (d *Daemon) watchDatabaseFile(ctx context.Context) error {
 	return nil
 }
 
+// rescuedFiles is the pattern for the copies that rescueDatabase makes.
+const rescuedFiles = "rescued-*.db"
+
+// rescuedCopy returns the path of a rescued copy that has the last commit of a data directory, or "".
+func rescuedCopy(ctx context.Context, data string) string {
+	seen := lastProduction(data).Sighting
+	names, _ := fs.Glob(os.DirFS(data), rescuedFiles) // the pattern is valid
+
+	for _, name := range names {
+		path := filepath.Join(data, name)
+		if found, err := sqldb.ReadLineage(ctx, "sqlite:"+path); err == nil && found.Has(seen) {
+			return path
+		}
+	}
+	return ""
+}
+
 // rescueDatabase copies the open database, whose file may have been deleted. It returns the copy's path, or "".
 func (d *Daemon) rescueDatabase() string {
-	f, err := os.CreateTemp(d.cfg.Data, "rescued-*.db")
+	f, err := os.CreateTemp(d.cfg.Data, rescuedFiles)
 	if err != nil {
 		d.log.Error("the database's file is gone, and no copy can be saved", "err", err)
 		return ""
@@ -51,6 +70,6 @@ func (d *Daemon) rescueDatabase() string {
 	}
 
 	d.log.Error("the database's file is gone, so nothing more is stored: put it back, "+
-		"or stop the daemon and run otpd restore with this copy", "copy", filepath.Clean(f.Name()))
+		"or stop the daemon and run otpd restore with this copy", "copy", f.Name())
 	return f.Name()
 }

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -73,14 +74,15 @@ func RefuseLostWorld(ctx context.Context, cfg Config) error {
 		return err
 	}
 
-	const lost = "%s has had a world, but its " + DatabaseFile + " is %s: bring the world back with otpd restore BACKUP"
+	const lost = "%s has had a world, but its " + DatabaseFile + " is %s: bring the world back with otpd restore %s"
+	backup := cmp.Or(rescuedCopy(ctx, cfg.Data), "BACKUP")
 	if damaged {
-		return fmt.Errorf(lost, cfg.Data, fmt.Sprintf("damaged (%v)", err))
+		return fmt.Errorf(lost, cfg.Data, fmt.Sprintf("damaged (%v)", err), backup)
 	}
 
 	state := "missing"
 	if has(DatabaseFile) {
 		state = "empty"
 	}
-	return &WrongDatabase{cfg, fmt.Sprintf(lost, cfg.Data, state), toBeginAnew}
+	return &WrongDatabase{cfg, fmt.Sprintf(lost, cfg.Data, state, backup), toBeginAnew}
 }

@@ -40,8 +40,9 @@ func compareClock(cfg Config, found *sqldb.Lineage, now time.Time) error {
 // lastRun returns when the world has last run in production, or was restored. It is zero if that is not known.
 func lastRun(data string, found *sqldb.Lineage) time.Time {
 	var last int64
-	if memo, ok := readClockFile(data); ok && lastProduction(data).engine != "" {
-		last = memo.Now
+	inProduction := lastProduction(data).engine != "" || found.Settled() != 0 // a restore may bring no productionFile
+	if record, ok := readClockFile(data); ok && inProduction {
+		last = record.latest()
 	}
 
 	// An idle world commits nothing. So its last commit counts only where a server's clock can confirm a later date.
@@ -64,6 +65,11 @@ func AcceptClock(data string, date, now time.Time) error {
 			date.Format(time.DateOnly))
 	}
 
+	return RecordClock(data, now)
+}
+
+// RecordClock makes a time that of the last run. The caller has locked the directory.
+func RecordClock(data string, now time.Time) error {
 	text, _ := json.Marshal(worldtime.Memo{Now: now.UnixNano()}) // a number
 	return os.WriteFile(filepath.Join(data, clockFile), text, 0o600)
 }

@@ -47,12 +47,15 @@ func (c *Config) advise(command string) string {
 
 // shownDatabase names the database for people.
 func (c *Config) shownDatabase() string {
-	return strings.TrimPrefix(WithoutPassword(c.Database()), "sqlite:")
+	if c.DB != "" {
+		return WithoutPassword(c.DB)
+	}
+	return filepath.Join(c.Data, DatabaseFile)
 }
 
 // compareWorld returns a WrongDatabase unless a database has, or supersedes, all that the data directory has seen.
-func compareWorld(cfg Config, found *sqldb.Lineage) error {
-	seen := lastProduction(cfg.Data).Sighting
+// The caller has read seen before found, since a running daemon advances both.
+func compareWorld(ctx context.Context, cfg Config, seen sqldb.Sighting, found *sqldb.Lineage) error {
 	if seen.World.IsZero() || found.Has(seen) || found.Supersedes(seen) {
 		return nil
 	}
@@ -72,6 +75,9 @@ func compareWorld(cfg Config, found *sqldb.Lineage) error {
 	advice := "set db to the server that has them, or wait until this one has caught up"
 	if cfg.DB == "" {
 		advice = "put the latest " + DatabaseFile + " back, together with its " + DatabaseFile + "-wal"
+	}
+	if rescued := rescuedCopy(ctx, cfg.Data); rescued != "" {
+		advice += ", or run otpd restore " + rescued
 	}
 	return wrong("To go on without those commits", "lacks commits that %s has seen, the last of them at %s: %s",
 		cfg.Data, shownTime(time.Unix(0, seen.Commit)), advice)
@@ -100,12 +106,13 @@ func examineStart(ctx context.Context, cfg Config, impliedDev bool, now time.Tim
 
 	ctx, cancel := context.WithTimeout(ctx, sqldb.ConnectTime(cfg.Database())+openTime)
 	defer cancel()
+	seen := lastProduction(cfg.Data).Sighting
 	a.found, err = sqldb.ReadLineage(ctx, cfg.Database())
 	if err != nil {
 		return a, fmt.Errorf("db: %w", err)
 	}
 
-	refusal := compareWorld(cfg, &a.found)
+	refusal := compareWorld(ctx, cfg, seen, &a.found)
 	if refusal == nil {
 		refusal = compareClock(cfg, &a.found, now)
 	}
@@ -174,11 +181,16 @@ func RefuseWrongDatabase(ctx context.Context, cfg Config) error {
 		return err
 	}
 
+	seen := lastProduction(cfg.Data).Sighting
+	if seen.World.IsZero() {
+		return nil
+	}
+
 	found, err := sqldb.ReadLineage(ctx, cfg.Database())
 	if err != nil {
 		return fmt.Errorf("db: %w", err)
 	}
-	return compareWorld(cfg, &found)
+	return compareWorld(ctx, cfg, seen, &found)
 }
 
 // AcceptDatabase ends a WrongDatabase, for all data directories of the world. The caller has locked the directory.

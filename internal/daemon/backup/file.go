@@ -142,6 +142,9 @@ func explainWrongFile(head []byte) error {
 	if bytes.HasPrefix(head, []byte("\xff\xfe")) {
 		return errors.New("it is UTF-16 text, as > writes it in PowerShell: copy the backup again, with scp")
 	}
+	if bytes.HasPrefix(head, []byte("age-encryption")) {
+		return errors.New("it is encrypted: restore it by its s3:// URL, or decrypt it with the program age first")
+	}
 	return errors.New("it is not a backup, or its beginning is damaged")
 }
 

@@ -44,6 +44,12 @@ func (s *session) backUp(ctx context.Context) error {
 	cfg := daemon.Config{Data: s.dataDir(), DB: s.DB, DBDirect: s.direct(), BackupDir: s.BackupDir}
 	job, _ := daemon.BackupJob(cfg, "") // a migration changes none of the other files
 	job.Time = time.Now()
+
+	// The copy of a rehearsal must not pass for the world's newest backup.
+	hasFolder := cfg.Data != "" || cfg.BackupDir != ""
+	if !hasFolder || daemon.RefuseWrongDatabase(ctx, cfg) != nil {
+		job.Dir = "."
+	}
 	job.GaveWay = func(e backup.Entry) {
 		s.log().Warn("removed a regular backup, because the disk is short of room", "file", e.Path)
 	}

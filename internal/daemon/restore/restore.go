@@ -100,8 +100,14 @@ func (j Job) Run(ctx context.Context) (_ Result, err error) {
 		Taken: j.Source.Time, Receipts: []sqldb.ChangedReceipt{}, Tables: []sqldb.ChangedTable{},
 		Unreadable: []string{}, Kept: []string{}, Warnings: []string{},
 	}
-	err = r.run(ctx)
-	return r.result, err
+	if err := r.run(ctx); err != nil || j.Preview {
+		return r.result, err
+	}
+
+	if err := daemon.RecordClock(j.Config.Data, time.Now()); err != nil {
+		r.result.warn("the next start cannot check its clock: %v", err)
+	}
+	return r.result, nil
 }
 
 func (j Job) check(ctx context.Context) error {

@@ -31,6 +31,8 @@ func TestClocksJump(t *testing.T) {
 		"bare start":  bareStartIsGuarded,
 		"taken back":  gameEndsWhenTimeGoesBack,
 		"wrong start": wrongStartIsRefused,
+		"past boot":   bootInThePastIsForgotten,
+		"new server":  restoredWorldChecksItsClock,
 		"cluster":     clusterOutlivesOneClock,
 		"lasting":     lastingJumpIsFollowed,
 	} {
@@ -124,6 +126,28 @@ func wrongStartIsRefused(t *testing.T, m *machine) {
 	other.bootDaemon(args...)
 	m.setClock(year)
 	m.bootDaemon(args...) // it takes the time of the running cluster
+}
+
+func bootInThePastIsForgotten(_ *testing.T, m *machine) {
+	for _, ahead := range []time.Duration{0, -year, -year, 0} {
+		m.setClock(ahead)
+		m.bootDaemon()
+		m.daemon.end()
+	}
+}
+
+func restoredWorldChecksItsClock(t *testing.T, m *machine) {
+	m.bootDaemon()
+	m.daemon.end()
+
+	next := newMachine(t, m.program)
+	restore := []string{"SUNDIAL_OFFSET=" + m.file, m.program, "restore", m.data, "--yes", "--data=" + next.data}
+	_, err := run(".", "env", restore...)
+	require.NoError(t, err)
+
+	next.setClock(year)
+	command := []string{"SUNDIAL_OFFSET=" + next.file, "SUNDIAL_DAEMON=1", m.program}
+	require.Contains(t, refusal(t, "env", command, onLoopback(next.data), inProduction), "accept clock")
 }
 
 func clusterOutlivesOneClock(t *testing.T, first *machine) {
