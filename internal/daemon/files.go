@@ -53,7 +53,8 @@ func resetKey(data string) ([]byte, error) {
 // lastingFiles returns the files and folders of the data directory that the next daemon has to open.
 func lastingFiles() []string {
 	database := []string{DatabaseFile, DatabaseFile + "-wal", DatabaseFile + "-shm"}
-	return slices.Concat(database, MemoryFiles(), backedUp, []string{clockFile, runningFile, backupFolder})
+	others := []string{clockFile, runningFile, gameStoppedFile, backupFolder}
+	return slices.Concat(database, MemoryFiles(), backedUp, others)
 }
 
 // ErrLocked says that a directory is locked by another process.
