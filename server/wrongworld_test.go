@@ -373,8 +373,8 @@ func TestDevModeHoldsTheJobsOfProductionData(t *testing.T) {
 		}
 
 		for _, flags := range modes {
-			p := c.command(freePorts(c.data, append(flags, "--go-on")...)...).says("dev mode runs no jobs").says("counted")
-			p.countsOn().ends()
+			p := c.command(freePorts(c.data, append(flags, "--go-on")...)...)
+			p.says("dev mode runs no jobs").says("counted").countsOn().ends()
 			require.NotContains(t, p.output(), "mailed")
 		}
 		if c.db == "" {
@@ -410,7 +410,8 @@ func TestConfigCheckChecksTheGamesClassesAndBackups(t *testing.T) {
 	tier.Integration(t)
 	onBothDatabases(t, func(t *testing.T, c counter) {
 		check := func(flags ...string) *program {
-			return c.command(append([]string{"config", "check", "--proxies=127.0.0.1"}, freePorts(c.data, flags...)...)...)
+			command := []string{"config", "check", "--proxies=127.0.0.1"}
+			return c.command(append(command, freePorts(c.data, flags...)...)...)
 		}
 		require.Contains(t, check().exits(2), "migrate up")
 		check("--migrate=auto").exits(0)

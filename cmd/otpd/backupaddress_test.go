@@ -53,7 +53,8 @@ func newHostedPostgres(t *testing.T) hostedPostgres {
 	askPostgres(t, h.URL(), "CREATE ROLE guarded LOGIN CREATEDB PASSWORD 'top +secret'",
 		"CREATE ROLE certified LOGIN CREATEDB IN ROLE guarded", "CREATE DATABASE game OWNER guarded",
 		"ALTER SYSTEM SET ssl = on", "ALTER SYSTEM SET ssl_ca_file = 'server.crt'", "SELECT pg_reload_conf()")
-	require.Eventually(t, func() bool { return askPostgres(t, h.URL(), "SHOW ssl") == "on" }, patience, time.Millisecond)
+	hasTLS := func() bool { return askPostgres(t, h.URL(), "SHOW ssl") == "on" }
+	require.Eventually(t, hasTLS, patience, time.Millisecond)
 	return h
 }
 

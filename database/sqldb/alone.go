@@ -46,8 +46,9 @@ func (b *Backend) AttendAlone(ctx context.Context, daemon do.ID) error {
 			return err
 		}
 
+		// The rows of dead daemons would count again after the next restart of the server.
 		return execute(ctx, tx,
-			statement{sql: "DELETE FROM otpd_daemon WHERE route = ''"}, // or the next restart of the server revives them
+			statement{sql: "DELETE FROM otpd_daemon WHERE route = ''"},
 			statement{attendText, []any{b.d.id(daemon), b.withKeywords("")}})
 	})
 	if err != nil {

@@ -97,8 +97,8 @@ func (p *Lineage) Supersedes(seen Sighting) bool {
 // Settled returns, in Unix nanoseconds, a time at which the world has run, or was restored or accepted. It may be 0.
 func (p *Lineage) Settled() int64 { return p.list.Settled }
 
-// ReadLineage, for otpd's own packages, reads a database of any known format, and changes nothing. A missing file and an
-// empty database have a Lineage without a world.
+// ReadLineage, for otpd's own packages, reads a database of any known format, and changes nothing. A missing file and
+// an empty database have a Lineage without a world.
 func ReadLineage(ctx context.Context, address string) (_ Lineage, err error) {
 	b, err := openToRead(ctx, address)
 	if errors.Is(err, ErrNoWorld) || (errors.Is(err, os.ErrNotExist) && strings.HasPrefix(address, "sqlite:")) {

@@ -264,7 +264,8 @@ func BenchmarkCommit(b *testing.B) {
 			}
 
 			for b.Loop() {
-				create := database.Op{Kind: database.OpCreate, ID: do.NewID(0, 1, rand.Uint64()), Class: schema.Class("Jar")}
+				id := do.NewID(0, 1, rand.Uint64())
+				create := database.Op{Kind: database.OpCreate, ID: id, Class: schema.Class("Jar")}
 				_, err := db.Do(ctx, schema, []database.Op{create})
 				require.NoError(b, err)
 			}

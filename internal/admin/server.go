@@ -52,7 +52,7 @@ type Watching struct {
 	SumsEvery    time.Duration
 	// CountsSums reports whether this daemon is the one that counts them.
 	CountsSums func() bool
-	// Ledger returns how long the ledger's entries and the jumps of sums are kept, or 0 if it cannot tell. It may be nil.
+	// Ledger returns how long its entries and the jumps of sums are kept, or 0 if it cannot tell. It may be nil.
 	Ledger func(context.Context) time.Duration
 }
 

@@ -76,7 +76,8 @@ func (c *backupCmd) list(ctx context.Context, cfg daemon.Config) error {
 	}
 
 	err := c.print(all, func(p *Printer) {
-		p.Head(len(all), "there are no backups; in a bucket, only the given prefix is searched", "TIME", "WORLD", "SIZE", "BACKUP")
+		const none = "there are no backups; in a bucket, only the given prefix is searched"
+		p.Head(len(all), none, "TIME", "WORLD", "SIZE", "BACKUP")
 		for _, b := range all {
 			p.Row(b.Time, b.World, disk.Size(b.Size), b.Backup)
 		}
