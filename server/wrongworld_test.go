@@ -73,8 +73,7 @@ func readFile(t *testing.T, path string) string {
 func (c counter) refuses(why string, flags ...string) []string {
 	c.t.Helper()
 	before := c.contents()
-	output := c.start(flags...).exits(1)
-	require.Contains(c.t, output, why)
+	output := c.start(flags...).says(why).exits(1)
 	require.Equal(c.t, before, c.contents())
 	check := slices.Concat([]string{"config", "check"}, freePorts(c.data, flags...), inProduction)
 	checked := c.command(check...).exits(2)
