@@ -102,6 +102,7 @@ func TestStaleCopyIsRefusedUntilItIsAccepted(t *testing.T) {
 		c.counts(2)
 		twin := counter{t, t.TempDir(), stale.db}
 		copyFile(t, c.file("production"), twin.file("production"))
+		copyFile(t, c.file("world"), twin.file("world"))
 
 		c = c.with(stale)
 		accept := c.refuses(behind)
@@ -120,11 +121,10 @@ func TestStaleCopyIsRefusedUntilItIsAccepted(t *testing.T) {
 		require.NoDirExists(t, c.file("backups"))
 
 		c.command(accept...).exits(0)
+		require.NotContains(t, twin.with(c.snapshot()).counts(2), "world restored", "in another data directory")
 		require.NotContains(t, c.counts(2), "world restored", "its objects are newer than the rows")
 		require.Contains(t, c.command(accept...).exits(0), "as it is")
 		require.Contains(t, c.counts(3), "world restored")
-
-		twin.with(c).counts(4)
 	})
 }
 
