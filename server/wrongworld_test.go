@@ -100,6 +100,14 @@ func TestStaleCopyIsRefusedUntilItIsAccepted(t *testing.T) {
 		c.counts(1)
 		stale := c.snapshot()
 		c.counts(2)
+
+		// As if it were copied during the second run, whose world file therefore fits it.
+		if raise := "UPDATE otpd_partition SET epoch = epoch + 1"; c.db == "" {
+			(&site{t: t, data: stale.data}).execSQL(raise)
+		} else {
+			stale.askPostgres(raise)
+		}
+
 		twin := counter{t, t.TempDir(), stale.db}
 		copyFile(t, c.file("production"), twin.file("production"))
 		copyFile(t, c.file("world"), twin.file("world"))
