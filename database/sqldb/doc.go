@@ -38,7 +38,7 @@
 //
 // Other tables: otpd_meta (format of the database, cluster record), otpd_schema (schema record), otpd_partition (epochs),
 // otpd_object (the class of each id, the geometries of grids, the names of additions, unserved epochs, the runs of
-// commits, and the mark of production), otpd_schema_history (earlier schemas),
+// commits, the last hangs of roles, and the mark of production), otpd_schema_history (earlier schemas),
 // otpd_aside (values that migrations have set aside), otpd_transaction (the numbers of the last
 // transactions). A cluster also uses otpd_daemon (who is alive, who
 // leads), otpd_shard (owners and standbys), otpd_saved (shards that nobody could take), otpd_cluster (number of shards, last failover) and

@@ -38,7 +38,6 @@ type cluster struct {
 	placer     *placer
 	pinger     pinger
 	names      names
-	hung       hungRoles
 	abdicated  atomic.Uint64 // see arbiter
 	tooFar     atomic.Bool   // the same
 	joined     atomic.Bool   // placer is set
@@ -262,7 +261,6 @@ type order struct {
 	Move     *placement.Move `json:"move,omitempty"`     // you lead: move a shard
 	Status   bool            `json:"status,omitempty"`   // say how you are
 	Yield    bool            `json:"yield,omitempty"`    // give up a role of the game
-	Hung     bool            `json:"hung,omitempty"`     // a role of the game has hung: say whether it has before
 	Role     string          `json:"role,omitempty"`     // that role
 	Newcomer *newcomer       `json:"newcomer,omitempty"` // it wants to join: say whether you can live with it
 	Admin    json.RawMessage `json:"admin,omitempty"`    // answer this question of the admin API
@@ -282,8 +280,6 @@ type result struct {
 
 	Classes knowledge.Classes     `json:"classes,omitempty"`
 	Seats   map[string][]seatLoad `json:"seats,omitempty"`
-
-	HungBefore bool `json:"hung_before,omitempty"`
 }
 
 // answer carries out an order.
@@ -301,8 +297,6 @@ func (c *cluster) answer(request []byte) []byte {
 		done.Classes = c.d.game.knows()
 	case o.Seats != nil:
 		done.Seats = c.d.ownSeats(context.Background(), o.Seats)
-	case o.Hung:
-		done.HungBefore = c.hung.note(o.Role, time.Now())
 	case o.Yield:
 		err = c.d.yield(o.Role)
 	case o.TakeRole != nil:

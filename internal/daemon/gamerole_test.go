@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/rig/testpg"
 	"github.com/otpd/otpd/internal/rig/tier"
@@ -234,11 +235,23 @@ func TestRoleThatHasHungEndsNoFurtherDaemon(t *testing.T) {
 }
 
 func TestOldHangIsForgotten(t *testing.T) {
-	var hung hungRoles
-	now := time.Now()
-	require.False(t, hung.note("town", now))
-	require.True(t, hung.note("town", now.Add(hangMemory-1)))
-	require.False(t, hung.note("town", now.Add(2*hangMemory)))
+	backend, err := sqldb.OpenSQLite(t.Context(), filepath.Join(t.TempDir(), DatabaseFile))
+	require.NoError(t, err)
+	d := &Daemon{backend: backend, log: slog.New(slog.DiscardHandler)}
+	hangs := func(role string) bool { return d.reportHang(t.Context(), &runningAI{HostedAI: HostedAI{Name: role}}) }
+
+	require.False(t, hangs("town"))
+	require.False(t, hangs("forest"))
+	require.True(t, hangs("town"))
+
+	_, err = backend.NoteHang(t.Context(), "town", time.Now().Add(-hangMemory))
+	require.NoError(t, err)
+	require.False(t, hangs("town"))
+
+	require.NoError(t, backend.Close())
+	here := &runningAI{HostedAI: HostedAI{Name: "town"}}
+	require.False(t, d.reportHang(t.Context(), here))
+	require.True(t, d.reportHang(t.Context(), here), "without the database")
 }
 
 // A process that has joined by the bus says goodbye, although its loop cannot.

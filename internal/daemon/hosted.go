@@ -76,6 +76,8 @@ type runningAI struct {
 	stuck   error                              // Set by runGame, and read when that has returned.
 	hangs   int                                // that this daemon has outlived. Owned by nearOwner.
 
+	lastHang time.Time // Owned by nearOwner.
+
 	failure  atomic.Pointer[FailedStart] // nil: its last start has not failed
 	failures atomic.Uint64               // of all its starts
 
@@ -264,7 +266,7 @@ func (d *Daemon) nearOwner(ctx context.Context, a *runningAI, ready func()) erro
 		case ctx.Err() != nil:
 			return err
 		case errors.Is(err, ai.ErrHung):
-			if d.cluster == nil || !d.cluster.reportHang(ctx, a.name()) {
+			if d.cluster == nil || !d.reportHang(ctx, a) {
 				return err
 			}
 			d.pauseAfterHang(ctx, a, err)

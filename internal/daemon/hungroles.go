@@ -2,16 +2,14 @@ package daemon
 
 import (
 	"context"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/otpd/otpd/internal/sys/backoff"
 )
 
 // A handler that hangs cannot be stopped, so its daemon exits and is restarted. But whatever has hung the role may move
-// with it to the next daemon. So a daemon whose role hangs tells the others, and only the first of them exits. The
-// others treat the hang like a failed start.
+// with it to the next daemon. So a daemon whose role hangs notes that in the database, and only the first one exits.
+// The others treat the hang like a failed start.
 
 const (
 	// hangMemory is how long after a role's last hang the next one counts as the same fault.
@@ -20,46 +18,20 @@ const (
 	maxHangPause = hangMemory / 2
 )
 
-// hungRoles remembers when roles and pools have last hung, in any daemon.
-type hungRoles struct {
-	mu   sync.Mutex
-	last map[string]time.Time // Guarded by mu.
-}
-
-// note records a hang, and reports whether the role had hung shortly before.
-func (h *hungRoles) note(role string, now time.Time) (again bool) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-
-	before, known := h.last[role]
-	if h.last == nil {
-		h.last = make(map[string]time.Time)
-	}
-	h.last[role] = now
-	return known && now.Sub(before) < hangMemory
-}
-
-// reportHang tells all daemons that a role has hung here, and reports whether any knows of an earlier hang. A daemon
-// that does not answer, or whose release refuses the order, knows of none.
-func (c *cluster) reportHang(ctx context.Context, role string) bool {
-	ctx, cancel := context.WithTimeout(ctx, statusTime)
+// reportHang records that a role has hung here, and reports whether it had hung shortly before, in any daemon. Without
+// the database, only this daemon's own last hang counts.
+func (d *Daemon) reportHang(ctx context.Context, a *runningAI) bool {
+	ctx, cancel := context.WithTimeout(ctx, usageTime)
 	defer cancel()
 
-	var again atomic.Bool
-	again.Store(c.hung.note(role, time.Now()))
-
-	var asking sync.WaitGroup
-	daemons, _ := c.d.node.Daemons()
-	for _, other := range daemons[1:] {
-		asking.Go(func() {
-			var done result
-			if err := c.d.node.Ask(ctx, other.ID, order{Hung: true, Role: role}, &done); err == nil && done.HungBefore {
-				again.Store(true)
-			}
-		})
+	now := d.now()
+	before, err := d.backend.NoteHang(ctx, a.name(), now)
+	if err != nil {
+		d.log.Warn("cannot tell the other daemons that a role has hung", "role", a.name(), "err", err)
+		before = a.lastHang
 	}
-	asking.Wait()
-	return again.Load()
+	a.lastHang = now
+	return now.Sub(before) < hangMemory
 }
 
 // pauseAfterHang is pauseAfterFailure for a role that has hung.

@@ -253,6 +253,10 @@ func (m *manor) tables() map[string][]string {
 		require.NotEmpty(m.t, all[table], table)
 		some[table] = all[table]
 	}
+
+	// Each daemon that commits adds itself to this entry.
+	isRunList := func(row string) bool { return strings.Contains(row, "runs of commits: ") }
+	some["otpd_object"] = slices.DeleteFunc(some["otpd_object"], isRunList)
 	return some
 }
 
