@@ -230,8 +230,8 @@ func TestRoleThatHasHungEndsNoFurtherDaemon(t *testing.T) {
 	o.name = "gamma"
 	gamma := startTally(t, o)
 	eventually(t, "the daemons have met", func() bool { return len(gamma.Status(t.Context()).Daemons) >= 2 })
-	require.True(t, gamma.cluster.reportHang(t.Context(), "tally"))
-	require.False(t, gamma.cluster.reportHang(t.Context(), "other"))
+	require.True(t, gamma.reportHang(t.Context(), &runningAI{HostedAI: HostedAI{Name: "tally"}}))
+	require.False(t, gamma.reportHang(t.Context(), &runningAI{HostedAI: HostedAI{Name: "other"}}))
 }
 
 func TestOldHangIsForgotten(t *testing.T) {
