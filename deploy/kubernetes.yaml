@@ -12,7 +12,7 @@
 #
 #     kubectl create secret generic otpd --from-literal=OTPD_BUS_TOKEN=$(openssl rand -hex 32) \
 #         --from-literal=OTPD_DB=postgres://otpd:PASSWORD@postgres/otpd \
-#         --from-literal=OTPD_BACKUP_PUBLIC_KEY=age1... \
+#         --from-literal=OTPD_BACKUP_PUBLIC_KEY=age1pq1... \
 #         --from-literal=AWS_ACCESS_KEY_ID=... --from-literal=AWS_SECRET_ACCESS_KEY=...
 #     kubectl create secret tls otpd-cert --cert=cert.pem --key=key.pem
 #     kubectl apply --server-side -f kubernetes.yaml

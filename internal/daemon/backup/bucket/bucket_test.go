@@ -285,9 +285,9 @@ func TestMistakesAreExplainedWithoutTheirSecrets(t *testing.T) {
 	_, err = ParsePublicKey(secret)
 	explained(err, "this is the secret key", secret[20:])
 	_, err = ParsePublicKey(public[:61])
-	explained(err, "62 characters", public[20:61])
+	explained(err, "whole long line", public[20:61])
 	_, err = ParseSecretKey(secret[:73])
-	explained(err, "74 characters", secret[20:73])
+	explained(err, "77 characters", secret[20:73])
 
 	t.Setenv("AWS_ACCESS_KEY_ID", "id")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "hunter2")
