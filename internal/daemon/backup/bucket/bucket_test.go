@@ -281,7 +281,7 @@ func TestMistakesAreExplainedWithoutTheirSecrets(t *testing.T) {
 
 	public, secret, err := NewKeys()
 	require.NoError(t, err)
-	require.Equal(t, []int{62, 74}, []int{len(public), len(secret)})
+	require.Equal(t, []int{1959, 77}, []int{len(public), len(secret)})
 	_, err = ParsePublicKey(secret)
 	explained(err, "this is the secret key", secret[20:])
 	_, err = ParsePublicKey(public[:61])
