@@ -61,13 +61,18 @@ func unpack(number int64) {
 			os.Exit(3)
 		case "overflow":
 			debug.SetMaxStack(1 << 20)
-			recurse(0)
+			fmt.Println(recurse(1 << 30))
 		}
 	}
 	fmt.Println("unpacked", number)
 }
 
-func recurse(depth int) int { return recurse(depth+1) + 1 }
+func recurse(depth int) int {
+	if depth == 0 {
+		return 0
+	}
+	return recurse(depth-1) + 1
+}
 
 func game() server.Game {
 	return server.Game{
