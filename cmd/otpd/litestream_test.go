@@ -75,18 +75,17 @@ func TestLitestreamBesideAGame(t *testing.T) {
 	l, night := newLitestream(t, b.data), filepath.Join(t.TempDir(), "night")
 	b.open()
 
-	// It runs beside the game and its backups.
-	replicating, stop := l.replicate(), b.load()
+	// It runs beside the game and its backups. To create its tables, it needs a pause between the game's writes.
+	replicating := l.replicate()
+	l.await()
+	stop := b.load()
+	b.progress(3)
 	l.await()
 	onWorld(t, b.data, "", "backup", night).succeeds()
 	b.progress(20)
 	replicated := l.await()
 	require.NotContains(t, b.s.errs.String(), "database: away")
-	for line := range strings.Lines(replicating.out.String() + replicating.errs.String()) {
-		if strings.Contains(line, "level=ERROR") { // a game that writes without a pause makes it try again
-			require.Contains(t, line, "database is locked")
-		}
-	}
+	require.NotContains(t, replicating.out.String()+replicating.errs.String(), "level=ERROR")
 
 	// The machine is lost. The backup has its certificate, and the replica its latest state.
 	pin := b.s.pin

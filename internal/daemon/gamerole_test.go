@@ -226,7 +226,7 @@ func TestRoleThatHasHungEndsNoFurtherDaemon(t *testing.T) {
 	outlives(beta, "2s")
 	require.EqualValues(t, 3, beta.count(t))
 
-	// A daemon that has started since then learns of the earlier hangs from the others.
+	// A daemon that has started since then learns of the earlier hangs from the database.
 	o.name = "gamma"
 	gamma := startTally(t, o)
 	eventually(t, "the daemons have met", func() bool { return len(gamma.Status(t.Context()).Daemons) >= 2 })
