@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -83,7 +84,9 @@ func TestHiddenFlagsAreWarnedOf(t *testing.T) {
 		runGame(t, env, "--listen=:0"),
 		runGame(t, env, "migrate", "status"),
 	} {
-		p.says("set otpd's by OTPD_CONFIG")
+		// Both c and config hide the same flag, and each warning is a write of its own.
+		bothWarned := func() bool { return strings.Count(p.output(), "set otpd's by OTPD_CONFIG") >= 2 }
+		require.Eventually(t, bothWarned, patience, 5*time.Millisecond)
 		require.Equal(t, 2, strings.Count(p.output(), "hides otpd's flag"))
 	}
 }
