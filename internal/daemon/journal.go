@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -374,16 +375,19 @@ func (j *journal) startOver() {
 
 // complete puts a file in its place that has all objects, and reserves the room for the next one.
 func (j *journal) complete(f *worldfile.File) {
+	// An open file keeps its room. Otherwise the database could take that room while the directory is synced.
+	old, _ := os.Open(j.w.path) // a new world has none
 	world := f.Size()
 	if err := j.replace(f); err != nil {
 		j.fail(f, err)
 	}
+	_ = old.Close()
 	if j.file.Load() != f {
 		return
 	}
 
 	// The last quarter of the room is for what changes until the renewal has begun.
-	j.limit.Store(max(max(j.room, j.spare.least())*3/4, world*3/2))
+	j.limit.Store(max(cmp.Or(j.room, j.spare.least())*3/4, world*3/2))
 	j.spare.reserve(roomTimes * world)
 }
 

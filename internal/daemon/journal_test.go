@@ -44,6 +44,16 @@ func TestAJournalGoesOnIfTheNextCannotBeCreated(t *testing.T) {
 	require.True(t, j.isDue(time.Now().Add(journalAgain)))
 }
 
+// On a full disk, the database may take a part of the old journal's room before the spare has reserved it.
+func TestAJournalIsRenewedBeforeASmallerRoomIsUsedUp(t *testing.T) {
+	j := newJournal(t, new(bytes.Buffer))
+	smaller := j.spare.size / 2
+	j.spare.size = smaller
+
+	j.startOver()
+	require.Equal(t, smaller*3/4, j.limit.Load())
+}
+
 // The next daemon cannot read values of types that have grown since the header was written.
 func TestAJournalNamesTheNewestClasses(t *testing.T) {
 	j := newJournal(t, new(bytes.Buffer))
