@@ -98,6 +98,8 @@ func (d *Daemon) keepBackups(ctx context.Context) error {
 		if d.cfg.BackupTo != "" {
 			tasks.Go(func() { d.keepUploading(ctx) })
 		}
+	} else if d.cfg.BackupTo != "" {
+		d.log.Warn("backup_to: dev mode makes and uploads no regular backups: use production's settings for them")
 	}
 
 	<-ctx.Done()

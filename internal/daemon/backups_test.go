@@ -1,6 +1,8 @@
 package daemon
 
 import (
+	"bytes"
+	"context"
 	"log/slog"
 	"testing"
 	"time"
@@ -37,6 +39,16 @@ func TestEachIntervalHasOneRegularBackup(t *testing.T) {
 		require.NoError(t, err)
 		require.Len(t, all, step.files, step.after)
 	}
+}
+
+func TestDevModeSaysThatItUploadsNothing(t *testing.T) {
+	var log bytes.Buffer
+	d := &Daemon{cfg: Config{Dev: true, BackupTo: "s3://bucket"}, log: slog.New(slog.NewTextHandler(&log, nil))}
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+
+	require.NoError(t, d.keepBackups(ended))
+	require.Regexp(t, "WARN.*backup_to: dev mode", log.String())
 }
 
 // A start without settings has the default of backup_keep, and production may have had a higher one.
