@@ -169,6 +169,31 @@ func TestAFullDiskTakesBackNothingThatWasHeardOf(t *testing.T) {
 	}
 }
 
+// After a clean stop SQLite cannot create its helper files, and only says "disk I/O error".
+func TestAStartOnAFullDiskNamesTheCauseAndLosesNothing(t *testing.T) {
+	tier.Integration(t)
+	for _, end := range []syscall.Signal{syscall.SIGKILL, syscall.SIGTERM} {
+		t.Run(end.String(), func(t *testing.T) {
+			t.Parallel()
+			disk := smallDisk(t)
+			p := newPantry(t, filepath.Join(disk, "data"))
+			p.until(func() bool { return hasSchema(p.data) }, "the journal and its spare are in place")
+			heard := p.change(func(jar *Jar) { jar.Gold, jar.Label = 7, "plums" })
+			p.signal(end).wait()
+
+			filler := filepath.Join(disk, "filler")
+			require.ErrorIs(t, os.WriteFile(filler, make([]byte, 16<<20), 0o600), syscall.ENOSPC)
+			refused := launch(t, p.data, "--db-wait=1s")
+			require.Equal(t, 1, refused.wait())
+			require.Regexp(t, `disk (of \S+ )?is full`, refused.errs.String())
+
+			require.NoError(t, os.Remove(filler))
+			p.open(p.data)
+			require.Equal(t, heard, p.jar())
+		})
+	}
+}
+
 func hasSchema(data string) bool {
 	saved, err := worldfile.Read(filepath.Join(data, "world"))
 	spare, _ := os.Stat(filepath.Join(data, "world.spare"))
