@@ -95,7 +95,7 @@ func TestAFailedBackupLeavesNothing(t *testing.T) {
 	}
 
 	job.space = func(string) disk.Space { return disk.Space{Total: 100e6, Free: 15e6} }
-	fails(t.Context(), "and leave 10.0 MB")
+	fails(t.Context(), "and leave 10 MB")
 
 	free := int64(90e6)
 	job.space = func(string) disk.Space { // another program fills it meanwhile

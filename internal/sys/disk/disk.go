@@ -7,6 +7,8 @@ import (
 	"io"
 	"os"
 	"syscall"
+
+	"github.com/dustin/go-humanize"
 )
 
 // ErrLocked says that a directory is locked by another process.
@@ -80,7 +82,7 @@ func (s Space) Fits(size int64) error {
 func (s Space) IsFull() bool { return s.Total > 0 && s.Free < 1e6 }
 
 // Size returns a number of bytes for people.
-func Size(bytes int64) string { return fmt.Sprintf("%.1f MB", float64(bytes)/1e6) }
+func Size(bytes int64) string { return humanize.Bytes(uint64(max(bytes, 0))) }
 
 // IsFull reports whether an error says that a disk, or a user's share of it, has no room left.
 func IsFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
