@@ -25,7 +25,8 @@ class WebSocket:
             "Upgrade: websocket\r\nConnection: Upgrade\r\n"
             "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\nSec-WebSocket-Version: 13\r\n\r\n".encode()
         )
-        self.messages = queue.SimpleQueue()
+        # In Python 3.11, SimpleQueue.get waits forever if its timeout passes while the thread is preempted.
+        self.messages = queue.Queue()
         self.stream = self.socket.makefile("rb")
         while self.stream.readline().strip():
             pass
