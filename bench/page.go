@@ -110,8 +110,9 @@ func (all results) players(rows []row) *table {
 	t := newTable("players", "server", "cores", "s/M", "CPU against Colyseus", "p50", "p99", "p99.9", "bytes", "MB", "runs")
 	for _, r := range rows {
 		x, peer, ratio := all.median(r), r, ""
-		if peer.system = colyseus; r.system != colyseus && all.have(peer) {
-			ratio = "**" + figure(all.ratio(r, peer), 2) + "**" + all.ratioRange(r, peer)
+		peer.system = colyseus
+		if against := all.ratio(pair{r, peer}); against.rounds > 0 {
+			ratio = "**" + figure(against.mean, 2) + "**" + against.interval()
 		}
 		t.add(figure(float64(r.players), 0), title(r, x), figure(x.Cores, 2), figure(cost(x), 2), ratio,
 			figure(x.P50, 0), figure(x.P99, 0), figure(x.P999, 0), figure(x.Bytes, 1), figure(x.Memory, 0), strconv.Itoa(len(all[r.name()])))

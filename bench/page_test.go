@@ -28,6 +28,10 @@ func TestPageGetsMediansAndRatiosAndStaysShort(t *testing.T) {
 			all[r.name()] = append(all[r.name()], load.Result{Rate: 200_000, Came: 1, Cores: cores, Others: 0.2})
 		}
 	}
+	for _, p := range pairs(allRows()) {
+		ours, theirs := p.names()
+		all[ours], all[theirs] = all[p.ours.name()], all[p.theirs.name()]
+	}
 	require.NoError(t, all.writePage(o))
 	page, err = os.ReadFile(o.page)
 	require.NoError(t, err)

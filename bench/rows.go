@@ -52,6 +52,7 @@ type row struct {
 	budget                    string // the setting; empty: off
 	link                      int    // bytes a second for each player; 0: no limit
 	rate                      int    // of purchases: calls a second, of all players together
+	twin                      bool   // it runs beside an equal row
 	runs                      int    // at most; 0: no limit
 	commit                    string // of its programs; empty: this checkout
 }
@@ -78,6 +79,9 @@ func (r row) name() string {
 	}
 	if r.whole {
 		name += "-whole"
+	}
+	if r.twin {
+		name += "-twin"
 	}
 	if r.commit != "" {
 		name += "@" + r.commit
