@@ -32,6 +32,7 @@ func (r *Repository) Tick(period time.Duration, fn func(ctx context.Context, dt 
 //
 // With 200 objects or more, the calls are spread over the period by zones, and other handlers run between them. So players do not wait
 // for one burst, and neighbours in another zone may be a step ahead or behind. Loops with the same period visit a zone at the same time.
+// A grid with fewer than 1,000 of the objects is visited in one go.
 //
 // See https://github.com/otpd/otpd/blob/main/docs/games/handlers.md#the-game-loop.
 func TickEach[T any](r *Repository, period time.Duration, fn func(ctx context.Context, object *T, dt time.Duration) error) *Timer {

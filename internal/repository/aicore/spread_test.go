@@ -77,6 +77,34 @@ func TestPartsOfASpreadTickSayWhichTheyAre(t *testing.T) {
 	require.Equal(t, []string{"4 sets in 0 of 0, 0s", "2 sets in 0 of 2, 50ms", "2 sets in 1 of 2, 50ms"}, parts)
 }
 
+// Players see across the border of two parts, and so wait for the later one.
+func TestOnlyALargeGridIsDividedIntoParts(t *testing.T) {
+	for _, c := range []struct{ meadows, crabsEach, parts int }{{1, 6, 1}, {2, 6, 2}, {1, 9, 3}} {
+		x := newIsleTest(t, func(c *repository.Config) { c.PartLeast = 2 })
+		for range c.meadows {
+			meadow := x.meadow()
+			for i := range c.crabsEach {
+				x.crab("crab", zoneOf(meadow, threeCells.Start+do.Zone(i%3)))
+			}
+		}
+
+		times := map[int64]bool{}
+		x.eachCrab(func(context.Context, *CrabAI) error {
+			times[x.a.Now()] = true
+			return nil
+		})
+		for range 100 {
+			x.tick(int64(2 * period / 10))
+		}
+
+		clear(times)
+		for range 10 {
+			x.tick(int64(2 * period / 10))
+		}
+		require.Len(t, times, c.parts, c)
+	}
+}
+
 func TestSpreadTickEndsWithItsLastLoop(t *testing.T) {
 	x, _, _ := newCrab(t)
 	loop := func(name string) *repository.Timer {
