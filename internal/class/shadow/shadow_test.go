@@ -1,6 +1,7 @@
 package shadow
 
 import (
+	"fmt"
 	"maps"
 	"reflect"
 	"testing"
@@ -42,4 +43,35 @@ func TestNoChangeOfAMapIsMissed(t *testing.T) {
 	t.Run("int64", rapid.MakeCheck(followsMap[int64]))
 	t.Run("string", rapid.MakeCheck(followsMap[string]))
 	t.Run("struct", rapid.MakeCheck(followsMap[struct{ A, B int32 }]))
+	t.Run("three bytes", rapid.MakeCheck(followsMap[struct{ A, B, C uint8 }]))
+	t.Run("struct with a string", rapid.MakeCheck(followsMap[struct {
+		A int8
+		B string
+	}]))
+}
+
+// The maps are large enough for Go to split them into several tables.
+func TestAChangeOfAnElementsLastByteIsSeen(t *testing.T) {
+	for size := 1; size <= 132; size++ {
+		elem := reflect.ArrayOf(size, reflect.TypeFor[uint8]())
+		rt := reflect.MapOf(reflect.TypeFor[string](), elem)
+		m := reflect.New(rt)
+		m.Elem().Set(reflect.MakeMap(rt))
+
+		var key reflect.Value
+		for i := range 20 * size {
+			key = reflect.ValueOf(fmt.Sprint("key ", i))
+			m.Elem().SetMapIndex(key, reflect.Zero(elem))
+		}
+
+		typ := Of(rt)
+		var copied *entries
+		typ.Copy(unsafe.Pointer(&copied), m.UnsafePointer())
+		require.True(t, typ.Same(unsafe.Pointer(&copied), m.UnsafePointer()), size)
+
+		changed := reflect.New(elem).Elem()
+		changed.Index(size - 1).SetUint(1)
+		m.Elem().SetMapIndex(key, changed)
+		require.False(t, typ.Same(unsafe.Pointer(&copied), m.UnsafePointer()), size)
+	}
 }

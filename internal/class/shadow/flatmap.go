@@ -19,13 +19,41 @@ func ofAnyMap(rt reflect.Type) Type {
 		return ofScalarMap[uint64]()
 	case reflect.String:
 		return ofScalarMap[string]()
-	default:
-		return ofMap(rt)
 	}
+
+	t := ofMap(rt)
+	if same := sameByWords(rt.Elem()); same != nil {
+		t.Same = same
+	}
+	return t
 }
 
-// fits reports whether the memory of a copy, which may be nil, can be used again for n entries.
-func (e *entries) fits(n int) bool { return e != nil && len(e.keys) == n }
+// sameByWords returns the Same of a map whose elements are flat, and have up to 64 bytes in whole words of 32 bits.
+// Otherwise it returns nil. The words may be those of pointers, so they must not be copied to the heap.
+func sameByWords(elem reflect.Type) func(copied, value unsafe.Pointer) bool {
+	if !Of(elem).Flat {
+		return nil
+	}
+
+	return map[uintptr]func(copied, value unsafe.Pointer) bool{
+		4:  sameScalarMap[[1]uint32],
+		8:  sameScalarMap[[2]uint32],
+		12: sameScalarMap[[3]uint32],
+		16: sameScalarMap[[4]uint32],
+		20: sameScalarMap[[5]uint32],
+		24: sameScalarMap[[6]uint32],
+		28: sameScalarMap[[7]uint32],
+		32: sameScalarMap[[8]uint32],
+		36: sameScalarMap[[9]uint32],
+		40: sameScalarMap[[10]uint32],
+		44: sameScalarMap[[11]uint32],
+		48: sameScalarMap[[12]uint32],
+		52: sameScalarMap[[13]uint32],
+		56: sameScalarMap[[14]uint32],
+		60: sameScalarMap[[15]uint32],
+		64: sameScalarMap[[16]uint32],
+	}[elem.Size()]
+}
 
 func ofScalarMap[E comparable]() Type { return Type{Copy: copyScalarMap[E], Same: sameScalarMap[E]} }
 
@@ -56,7 +84,9 @@ func sameScalarMap[E comparable](copied, value unsafe.Pointer) bool {
 	values := unsafe.Slice((*E)(e.values), len(m))
 	i, patience := 0, len(m)*searchMost
 	for key, elem := range m {
-		i = e.find(key, i, &patience)
+		if !e.isAt(i, key) {
+			i = e.find(key, i, &patience)
+		}
 		if i < 0 || values[i] != elem {
 			return false
 		}
