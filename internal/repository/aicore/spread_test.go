@@ -105,6 +105,28 @@ func TestOnlyALargeGridIsDividedIntoParts(t *testing.T) {
 	}
 }
 
+// Otherwise agents would write to a player for the steps, and again for the objects that enter and leave.
+func TestAgentsGatherTheOnePartOfAGrid(t *testing.T) {
+	x := newIsleTest(t, func(c *repository.Config) { c.PartLeast = 2 })
+	meadow := x.meadow()
+	for i := range 4 {
+		x.crab("crab", zoneOf(meadow, threeCells.Start+do.Zone(i%3)))
+	}
+	x.eachCrab(func(_ context.Context, c *CrabAI) error {
+		c.Pos.Y += 0.1
+		return nil
+	})
+
+	var last *wire.SetEach
+	for range 3 {
+		x.tick(int64(2 * period))
+		last = x.one().(*wire.SetEach)
+		x.acceptEach(last)
+	}
+	require.Len(t, last.Sets, 4)
+	require.Equal(t, wire.Phase{Parts: 1, Step: uint32(2 * period)}, last.Phase)
+}
+
 func TestSpreadTickEndsWithItsLastLoop(t *testing.T) {
 	x, _, _ := newCrab(t)
 	loop := func(name string) *repository.Timer {
