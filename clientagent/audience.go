@@ -5,6 +5,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -69,10 +70,10 @@ type cut struct {
 func (c *cut) encode(o *object, u *wire.Update, r fields.Relation) {
 	*c = cut{frames: c.frames[:0], fields: c.fields}
 	c.fields.Reset()
-	for it := u.Fields.Iter(); it.Next(); {
+	for f, value := range fieldset.Entries(o.class, u.Fields) {
 		// A field that the class does not have is in a newer schema.
-		if f := o.class.Field(it.Number()); f != nil && f.Keywords.ToldTo(r) {
-			c.add(f, it.Value())
+		if f != nil && f.Keywords.ToldTo(r) {
+			c.add(f, value)
 		}
 	}
 	switch c.fields.Len() {

@@ -96,10 +96,10 @@ func (o *object) patch(set fields.Map) (p patchedUpdate) {
 	if !o.class.Patchable() {
 		return p
 	}
-	for it := set.Iter(); it.Next(); {
-		if f := o.class.Field(it.Number()); f != nil {
-			if i := o.bases.indexFor(f, it.Value()); i >= 0 {
-				if p.changed |= 1 << i; len(it.Value()) >= fields.MinPatchBase {
+	for f, value := range fieldset.Entries(o.class, set) {
+		if f != nil {
+			if i := o.bases.indexFor(f, value); i >= 0 {
+				if p.changed |= 1 << i; len(value) >= fields.MinPatchBase {
 					p.large |= 1 << i
 				}
 			}
@@ -160,11 +160,14 @@ func (fo *fanout) deliverPatched(o *object, u *wire.Update, p patchedUpdate, wri
 		}
 		fo.deliverTo(k.t, send.frames, send.n, send)
 	}
-	for it := u.Fields.Iter(); it.Next(); {
-		switch i := o.bases.index(it.Number()); {
+	for f, value := range fieldset.Entries(o.class, u.Fields) {
+		if f == nil {
+			continue
+		}
+		switch i := o.bases.index(f.Number); {
 		case i < 0:
 		case held&(1<<i) != 0:
-			o.bases[i].value = append(o.bases[i].value[:0], it.Value()...)
+			o.bases[i].value = append(o.bases[i].value[:0], value...)
 		default:
 			o.bases[i].value = nil
 		}

@@ -52,8 +52,8 @@ func ReencoderOf(rt reflect.Type, t *Type) Reencoder {
 // lookup returns a copy of the element that one map has for a key, or nil. The copy is valid until the next call.
 type lookup func(key string) unsafe.Pointer
 
-// lookupOf returns the function that makes the lookup for a map of type rt. Numbers and strings are read without
-// reflection, as a map whose elements have the same layout.
+// lookupOf returns the function that makes the lookup for a map of type rt. Most maps are read without reflection, as a
+// map whose elements have the same size. What a copied element points to is kept alive by the map.
 func lookupOf(rt reflect.Type) func(unsafe.Pointer) lookup {
 	switch rt.Elem().Kind() {
 	case reflect.Bool, reflect.Int8, reflect.Uint8:
@@ -66,9 +66,17 @@ func lookupOf(rt reflect.Type) func(unsafe.Pointer) lookup {
 		return lookupAs[uint64]
 	case reflect.String:
 		return lookupAs[string]
-	default:
-		return func(p unsafe.Pointer) lookup { return lookupIn(reflect.NewAt(rt, p).Elem()) }
 	}
+
+	bySize := map[uintptr]func(unsafe.Pointer) lookup{
+		4: lookupAs[uint32], 12: lookupAs[[3]uint32], 20: lookupAs[[5]uint32], 28: lookupAs[[7]uint32],
+		8: lookupAs[uint64], 16: lookupAs[[2]uint64], 24: lookupAs[[3]uint64], 32: lookupAs[[4]uint64],
+		40: lookupAs[[5]uint64], 48: lookupAs[[6]uint64], 56: lookupAs[[7]uint64], 64: lookupAs[[8]uint64],
+	}
+	if open := bySize[rt.Elem().Size()]; open != nil {
+		return open
+	}
+	return func(p unsafe.Pointer) lookup { return lookupIn(reflect.NewAt(rt, p).Elem()) }
 }
 
 func lookupAs[E any](p unsafe.Pointer) lookup {

@@ -188,7 +188,7 @@ func (im *Images) fill(img *wire.Image, id do.ID, buf []byte) []byte {
 	}
 	o := s.objects[id]
 	if o != nil {
-		buf = o.fillEntry(&img.Entry, buf, aiView)
+		buf = o.fillEntry(&img.Entry, o.roomForFields(buf), aiView)
 		img.Is |= o.facts()
 		if s.loose.all[id] != nil {
 			img.Is |= wire.ImageLoose
@@ -215,6 +215,19 @@ func (im *Images) fill(img *wire.Image, id do.ID, buf []byte) []byte {
 	img.Open = append(img.Open, im.open[id]...)
 	im.appendOpen(img, o)
 	return buf
+}
+
+// imageChunk is the size up to which the buffers for the values of images grow.
+const imageChunk = 256 << 10
+
+// roomForFields returns buf, or a new buffer if the object's values do not fit. The earlier images keep the old one, so
+// it need not be copied.
+func (o *object) roomForFields(buf []byte) []byte {
+	_, size := o.measureFields(o.class.seen[aiView])
+	if size += mapHeader; size <= cap(buf)-len(buf) {
+		return buf
+	}
+	return make([]byte, 0, max(size, min(2*cap(buf), imageChunk)))
 }
 
 // facts are what is true of an object.

@@ -239,7 +239,7 @@ func jsonOf(t *fields.Type, b []byte) (string, error) {
 func appendJSONScalar(dst []byte, t *fields.Type, b []byte) (out, rest []byte, err error) {
 	switch k := t.Kind(); {
 	case k == fields.KindString:
-		if text, rest, err := fields.ReadString(b); err == nil && plainText(text) {
+		if text, rest, ok := readPlainText(b); ok {
 			return append(append(append(dst, '"'), text...), '"'), rest, nil
 		}
 	case k >= fields.KindInt8 && k <= fields.KindUint32:
@@ -284,6 +284,18 @@ var plainBytes = func() (plain [256]bool) {
 	}
 	return plain
 }()
+
+// readPlainText reads a string that needs no escapes. Such a string is valid UTF-8, so a short one is read only once.
+func readPlainText(b []byte) (text, rest []byte, ok bool) {
+	const fixStr, lengthBits = 0xa0, 0x1f // in msgpack
+	if len(b) > 0 && b[0]&^lengthBits == fixStr && int(b[0]&lengthBits) < len(b) {
+		end := 1 + int(b[0]&lengthBits)
+		return b[1:end], b[end:], plainText(b[1:end])
+	}
+
+	text, rest, err := fields.ReadString(b)
+	return text, rest, err == nil && plainText(text)
+}
 
 func plainText(text []byte) bool {
 	for _, c := range text {

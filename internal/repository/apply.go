@@ -18,17 +18,16 @@ func SortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps
 
 // EachValue calls fn for each stored field of m that the class has, and for the parts of moleculars.
 func (o *Object) EachValue(m fields.Map, fn func(f *do.Field, value []byte)) {
-	for it := m.Iter(); it.Next(); {
-		f := o.Class.Field(it.Number())
+	for f, value := range fieldset.Entries(o.Class, m) {
 		switch {
 		case f == nil:
 			// The field belongs to a newer schema.
 		case f.Kind == do.FieldMolecular:
-			if err := f.Split(it.Value(), fn); err != nil {
+			if err := f.Split(value, fn); err != nil {
 				o.s.Report(fmt.Errorf("repository: update %s of %s: %w", f, o.ID, err))
 			}
 		case f.Slot >= 0:
-			fn(f, it.Value())
+			fn(f, value)
 		}
 	}
 }

@@ -32,7 +32,7 @@ func Lone(c *do.Class, set fields.Map) (f *do.Field, value []byte) {
 }
 
 // Entries iterates over the fields and values of a valid set. A field that the class lacks is
-// nil. It is as quick as Lone for a set of one field.
+// nil. Like Lone, it does not walk through the last value.
 func Entries(c *do.Class, set fields.Map) iter.Seq2[*do.Field, []byte] {
 	return func(yield func(*do.Field, []byte) bool) {
 		if f, value := Lone(c, set); f != nil {
@@ -40,10 +40,15 @@ func Entries(c *do.Class, set fields.Map) iter.Seq2[*do.Field, []byte] {
 			return
 		}
 
-		for it := set.Iter(); it.Next(); {
-			if !yield(c.Field(it.Number()), it.Value()) {
+		it := set.Iter()
+		for range set.Len() - 1 {
+			if !it.Next() || !yield(c.Field(it.Number()), it.Value()) {
 				return
 			}
+		}
+
+		if n, value, err := fields.ReadUint(it.Rest()); err == nil { // an empty set has no rest
+			yield(c.Field(fields.Number(n)), value)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package fieldset
 import (
 	"fmt"
 	"hash/crc32"
+	"slices"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
@@ -39,7 +40,9 @@ func replace(c *do.Class, set fields.Map, with func(f *do.Field, value []byte) (
 	if f, _ := Lone(c, set); f != nil && !f.Patchable() {
 		return set, nil
 	}
-	var replaced []fields.Pair
+
+	var out fields.Map
+	copied := 0 // bytes of set that out stands for
 	it := set.Iter()
 	for it.Next() {
 		f := c.Field(it.Number())
@@ -55,13 +58,18 @@ func replace(c *do.Class, set fields.Map, with func(f *do.Field, value []byte) (
 				len(value), fields.MaxValueLen)
 		}
 		if value != nil {
-			replaced = append(replaced, fields.Pair{Number: f.Number, Value: value})
+			end := len(set) - len(it.Rest())
+			before := set[copied : end-len(it.Value())]
+			out = slices.Grow(out, len(before)+len(value))
+			out = append(append(out, before...), value...)
+			copied = end
 		}
 	}
-	if replaced == nil || it.Err() != nil || len(it.Rest()) > 0 {
+
+	if out == nil || it.Err() != nil || len(it.Rest()) > 0 {
 		return set, nil
 	}
-	return fields.Merge(set, fields.MapOf(replaced...)), nil
+	return slices.Clip(append(out, set[copied:]...)), nil
 }
 
 // castagnoli is the polynomial for which processors have an instruction.
@@ -74,13 +82,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // no input is used twice. The sum is 0 if no field counts.
 func Had(c *do.Class, set fields.Map, value func(slot int) []byte) uint32 {
 	h := had{value: value}
-	if f, _ := Lone(c, set); f != nil {
-		h.add(f)
-		return h.result()
-	}
-
-	for it := set.Iter(); it.Next(); {
-		f := c.Field(it.Number())
+	for f := range Entries(c, set) {
 		switch {
 		case f == nil:
 		case f.Kind == do.FieldMolecular:
