@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -379,6 +380,10 @@ const workTrips = 100
 // call is a worker.
 func (s *Server) call(ctx context.Context) {
 	for j := range s.jobs {
+		// A State wakes this role and the agents at the same time. With one processor, the players would otherwise
+		// wait for a commit, and for its sync, too: Go takes milliseconds to notice a system call that blocks.
+		runtime.Gosched()
+
 		if j.delay > 0 {
 			timer := time.NewTimer(j.delay)
 			select {
