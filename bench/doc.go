@@ -2,7 +2,7 @@
 //
 //	go run ./bench -list                          # the rows
 //	go run ./bench -rows grid -for 5s -runs 1
-//	go run ./bench -rows groups-tick -before HEAD~10  # in turns with an earlier commit
+//	go run ./bench -rows groups-tick -before HEAD~10 -ratios  # at once with an earlier commit
 //	go run ./bench -page docs/performance.md      # all rows, as make performance does
 //
 // It needs Linux on x86-64 with two cores that nothing else uses, npm for Colyseus and Bun, and PostgreSQL's programs for transfers. It runs
