@@ -23,7 +23,7 @@ import (
 // Packets leave in the order in which they were written. As the system does, too, it reports some errors late: the next
 // write to the same address returns them.
 type gatherer struct {
-	*net.UDPConn
+	*udpSocket
 	batch interface {
 		WriteBatch(ms []ipv4.Message, flags int) (int, error)
 	}
@@ -56,9 +56,9 @@ const (
 )
 
 // gather returns the socket for quic-go.
-func gather(udp *net.UDPConn) net.PacketConn {
+func gather(udp *udpSocket) *gatherer {
 	g := &gatherer{
-		UDPConn: udp, batch: newPacketWriter(udp), leaving: newPackets(), waiting: newPackets(),
+		udpSocket: udp, batch: newPacketWriter(udp), leaving: newPackets(), waiting: newPackets(),
 		wake: make(chan struct{}, 1), ended: make(chan struct{}),
 	}
 	go g.run()
@@ -188,10 +188,10 @@ func (g *gatherer) alone(m *ipv4.Message, err error) {
 		size := segment(oob)
 		oob = withoutSegment(oob)
 		for err = nil; err == nil && len(b) > 0; b = b[min(size, len(b)):] {
-			_, _, err = g.UDPConn.WriteMsgUDP(b[:min(size, len(b))], oob, addr)
+			err = g.sendOne(b[:min(size, len(b))], oob, addr)
 		}
 	case errors.Is(err, syscall.EPERM): // the first packet of a socket may be refused (golang.org/issue/63322)
-		_, _, err = g.UDPConn.WriteMsgUDP(b, oob, addr)
+		err = g.sendOne(b, oob, addr)
 	}
 	if err == nil {
 		return
@@ -204,6 +204,12 @@ func (g *gatherer) alone(m *ipv4.Message, err error) {
 	g.failed[addr.AddrPort()] = err
 }
 
+// sendOne sends a packet at once. The caller holds sending.
+func (g *gatherer) sendOne(b, oob []byte, addr *net.UDPAddr) error {
+	_, err := g.batch.WriteBatch([]ipv4.Message{{Buffers: [][]byte{b}, OOB: oob, Addr: addr}}, 0)
+	return err
+}
+
 // Close sends what waits before it closes the socket.
 func (g *gatherer) Close() error {
 	g.mu.Lock()
@@ -214,7 +220,7 @@ func (g *gatherer) Close() error {
 	g.mu.Unlock()
 	<-g.ended
 	g.flush()
-	return g.UDPConn.Close()
+	return g.udpSocket.Close()
 }
 
 // udpSegment is UDP_SEGMENT of linux/udp.h: a control message with the size of the packets into which the system cuts a

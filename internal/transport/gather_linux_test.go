@@ -24,7 +24,9 @@ func localUDP(t testing.TB) *net.UDPConn {
 
 func newGatherer(t testing.TB) *gatherer {
 	t.Helper()
-	g := gather(localUDP(t)).(*gatherer)
+	socket, err := detachUDP(localUDP(t))
+	require.NoError(t, err)
+	g := gather(socket)
 	t.Cleanup(func() { _ = g.Close() })
 	return g
 }
@@ -52,7 +54,7 @@ func segmentMessage(size int) []byte {
 
 // refusing is a system that refuses some packets.
 type refusing struct {
-	*ipv4.PacketConn
+	*packetWriter
 	refuse func(*ipv4.Message) error
 	mu     sync.Mutex
 	most   int // packets of one call
@@ -67,10 +69,10 @@ func (r *refusing) WriteBatch(ms []ipv4.Message, flags int) (int, error) {
 			if i == 0 {
 				return -1, err
 			}
-			return r.PacketConn.WriteBatch(ms[:i], flags)
+			return r.packetWriter.WriteBatch(ms[:i], flags)
 		}
 	}
-	return r.PacketConn.WriteBatch(ms, flags)
+	return r.packetWriter.WriteBatch(ms, flags)
 }
 
 // Many write at the same time: each receiver gets all that was written to it, in order.
@@ -144,7 +146,7 @@ func TestGathererCutsPackets(t *testing.T) {
 	}
 
 	g = newGatherer(t)
-	g.batch = &refusing{PacketConn: ipv4.NewPacketConn(g.UDPConn), refuse: func(m *ipv4.Message) error {
+	g.batch = &refusing{packetWriter: newPacketWriter(g), refuse: func(m *ipv4.Message) error {
 		if segment(m.OOB) > 0 {
 			return errNoGSO
 		}
@@ -166,7 +168,7 @@ func TestGathererCutsPackets(t *testing.T) {
 func TestGathererTellsOfErrors(t *testing.T) {
 	g, good, bad := newGatherer(t), localUDP(t), localUDP(t)
 	refused := error(syscall.ENETUNREACH)
-	g.batch = &refusing{PacketConn: ipv4.NewPacketConn(g.UDPConn), refuse: func(m *ipv4.Message) error {
+	g.batch = &refusing{packetWriter: newPacketWriter(g), refuse: func(m *ipv4.Message) error {
 		if m.Addr.(*net.UDPAddr).Port == addrOf(bad).Port {
 			return refused
 		}

@@ -28,9 +28,9 @@ const (
 
 // holder is a listener's UDP socket as quic-go sees it. It holds the packets of established connections for a [Beat].
 //
-// It still takes each packet from the kernel as it arrives, which is cheap. So the kernel's buffer does not fill
-// between beats, the time of arrival is known, and these packets pass at once: those of handshakes, those from
-// addresses at which no connection began, and those from exempt addresses.
+// It still takes the packets from the kernel between beats, as they arrive or in [intervals]. So the kernel's buffer
+// does not fill, and these packets need no beat: those of handshakes, those from addresses at which no connection
+// began, and those from exempt addresses.
 // After the handshake, the packets from one address keep their order.
 type holder struct {
 	*gatherer
@@ -45,6 +45,8 @@ type holder struct {
 	deadline         time.Time     // the one that quic-go has set
 	workers, beating int           // all Beats, and those that are on
 	senders          map[netip.AddrPort]*sender
+	conns            int // of all senders
+	intervals        intervals
 
 	held     []heldPacket // oldest first
 	bytes    []byte       // the memory of the held packets
@@ -85,10 +87,17 @@ type heldPacket struct {
 	arrived time.Time
 }
 
-func newHolder(udp *net.UDPConn, stopped <-chan struct{}) *holder {
+// newHolder takes over the socket of udp, also if it fails.
+func newHolder(udp *net.UDPConn, stopped <-chan struct{}) (*holder, error) {
+	socket, err := detachUDP(udp)
+	if err != nil {
+		return nil, err
+	}
+
 	h := &holder{
-		gatherer: gather(udp).(*gatherer), reader: newPacketReader(udp), stopped: stopped,
+		gatherer: gather(socket), reader: newPacketReader(socket), stopped: stopped,
 		now: time.Now, patience: holdMax, senders: map[netip.AddrPort]*sender{},
+		intervals: intervals{length: readEvery},
 	}
 
 	h.overdue = time.AfterFunc(time.Hour, func() {
@@ -97,7 +106,7 @@ func newHolder(udp *net.UDPConn, stopped <-chan struct{}) *holder {
 		h.request()
 	})
 	h.overdue.Stop()
-	return h
+	return h, nil
 }
 
 func senderKey(addr net.Addr) netip.AddrPort {
@@ -117,6 +126,7 @@ func (h *holder) connect(remote net.Addr) (disconnect func()) {
 		h.senders[key] = s
 	}
 	s.conns++
+	h.conns++
 	s.exemptUntil = h.now().Add(promptFor)
 
 	return func() {
@@ -124,6 +134,7 @@ func (h *holder) connect(remote net.Addr) (disconnect func()) {
 		defer h.mu.Unlock()
 
 		s.conns--
+		h.conns--
 		if s.conns == 0 {
 			delete(h.senders, key)
 		}
@@ -137,7 +148,7 @@ func (h *holder) addWorkers(all, beating int) {
 
 	h.workers += all
 	h.beating += beating
-	if !h.holds() && len(h.held) > 0 {
+	if !h.holds() && (len(h.held) > 0 || h.intervals.asleep) {
 		h.request()
 	}
 }
@@ -177,25 +188,25 @@ func (h *holder) release() uint64 {
 	return h.released
 }
 
-// request asks ReadBatch for a release, and wakes it by a deadline in the past. The caller holds mu.
+// request asks ReadBatch for a release. The caller holds mu.
 func (h *holder) request() (done <-chan struct{}) {
 	if h.requested == nil {
 		h.requested = make(chan struct{})
-		_ = h.UDPConn.SetReadDeadline(time.Unix(1, 0)) // fails if the socket is closed, which wakes ReadBatch, too
+		_ = h.interrupt() // fails if the socket is closed, which wakes ReadBatch, too
 	}
 	return h.requested
 }
 
-// SetReadDeadline implements net.PacketConn. During a request, the deadline takes effect when the release begins.
+// interrupt wakes ReadBatch, which sets the socket's deadline again before it waits. The caller holds mu.
+func (h *holder) interrupt() error { return h.udpSocket.SetReadDeadline(time.Unix(1, 0)) }
+
+// SetReadDeadline implements net.PacketConn.
 func (h *holder) SetReadDeadline(t time.Time) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 
 	h.deadline = t
-	if h.requested != nil {
-		return nil
-	}
-	return h.UDPConn.SetReadDeadline(t)
+	return h.interrupt()
 }
 
 // ReadBatch is how quic-go reads, on one goroutine. It returns without a packet only if the socket has failed or
@@ -226,9 +237,7 @@ func (h *holder) ReadBatch(ms []ipv4.Message, _ int) (n int, err error) {
 
 // receive waits for packets or a deadline. It leaves the packets that are not held in ms, and returns their number.
 func (h *holder) receive(ms []ipv4.Message) (passed int, err error) {
-	h.mu.Unlock()
-	n, err := h.reader.Read(ms)
-	h.mu.Lock()
+	n, err := h.read(ms)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		return 0, nil
 	}
@@ -236,18 +245,19 @@ func (h *holder) receive(ms []ipv4.Message) (passed int, err error) {
 	now, early := h.now(), false
 	for i := range n {
 		p, s := h.identify(&ms[i])
+		arrived := h.intervals.arrival(h.reader.stamps[i], now)
 		if s != nil && s.held >= holdEach*s.conns {
 			s.exemptUntil = now.Add(promptFor)
 		}
 
 		switch {
 		case s != nil && h.holds() && !now.Before(s.exemptUntil):
-			h.hold(p, s, now)
+			h.hold(p, s, arrived)
 		case s != nil && s.held > 0: // QUIC would consider the overtaken packets lost
-			h.hold(p, s, now)
+			h.hold(p, s, arrived)
 			early = true
 		default:
-			s.notePassed(now, now)
+			s.notePassed(arrived, now)
 			p.copyTo(&ms[passed])
 			passed++
 		}
@@ -257,6 +267,42 @@ func (h *holder) receive(ms []ipv4.Message) (passed int, err error) {
 		h.leaving = h.held
 	}
 	return passed, err
+}
+
+// read takes packets from the kernel, or sleeps until that is due. It unlocks mu while it waits.
+func (h *holder) read(ms []ipv4.Message) (n int, err error) {
+	v, deadline := &h.intervals, h.deadline
+	now := h.now()
+	switch {
+	case !h.holds():
+		v.stop()
+	case v.asleep && !v.emptied:
+		n, err = h.reader.ReadNow(ms)
+		v.note(n, now)
+		return n, err
+	case v.over(now):
+		v.begin(now, h.conns, h.room())
+	}
+
+	asleep := v.asleep
+	if end := time.Now().Add(v.length); asleep && (deadline.IsZero() || end.Before(deadline)) {
+		deadline = end
+	}
+	if err := h.udpSocket.SetReadDeadline(deadline); err != nil {
+		return 0, err
+	}
+
+	h.mu.Unlock()
+	if asleep {
+		err = h.sleep()
+	} else {
+		n, err = h.reader.Read(ms)
+	}
+	h.mu.Lock()
+
+	v.packets += n
+	v.emptied = false
+	return n, err
 }
 
 // identify returns the packet in a message, and its sender if it may belong to an established connection.
@@ -269,7 +315,7 @@ func (h *holder) identify(m *ipv4.Message) (packet, *sender) {
 }
 
 // hold appends a copy of a packet to the held ones. s may be nil.
-func (h *holder) hold(p packet, s *sender, now time.Time) {
+func (h *holder) hold(p packet, s *sender, arrived time.Time) {
 	if len(h.held) == 0 {
 		h.overdue.Reset(h.patience)
 	}
@@ -279,7 +325,7 @@ func (h *holder) hold(p packet, s *sender, now time.Time) {
 
 	p.data = h.keep(p.data)
 	p.oob = h.keep(p.oob)
-	h.held = append(h.held, heldPacket{p, s, now})
+	h.held = append(h.held, heldPacket{p, s, arrived})
 }
 
 func (h *holder) keep(b []byte) []byte {
@@ -302,13 +348,14 @@ func (h *holder) beginRelease(scratch []ipv4.Message) error {
 		now := h.now()
 		for i := range n {
 			p, s := h.identify(&scratch[i])
-			h.hold(p, s, now)
+			h.hold(p, s, h.intervals.arrival(h.reader.stamps[i], now))
 		}
+		h.intervals.note(n, now)
 		more = n > 0
 	}
 
 	h.leaving = h.held
-	return h.UDPConn.SetReadDeadline(h.deadline)
+	return nil
 }
 
 // passHeld fills ms with the next packets of a release, and returns their number.

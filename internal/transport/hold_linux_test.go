@@ -18,7 +18,7 @@ func stopClock(h *holder) (advance func(time.Duration)) {
 	defer h.mu.Unlock()
 
 	var passed atomic.Int64
-	begin := time.Now()
+	begin := time.Now().AddDate(-1, 0, 0) // so the kernel's timestamps are in the future, and do not count
 	h.now = func() time.Time { return begin.Add(time.Duration(passed.Load())) }
 	h.patience = time.Hour
 	return func(d time.Duration) { passed.Add(int64(d)) }
@@ -39,7 +39,9 @@ type holdTest struct {
 func newHoldTest(t *testing.T) *holdTest {
 	x := &holdTest{T: t, player: localUDP(t), stranger: localUDP(t)}
 	x.passed, x.failed = make(chan string, 2*holdPackets), make(chan error, 1)
-	x.h = newHolder(localUDP(t), t.Context().Done())
+	var err error
+	x.h, err = newHolder(localUDP(t), t.Context().Done())
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = x.h.Close() })
 
 	x.advance = stopClock(x.h)
@@ -286,4 +288,121 @@ func dialAt(t *testing.T, addr string) (Listener, Conn) {
 	client, err := Dial(t.Context(), l.Addr().String(), DialConfig{TLS: Pinned(Pin(cert))})
 	require.NoError(t, err)
 	return l, client
+}
+
+// fallAsleep brings so much traffic that the holder stops waking for packets. It sleeps for an hour then.
+func (x *holdTest) fallAsleep() {
+	x.Helper()
+	x.h.mu.Lock()
+	x.h.intervals.length = time.Hour
+	x.h.intervals.began = x.h.now()
+	x.h.mu.Unlock()
+
+	x.hold(numbered(sleepAbove + 1)...)
+	x.advance(time.Hour)
+	x.beat.Release()
+	x.expect(numbered(sleepAbove + 1)...)
+	x.awaitSleep(true)
+}
+
+func (x *holdTest) awaitSleep(want bool) {
+	x.Helper()
+	require.Eventually(x, func() bool {
+		x.h.mu.Lock()
+		defer x.h.mu.Unlock()
+		return x.h.intervals.asleep == want
+	}, time.Minute, time.Millisecond)
+}
+
+// shortenSleep gives the intervals their real length again.
+func (x *holdTest) shortenSleep() {
+	x.h.mu.Lock()
+	x.h.intervals.length = readEvery
+	x.h.mu.Unlock()
+	x.beat.Release()
+}
+
+func TestPacketsWakeNobodyWhileManyAreHeld(t *testing.T) {
+	x := newHoldTest(t)
+	x.fallAsleep()
+
+	for range 3 {
+		x.send(x.player, "first")
+		x.send(x.stranger, "second") // it would overtake, if the holder woke for it
+		require.Equal(t, 2, x.beat.Release())
+		x.expect("first", "second")
+	}
+}
+
+func TestHandshakeNeedsNoBeatWhileTheHolderSleeps(t *testing.T) {
+	x := newHoldTest(t)
+	x.fallAsleep()
+	x.shortenSleep()
+
+	x.hold(numbered(holdEach)...) // more than one read takes
+	x.pass("\xc0 has a long header")
+}
+
+func TestSleepEndsWithTheTraffic(t *testing.T) {
+	x := newHoldTest(t)
+	x.fallAsleep()
+	x.shortenSleep()
+
+	x.advance(readEvery)
+	x.awaitSleep(false)
+	x.hold("wakes the holder")
+}
+
+func TestSleepEndsWithTheBeat(t *testing.T) {
+	x := newHoldTest(t)
+	x.fallAsleep()
+
+	x.send(x.player, "in the kernel")
+	x.beat.Set(false)
+	x.expect("in the kernel")
+	x.pass("prompt")
+}
+
+func TestSleepEndsWithADeadline(t *testing.T) {
+	for _, after := range []time.Duration{0, 5 * time.Millisecond} {
+		x := newHoldTest(t)
+		x.fallAsleep()
+		require.NoError(t, x.h.SetReadDeadline(time.Now().Add(after)))
+		require.ErrorIs(t, <-x.failed, os.ErrDeadlineExceeded)
+	}
+}
+
+func TestSleepEndsWithTheSocket(t *testing.T) {
+	x := newHoldTest(t)
+	x.fallAsleep()
+	require.NoError(t, x.h.Close())
+	require.ErrorIs(t, <-x.failed, net.ErrClosed)
+}
+
+func TestWaitIncludesTheTimeInTheKernel(t *testing.T) {
+	x := newHoldTest(t)
+	x.fallAsleep()
+
+	x.h.mu.Lock()
+	x.h.intervals.began = time.Now()
+	x.h.mu.Unlock()
+	x.advance(time.Since(x.h.now()))
+
+	// The kernel turns its timestamps on a moment after it was asked to.
+	require.Eventually(t, func() bool {
+		x.send(x.player, "ping")
+		sent := time.Now()
+		x.advance(sent.Sub(x.h.now()) + 7*time.Millisecond)
+		x.beat.Release()
+		x.expect("ping")
+		return x.beat.Waited(x.player.LocalAddr()) >= 7*time.Millisecond
+	}, time.Minute, 10*time.Millisecond)
+}
+
+func TestConnectionsAreCounted(t *testing.T) {
+	x := newHoldTest(t)
+	x.h.connect(x.player.LocalAddr())
+	x.h.connect(x.stranger.LocalAddr())
+	x.disconnect()
+	require.Equal(t, 2, x.h.conns)
 }

@@ -133,7 +133,10 @@ type quicPort struct {
 
 func (l *listener) serveQUIC(udp *net.UDPConn) (err error) {
 	cfg := &l.cfg
-	p := quicPort{udp: newHolder(udp, l.ctx.Done()), unfinished: &unfinished{tooFast: proving(cfg.Unproven)}}
+	p := quicPort{unfinished: &unfinished{tooFast: proving(cfg.Unproven)}}
+	if p.udp, err = newHolder(udp, l.ctx.Done()); err != nil {
+		return err
+	}
 	p.tr = &quic.Transport{Conn: p.udp, VerifySourceAddress: p.unfinished.mustProve, ConnectionIDLength: connectionID}
 	if len(cfg.ResetKey) > 0 {
 		key := quic.StatelessResetKey(cfg.ResetKey)

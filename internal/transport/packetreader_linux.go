@@ -4,8 +4,10 @@ import (
 	"encoding/binary"
 	"net"
 	"os"
+	"slices"
 	"strconv"
 	"syscall"
+	"time"
 	"unsafe"
 
 	"golang.org/x/net/ipv4"
@@ -29,13 +31,17 @@ type packetReader struct {
 	room, n int
 	errno   unix.Errno
 
+	// The control messages are read here first: quic-go's buffers have no room to spare for a timestamp.
+	controls [readPackets][]byte
+	stamps   [readPackets]time.Time // when the kernel got each packet, by the wall clock; zero without SO_TIMESTAMPNS
+
 	// Both make the call. They are created once, so that a read does not allocate them.
 	once func(fd uintptr)
 	try  func(fd uintptr) (done bool)
 }
 
 // newPacketReader returns a reader of the socket.
-func newPacketReader(udp *net.UDPConn) *packetReader {
+func newPacketReader(udp syscall.Conn) *packetReader {
 	r := &packetReader{zones: map[uint32]string{}}
 	r.raw, _ = udp.SyscallConn() // fails only for nil
 
@@ -68,7 +74,10 @@ func (r *packetReader) ReadNow(ms []ipv4.Message) (int, error) {
 func (r *packetReader) prepare(ms []ipv4.Message) {
 	r.room = min(len(ms), readPackets)
 	for i := range r.room {
-		r.headers[i].Msghdr = messageHeader(&ms[i], &r.vectors[i], &r.names[i], unix.SizeofSockaddrInet6)
+		m, size := ms[i], stampSpace+len(ms[i].OOB)
+		r.controls[i] = slices.Grow(r.controls[i][:0], size)[:size]
+		m.OOB = r.controls[i]
+		r.headers[i].Msghdr = messageHeader(&m, &r.vectors[i], &r.names[i], unix.SizeofSockaddrInet6)
 	}
 }
 
@@ -93,11 +102,29 @@ func (r *packetReader) results(ms []ipv4.Message) (int, error) {
 	for i := range r.n {
 		m, h := &ms[i], &r.headers[i]
 		m.N = int(h.Length)
-		m.NN = int(h.Controllen)
+		stamp, others := cutStamp(r.controls[i][:h.Controllen])
+		r.stamps[i] = stamp
+		m.NN = copy(m.OOB, others)
 		m.Flags = int(h.Flags)
 		m.Addr = r.address(&r.names[i])
 	}
 	return r.n, nil
+}
+
+// stampSpace is the size of a control message with a timestamp.
+var stampSpace = unix.CmsgSpace(int(unsafe.Sizeof(unix.Timespec{})))
+
+// cutStamp splits control messages into the timestamp, which the kernel puts first, and the others.
+func cutStamp(control []byte) (stamp time.Time, others []byte) {
+	if len(control) < stampSpace {
+		return time.Time{}, control
+	}
+
+	h := (*unix.Cmsghdr)(unsafe.Pointer(&control[0]))
+	if h.Level != unix.SOL_SOCKET || h.Type != unix.SCM_TIMESTAMPNS {
+		return time.Time{}, control
+	}
+	return time.Unix((*unix.Timespec)(unsafe.Pointer(&control[unix.CmsgLen(0)])).Unix()), control[stampSpace:]
 }
 
 // address converts a sender's address, with one allocation.

@@ -30,7 +30,7 @@ type packetWriter struct {
 }
 
 // newPacketWriter returns a writer of the socket.
-func newPacketWriter(udp *net.UDPConn) *packetWriter {
+func newPacketWriter(udp syscall.Conn) *packetWriter {
 	w := &packetWriter{zones: map[string]uint32{}}
 	w.raw, _ = udp.SyscallConn() // fails only for nil
 

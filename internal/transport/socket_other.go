@@ -34,7 +34,7 @@ func (*Yielder) Close() {}
 // holder is the plain socket: other systems send one packet with each call, and hold none for a Beat.
 type holder struct{ *net.UDPConn }
 
-func newHolder(udp *net.UDPConn, _ <-chan struct{}) *holder { return &holder{udp} }
+func newHolder(udp *net.UDPConn, _ <-chan struct{}) (*holder, error) { return &holder{udp}, nil }
 
 func (*holder) connect(net.Addr) (disconnect func())  { return func() {} }
 func (*holder) addWorkers(_, _ int)                   {}
