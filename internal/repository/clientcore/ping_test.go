@@ -34,3 +34,27 @@ func TestPingOnTheStreamIsNotRepeatedWhileItsAnswerIsLate(t *testing.T) {
 		require.Equal(t, 2, run(time.Second), "the rest of the first five")
 	}
 }
+
+func TestFirstPingsEndEarlyOnASteadyLink(t *testing.T) {
+	for name, test := range map[string]struct {
+		trips []time.Duration
+		pings int
+	}{
+		"steady":           {[]time.Duration{40 * ms, 40 * ms, 40 * ms, 40 * ms, 40 * ms}, 3},
+		"local":            {[]time.Duration{0, 0, 0, 0, 0}, 3},
+		"a slow beginning": {[]time.Duration{90 * ms, 40 * ms, 40 * ms, 40 * ms, 40 * ms}, 4},
+		"jitter":           {[]time.Duration{40 * ms, 42 * ms, 40 * ms, 42 * ms, 40 * ms}, 5},
+	} {
+		x := newClientTest(t)
+		link := x.c.link
+
+		pings := 0
+		for ; link.pinged != 0; pings++ {
+			sent, trip := link.pinged, int64(test.trips[pings])
+			x.tick(trip)
+			x.feed(&wire.ClientPong{T1: sent, T2: sent, T3: sent})
+			x.tick(pingSoon - trip)
+		}
+		require.Equal(t, test.pings, pings, name)
+	}
+}
