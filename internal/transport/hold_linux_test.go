@@ -379,30 +379,81 @@ func TestSleepEndsWithTheSocket(t *testing.T) {
 	require.ErrorIs(t, <-x.failed, net.ErrClosed)
 }
 
-func TestWaitIncludesTheTimeInTheKernel(t *testing.T) {
-	x := newHoldTest(t)
-	x.fallAsleep()
+// eachRead runs a test for both ways in which packets leave the kernel while the holder sleeps. Its read function
+// returns when so many packets have been passed on.
+func eachRead(t *testing.T, test func(x *holdTest, read func(packets int))) {
+	t.Run("by the beat", func(t *testing.T) {
+		x := newHoldTest(t)
+		x.fallAsleep()
+		test(x, func(packets int) { require.Equal(t, packets, x.beat.Release()) })
+	})
 
-	x.h.mu.Lock()
-	x.h.intervals.began = time.Now()
-	x.h.mu.Unlock()
-	x.advance(time.Since(x.h.now()))
-
-	// The kernel turns its timestamps on a moment after it was asked to.
-	require.Eventually(t, func() bool {
-		x.send(x.player, "ping")
-		sent := time.Now()
-		x.advance(sent.Sub(x.h.now()) + 7*time.Millisecond)
-		x.beat.Release()
-		x.expect("ping")
-		return x.beat.Waited(x.player.LocalAddr()) >= 7*time.Millisecond
-	}, time.Minute, 10*time.Millisecond)
+	t.Run("between beats", func(t *testing.T) {
+		x := newHoldTest(t)
+		x.fallAsleep()
+		test(x, func(packets int) {
+			require.Eventually(t, func() bool {
+				x.h.mu.Lock()
+				defer x.h.mu.Unlock()
+				_ = x.h.interrupt() // as the end of a sleep does
+				return len(x.h.held) == packets
+			}, time.Minute, time.Millisecond)
+			x.beat.Release()
+		})
+	})
 }
 
-func TestConnectionsAreCounted(t *testing.T) {
+func TestSleepGoesOnWithTheTraffic(t *testing.T) {
+	eachRead(t, func(x *holdTest, read func(int)) {
+		x.send(x.player, numbered(sleepAbove+1)...)
+		read(sleepAbove + 1)
+
+		x.advance(time.Hour)
+		x.beat.Release()
+		require.Eventually(x, func() bool {
+			x.h.mu.Lock()
+			defer x.h.mu.Unlock()
+			return x.h.intervals.asleep && x.h.intervals.began.Equal(x.h.now())
+		}, time.Minute, time.Millisecond)
+	})
+}
+
+func TestWaitIncludesTheTimeInTheKernel(t *testing.T) {
+	const wait = 7 * time.Millisecond
+	eachRead(t, func(x *holdTest, read func(int)) {
+		x.h.mu.Lock()
+		x.h.intervals.began = time.Now() // the clock is about to jump to the present
+		x.h.mu.Unlock()
+		x.advance(time.Since(x.h.now()))
+		require.Zero(x, x.beat.Waited(x.player.LocalAddr()))
+
+		// The kernel turns its timestamps on a moment after it was asked to.
+		for end := time.Now().Add(time.Minute); x.beat.Waited(x.player.LocalAddr()) < wait; {
+			require.True(x, time.Now().Before(end), "the wait in the kernel does not count")
+			time.Sleep(wait) // so that the real clock catches up
+
+			x.send(x.player, "ping")
+			x.advance(time.Since(x.h.now()) + wait)
+			read(1)
+			x.expect("ping")
+		}
+	})
+}
+
+func TestSleepNeedsRoomInTheKernelForEachConnection(t *testing.T) {
 	x := newHoldTest(t)
-	x.h.connect(x.player.LocalAddr())
-	x.h.connect(x.stranger.LocalAddr())
+	x.fallAsleep()
+	require.NoError(t, x.h.SetReadBuffer(10*packetCharge)) // which the kernel doubles
+	for range 10 {
+		x.h.connect(x.player.LocalAddr())
+	}
+
+	x.send(x.player, numbered(sleepAbove+1)...)
+	x.advance(time.Hour)
+	x.beat.Release()
+	x.expect(numbered(sleepAbove + 1)...)
+	x.awaitSleep(false)
+
 	x.disconnect()
-	require.Equal(t, 2, x.h.conns)
+	x.fallAsleep()
 }
