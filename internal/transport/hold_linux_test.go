@@ -18,7 +18,7 @@ func stopClock(h *holder) (advance func(time.Duration)) {
 	defer h.mu.Unlock()
 
 	var passed atomic.Int64
-	begin := time.Now()
+	begin := time.Now().AddDate(-1, 0, 0) // so the kernel's timestamps are in the future, and do not count
 	h.now = func() time.Time { return begin.Add(time.Duration(passed.Load())) }
 	h.patience = time.Hour
 	return func(d time.Duration) { passed.Add(int64(d)) }
@@ -39,7 +39,9 @@ type holdTest struct {
 func newHoldTest(t *testing.T) *holdTest {
 	x := &holdTest{T: t, player: localUDP(t), stranger: localUDP(t)}
 	x.passed, x.failed = make(chan string, 2*holdPackets), make(chan error, 1)
-	x.h = newHolder(localUDP(t), t.Context().Done())
+	var err error
+	x.h, err = newHolder(localUDP(t), t.Context().Done())
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = x.h.Close() })
 
 	x.advance = stopClock(x.h)
@@ -286,4 +288,172 @@ func dialAt(t *testing.T, addr string) (Listener, Conn) {
 	client, err := Dial(t.Context(), l.Addr().String(), DialConfig{TLS: Pinned(Pin(cert))})
 	require.NoError(t, err)
 	return l, client
+}
+
+// fallAsleep brings so much traffic that the holder stops waking for packets. It sleeps for an hour then.
+func (x *holdTest) fallAsleep() {
+	x.Helper()
+	x.h.mu.Lock()
+	x.h.intervals.length = time.Hour
+	x.h.intervals.began = x.h.now()
+	x.h.mu.Unlock()
+
+	x.hold(numbered(sleepAbove + 1)...)
+	x.advance(time.Hour)
+	x.beat.Release()
+	x.expect(numbered(sleepAbove + 1)...)
+	x.awaitSleep(true)
+}
+
+func (x *holdTest) awaitSleep(want bool) {
+	x.Helper()
+	require.Eventually(x, func() bool {
+		x.h.mu.Lock()
+		defer x.h.mu.Unlock()
+		return x.h.intervals.asleep == want
+	}, time.Minute, time.Millisecond)
+}
+
+// shortenSleep gives the intervals their real length again.
+func (x *holdTest) shortenSleep() {
+	x.h.mu.Lock()
+	x.h.intervals.length = readEvery
+	x.h.mu.Unlock()
+	x.beat.Release()
+}
+
+func TestPacketsWakeNobodyWhileManyAreHeld(t *testing.T) {
+	x := newHoldTest(t)
+	x.fallAsleep()
+
+	for range 3 {
+		x.send(x.player, "first")
+		x.send(x.stranger, "second") // it would overtake, if the holder woke for it
+		require.Equal(t, 2, x.beat.Release())
+		x.expect("first", "second")
+	}
+}
+
+func TestHandshakeNeedsNoBeatWhileTheHolderSleeps(t *testing.T) {
+	x := newHoldTest(t)
+	x.fallAsleep()
+	x.shortenSleep()
+
+	x.hold(numbered(holdEach)...) // more than one read takes
+	x.pass("\xc0 has a long header")
+}
+
+func TestSleepEndsWithTheTraffic(t *testing.T) {
+	x := newHoldTest(t)
+	x.fallAsleep()
+	x.shortenSleep()
+
+	x.advance(readEvery)
+	x.awaitSleep(false)
+	x.hold("wakes the holder")
+}
+
+func TestSleepEndsWithTheBeat(t *testing.T) {
+	x := newHoldTest(t)
+	x.fallAsleep()
+
+	x.send(x.player, "in the kernel")
+	x.beat.Set(false)
+	x.expect("in the kernel")
+	x.pass("prompt")
+}
+
+func TestSleepEndsWithADeadline(t *testing.T) {
+	for _, after := range []time.Duration{0, 5 * time.Millisecond} {
+		x := newHoldTest(t)
+		x.fallAsleep()
+		require.NoError(t, x.h.SetReadDeadline(time.Now().Add(after)))
+		require.ErrorIs(t, <-x.failed, os.ErrDeadlineExceeded)
+	}
+}
+
+func TestSleepEndsWithTheSocket(t *testing.T) {
+	x := newHoldTest(t)
+	x.fallAsleep()
+	require.NoError(t, x.h.Close())
+	require.ErrorIs(t, <-x.failed, net.ErrClosed)
+}
+
+// eachRead runs a test for both ways in which packets leave the kernel while the holder sleeps. Its read function
+// returns when so many packets have been passed on.
+func eachRead(t *testing.T, test func(x *holdTest, read func(packets int))) {
+	t.Run("by the beat", func(t *testing.T) {
+		x := newHoldTest(t)
+		x.fallAsleep()
+		test(x, func(packets int) { require.Equal(t, packets, x.beat.Release()) })
+	})
+
+	t.Run("between beats", func(t *testing.T) {
+		x := newHoldTest(t)
+		x.fallAsleep()
+		test(x, func(packets int) {
+			require.Eventually(t, func() bool {
+				x.h.mu.Lock()
+				defer x.h.mu.Unlock()
+				_ = x.h.interrupt() // as the end of a sleep does
+				return len(x.h.held) == packets
+			}, time.Minute, time.Millisecond)
+			x.beat.Release()
+		})
+	})
+}
+
+func TestSleepGoesOnWithTheTraffic(t *testing.T) {
+	eachRead(t, func(x *holdTest, read func(int)) {
+		x.send(x.player, numbered(sleepAbove+1)...)
+		read(sleepAbove + 1)
+
+		x.advance(time.Hour)
+		x.beat.Release()
+		require.Eventually(x, func() bool {
+			x.h.mu.Lock()
+			defer x.h.mu.Unlock()
+			return x.h.intervals.asleep && x.h.intervals.began.Equal(x.h.now())
+		}, time.Minute, time.Millisecond)
+	})
+}
+
+func TestWaitIncludesTheTimeInTheKernel(t *testing.T) {
+	const wait = 7 * time.Millisecond
+	eachRead(t, func(x *holdTest, read func(int)) {
+		x.h.mu.Lock()
+		x.h.intervals.began = time.Now() // the clock is about to jump to the present
+		x.h.mu.Unlock()
+		x.advance(time.Since(x.h.now()))
+		require.Zero(x, x.beat.Waited(x.player.LocalAddr()))
+
+		// The kernel turns its timestamps on a moment after it was asked to.
+		for end := time.Now().Add(time.Minute); x.beat.Waited(x.player.LocalAddr()) < wait; {
+			require.True(x, time.Now().Before(end), "the wait in the kernel does not count")
+			time.Sleep(wait) // so that the real clock catches up
+
+			x.send(x.player, "ping")
+			x.advance(time.Since(x.h.now()) + wait)
+			read(1)
+			x.expect("ping")
+		}
+	})
+}
+
+func TestSleepNeedsRoomInTheKernelForEachConnection(t *testing.T) {
+	x := newHoldTest(t)
+	x.fallAsleep()
+	require.NoError(t, x.h.SetReadBuffer(10*packetCharge)) // which the kernel doubles
+	for range 10 {
+		x.h.connect(x.player.LocalAddr())
+	}
+
+	x.send(x.player, numbered(sleepAbove+1)...)
+	x.advance(time.Hour)
+	x.beat.Release()
+	x.expect(numbered(sleepAbove + 1)...)
+	x.awaitSleep(false)
+
+	x.disconnect()
+	x.fallAsleep()
 }
