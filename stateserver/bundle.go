@@ -19,6 +19,7 @@ type bundles struct {
 	// Memory that is used again.
 	writers []*rowWriter // of the bundle that is being done
 	before  []int32      // see stepsBefore
+	lives   []int32      // see livesBefore
 }
 
 // handle applies all that a handler did, or nothing of it: sets, events, moves, creations, deletions, and the reply to the call that it
@@ -237,6 +238,7 @@ type draft struct {
 	writer do.Channel
 	ops    []wire.Op
 	before []int32   // see stepsBefore
+	lives  []int32   // see livesBefore
 	moves  []planned // to another parent, or out of the world
 
 	earlier []int                    // for each of moves, the index of the one before it of the same object, or -1
@@ -271,7 +273,8 @@ func (bs *bundles) check(b *wire.Bundle, writer do.Channel) (d draft, refusal *w
 		}
 	}
 	bs.before = stepsBefore(bs.before[:0], b.Ops)
-	d.ops, d.before = b.Ops, bs.before
+	bs.lives = livesBefore(bs.lives[:0], b.Ops, bs.before)
+	d.ops, d.before, d.lives = b.Ops, bs.before, bs.lives
 	for i := range b.Ops {
 		if f := d.checkStep(i); f != nil {
 			return d, d.atStep(f, &b.Ops[i], i)
@@ -299,13 +302,14 @@ func (bs *bundles) check(b *wire.Bundle, writer do.Channel) (d draft, refusal *w
 
 // checkRows checks the rows that a bundle creates or deletes, as far as this State can. The database checks values and versions.
 func (w *world) checkRows(b *wire.Bundle) *wire.Failed {
+	var steps stepIndex
 	for i := range b.Rows {
 		switch row := &b.Rows[i]; {
 		case row.DO.IsZero() || (row.Kind == wire.DBWriteSet && row.Row == 0):
 			return refused(wire.CodeMalformed, "a row lacks its id, or is set without its version")
 		case w.cfg.NoDatabase:
 			return refused(wire.CodeNotDB, "there is no database")
-		case row.Kind == wire.DBWriteDelete && has(b.Ops, wire.OpDelete, row.DO):
+		case row.Kind == wire.DBWriteDelete && steps.has(b.Ops, wire.OpDelete, row.DO):
 		case w.objects[row.DO] != nil:
 			return &wire.Failed{DO: row.DO, Code: wire.CodeActive, Text: "the object of a row that the handler inserts or removes is in memory"}
 		}
@@ -313,9 +317,40 @@ func (w *world) checkRows(b *wire.Bundle) *wire.Failed {
 	return nil
 }
 
+// stepIndex finds the steps of one bundle by their kind and object. The zero value is ready to use.
+type stepIndex struct {
+	first map[stepKey]int // nil until a long bundle is searched
+}
+
+type stepKey struct {
+	kind wire.OpKind
+	id   do.ID
+}
+
+// fewSteps is how many steps are searched faster than they are indexed.
+const fewSteps = 16
+
+// find returns the first step of a kind about an object, or -1. ops must have the same steps in each call.
+func (x *stepIndex) find(ops []wire.Op, kind wire.OpKind, id do.ID) int {
+	if len(ops) <= fewSteps {
+		return slices.IndexFunc(ops, func(op wire.Op) bool { return op.Kind == kind && op.DO == id })
+	}
+
+	if x.first == nil {
+		x.first = make(map[stepKey]int, len(ops))
+		for i := range slices.Backward(ops) {
+			x.first[stepKey{ops[i].Kind, ops[i].DO}] = i
+		}
+	}
+	if i, ok := x.first[stepKey{kind, id}]; ok {
+		return i
+	}
+	return -1
+}
+
 // has reports whether there is a step of a kind about an object.
-func has(ops []wire.Op, kind wire.OpKind, id do.ID) bool {
-	return slices.ContainsFunc(ops, func(op wire.Op) bool { return op.Kind == kind && op.DO == id })
+func (x *stepIndex) has(ops []wire.Op, kind wire.OpKind, id do.ID) bool {
+	return x.find(ops, kind, id) >= 0
 }
 
 // createsRow reports whether a bundle creates its own object with a row.
@@ -524,16 +559,11 @@ func (d *draft) checkCreate(step int, exists bool) *wire.Failed {
 func (d *draft) drafted(step int) (k *class, o *object) {
 	s := d.state
 	id := d.ops[step].DO
-	for i := d.before[step]; i >= 0; i = d.before[i] {
-		switch d.ops[i].Kind {
-		case wire.OpDelete:
+	if i := d.lives[step]; i >= 0 {
+		if d.ops[i].Kind == wire.OpDelete || d.wentWith(id, int(i)) {
 			return nil, nil
-		case wire.OpCreate:
-			if d.wentWith(id, int(i)) {
-				return nil, nil
-			}
-			return s.class(d.ops[i].Class), nil
 		}
+		return s.class(d.ops[i].Class), nil
 	}
 	if o = s.objects[id]; o == nil || d.wentWith(id, -1) {
 		return nil, nil
@@ -607,7 +637,7 @@ func (d *draft) value(step int, k *class, o *object, slot int) []byte {
 // stepsBefore appends, for each step of a bundle, the last step before it about the same object, or -1.
 func stepsBefore(dst []int32, ops []wire.Op) []int32 {
 	var last map[do.ID]int32
-	if len(ops) > 16 { // below that a search is faster
+	if len(ops) > fewSteps {
 		last = make(map[do.ID]int32, len(ops))
 	}
 	for i := range ops {
@@ -625,6 +655,18 @@ func stepsBefore(dst []int32, ops []wire.Op) []int32 {
 					at = int32(j)
 				}
 			}
+		}
+		dst = append(dst, at)
+	}
+	return dst
+}
+
+// livesBefore appends, for each step of a bundle, the last step before it that creates or deletes the same object, or
+// -1. before is the result of stepsBefore.
+func livesBefore(dst []int32, ops []wire.Op, before []int32) []int32 {
+	for _, at := range before {
+		if at >= 0 && ops[at].Kind != wire.OpCreate && ops[at].Kind != wire.OpDelete {
+			at = dst[at]
 		}
 		dst = append(dst, at)
 	}

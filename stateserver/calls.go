@@ -6,6 +6,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/sys/agenda"
+	"github.com/otpd/otpd/internal/sys/ordered"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -239,7 +240,7 @@ func (cs *calls) forget(c *call) {
 	delete(cs.open, c.key)
 	cs.deadlines.Remove(c)
 	e := c.object.extra
-	e.calls = slices.DeleteFunc(e.calls, func(o *call) bool { return o == c })
+	e.calls = ordered.Without(e.calls, c)
 }
 
 // objectGone ends the calls of a deleted object. If the AI deletes the object itself, it can still answer its calls, since their

@@ -166,5 +166,5 @@ func (ms *moves) sealed(parent, id do.ID, class uint32) bool {
 
 	b := &held.part.Bundle
 	checked := slices.ContainsFunc(b.Expect, func(e wire.Expected) bool { return e.DO == parent && e.Children })
-	return checked && !has(b.Ops, wire.OpMove, id) && !has(b.Ops, wire.OpCreate, id)
+	return checked && !held.part.has(wire.OpMove, id) && !held.part.has(wire.OpCreate, id)
 }

@@ -86,10 +86,14 @@ func (s *State) hideFirst(ops []wire.Op) []wire.Op {
 // findHidings returns the classes of a bundle's objects in this State, and those whose hidden field it sets.
 func (s *State) findHidings(ops []wire.Op) (map[do.ID]*class, map[do.ID]*hiding) {
 	classes, hidings := map[do.ID]*class{}, map[do.ID]*hiding{}
+	reborn := map[do.ID]bool{} // the steps so far have created them, although they exist
 	for i := range ops {
 		op := &ops[i]
 		if op.Kind == wire.OpCreate && s.mine(op.DO) {
 			classes[op.DO] = s.class(op.Class)
+			if s.objects[op.DO] != nil {
+				reborn[op.DO] = true
+			}
 			if h := hidings[op.DO]; h != nil {
 				h.shows = true // the steps so far were about an earlier life
 			}
@@ -108,8 +112,7 @@ func (s *State) findHidings(ops []wire.Op) (map[do.ID]*class, map[do.ID]*hiding)
 		}
 
 		if hidings[op.DO] == nil {
-			reborn := s.objects[op.DO] != nil && has(ops[:i], wire.OpCreate, op.DO)
-			hidings[op.DO] = &hiding{field: f, shows: reborn}
+			hidings[op.DO] = &hiding{field: f, shows: reborn[op.DO]}
 		}
 		if op.Kind == wire.OpUnset || !isTrue(value) {
 			hidings[op.DO].shows = true

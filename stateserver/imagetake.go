@@ -162,6 +162,9 @@ func (o *object) takeImage(k *class, img *wire.Image) {
 // takeImage takes in what is known of a row. What may not be in the database is written after Start.
 func (rs *rows) takeImage(id do.ID, list []wire.RowImage, gone bool) *rowWriter {
 	if len(list) == 0 || gone && list[0].Fields.Len()+len(list[0].Delete) == 0 {
+		if w := rs.all[id]; w != nil {
+			rs.fileBelow(w, "")
+		}
 		delete(rs.all, id)
 		return nil
 	}
@@ -173,6 +176,7 @@ func (rs *rows) takeImage(id do.ID, list []wire.RowImage, gone bool) *rowWriter 
 	}
 	w.class, w.row, w.gone, w.object, w.parent, w.dirty = img.Class, img.Row, gone, nil, img.Parent, pairsOf(img.Fields, img.Delete)
 	w.notes = rs.takeNotes(img.Notes)
+	rs.fileGone(w)
 	return w
 }
 

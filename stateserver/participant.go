@@ -56,6 +56,8 @@ type part struct {
 	died         []do.Channel // AIs, since it was prepared
 	confirms     bool         // the reply of its bundle has to wait for rows of this State
 
+	index stepIndex // of the steps of its bundle
+
 	allParts    []wire.DBPart // those of other States, too
 	elsewhere   []do.ID       // its objects that withdraw rights in other States, if this one has to wait for them
 	publication *publication  // not nil: it is applied, and this waits for these withdrawals
@@ -65,6 +67,9 @@ type part struct {
 	question uint32  // the context of the last question to the database
 	reloaded int     // how many of Parts have what their rows have
 }
+
+// has reports whether the part's bundle has a step of a kind about an object.
+func (p *part) has(kind wire.OpKind, id do.ID) bool { return p.index.has(p.Bundle.Ops, kind, id) }
 
 // prepare handles Prepare when it arrives, and again when it has waited for its objects. With first it passes the messages that wait.
 func (ps *participant) prepare(m *wire.Message, first bool, out *wire.Outbox) {
@@ -138,7 +143,7 @@ func (ps *participant) hold(m *wire.Message, p *part, out *wire.Outbox) {
 		ps.refuse(p, refusal, out)
 		return
 	}
-	p.Bundle = *b
+	p.Bundle, p.index = *b, stepIndex{}
 	d, refusal := ps.bundles.check(b, p.Writer)
 	if d.unknown != wire.AnyClass && !ps.cfg.NoDatabase {
 		ps.schemas.askSchema(out)
@@ -514,14 +519,14 @@ func (ps *participant) applySteps(p *part, out *wire.Outbox) {
 			k := s.class(w.Class)
 			erased := w.Kind == wire.DBWriteErase && (k == nil || k.persistent) // an alarm has no rows below it
 			if erased && ps.world.objects[w.DO] == nil {                        // it was unloaded meanwhile
-				s.paging.sweep(w.DO, sweepBelow(w.DO, &p.Bundle))
+				s.paging.sweep(w.DO, p.sweepBelow(w.DO))
 			}
 		case ps.world.objects[w.DO] != nil:
 		case w.Kind == wire.DBWriteSet:
 			writers = append(writers, ps.rows.writeGone(w.DO, w.Class, pairsOf(w.Fields, w.Delete)))
 			ps.rows.noteGone(w, s.class(w.Class))
 		case w.Kind == wire.DBWriteErase:
-			s.erase(w.DO, s.class(w.Class), true, sweepBelow(w.DO, &p.Bundle))
+			s.erase(w.DO, s.class(w.Class), true, p.sweepBelow(w.DO))
 			ps.rows.noteErased(&ps.causes.present, w.DO, s.class(w.Class), do.Location{})
 		}
 	}

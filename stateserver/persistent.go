@@ -2,10 +2,12 @@ package stateserver
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/sys/ordered"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -69,6 +71,47 @@ func (rs *rows) place(w *rowWriter, pairs ...fields.Pair) {
 // placeGone is place for a row without an object in memory.
 func (rs *rows) placeGone(id do.ID, class uint32, pairs ...fields.Pair) {
 	rs.placed = append(rs.placed, rs.writeGone(id, class, pairs))
+}
+
+// fileGone is called when a row may have got another unwritten place, or its object has come or gone. A row without an
+// object is listed below the parent of that place, since a read there would not find it in the database yet.
+func (rs *rows) fileGone(w *rowWriter) {
+	var value []byte
+	if w.gone {
+		value, _ = w.unwritten(decl.PlaceField)
+	}
+	if value != nil {
+		rs.fileBelow(w, parentIn(placeOf(value)))
+	} else if w.below != "" {
+		rs.fileBelow(w, "")
+	}
+}
+
+// parentIn returns the part of a place that names its parent.
+func parentIn(place string) string {
+	parent, _, _ := strings.Cut(place, "/")
+	return parent
+}
+
+// fileBelow gives a row another key in goneBelow, or none if that is empty.
+func (rs *rows) fileBelow(w *rowWriter, parent string) {
+	if w.below == parent {
+		return
+	}
+
+	if set := rs.goneBelow[w.below]; set.Len() > 1 {
+		set.Remove(w)
+	} else {
+		delete(rs.goneBelow, w.below)
+	}
+
+	if w.below = parent; parent == "" {
+		return
+	}
+	if rs.goneBelow[parent] == nil {
+		rs.goneBelow[parent] = new(ordered.Set[*rowWriter])
+	}
+	rs.goneBelow[parent].Add(w)
 }
 
 // dirtyRows returns the rows that lack changes.

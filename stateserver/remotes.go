@@ -345,7 +345,7 @@ func (ms *moves) announce(parent do.ID, a arrival, before []wire.PlannedMove) (c
 	}
 	inPlan := func() bool {
 		if b := ms.state.waits.blockOf(parent); b != nil && b.part != nil {
-			if held := &b.part.Bundle; has(held.Ops, wire.OpMove, a.id) && storesAsParent(held.Rows, parent) {
+			if b.part.has(wire.OpMove, a.id) && storesAsParent(b.part.Bundle.Rows, parent) {
 				return true
 			}
 		}

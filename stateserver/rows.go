@@ -9,6 +9,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/sys/agenda"
+	"github.com/otpd/otpd/internal/sys/ordered"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -23,6 +24,8 @@ type rows struct {
 	unsaved  int                 // rows that are pending
 	commits  int                 // answers that wait for the database
 	refusing map[uint32]refusing // by class
+
+	goneBelow map[string]*ordered.Set[*rowWriter] // see fileGone
 
 	placed   []*rowWriter            // by the present message: see place
 	later    agenda.List[*rowWriter] // those that are behind, by when they have to be written
@@ -62,7 +65,10 @@ type rowWaiters interface {
 }
 
 func newRows(e *env, waiters rowWaiters) rows {
-	return rows{env: e, waiters: waiters, all: make(map[do.ID]*rowWriter), refusing: make(map[uint32]refusing)}
+	return rows{
+		env: e, waiters: waiters, all: make(map[do.ID]*rowWriter), refusing: make(map[uint32]refusing),
+		goneBelow: make(map[string]*ordered.Set[*rowWriter]),
+	}
 }
 
 // rowWriter has the unwritten db fields of one object. It exists until everything is written, even if the object is gone.
@@ -79,6 +85,7 @@ type rowWriter struct {
 	behind   bool          // the object has changes that are not in dirty yet: see postpone
 	parent   bool          // it has decl.ParentField
 	gone     bool          // the object has left memory
+	below    string        // its key in rows.goneBelow; empty: it is not there
 	used     int64         // time of the last message for the object, if Config.IdleUnload is set
 
 	postponement uint64 // the number of its last postponed change, counted by rows.postponements
@@ -105,6 +112,7 @@ func (rs *rows) write(w *rowWriter, n fields.Number, v []byte) {
 	default:
 		w.dirty[i].Value = append(w.dirty[i].Value[:0], v...)
 	}
+	rs.fileGone(w)
 	rs.note(w.id)
 }
 
@@ -116,6 +124,7 @@ func (rs *rows) attach(o *object, version uint64) *rowWriter {
 	}
 	w.class, w.object, w.gone, w.parent, w.used = o.class.number, o, false, false, rs.now
 	o.more().row, rs.all[o.id] = w, w
+	rs.fileGone(w)
 	return w
 }
 
@@ -154,6 +163,7 @@ func (rs *rows) retire(w *rowWriter) {
 	rs.catchUp(w)
 	rs.touch(w.id)
 	w.gone, w.object = true, nil
+	rs.fileGone(w)
 	rs.note(w.id)
 	if !w.pending() {
 		delete(rs.all, w.id)
@@ -248,6 +258,7 @@ func (rs *rows) landed(w *rowWriter, code wire.Code, text string, out *wire.Outb
 			rs.touch(w.id)
 		}
 	}
+	rs.fileGone(w)
 	rs.note(w.id)
 	if delete(rs.refusing, w.class); code != wire.CodeOK {
 		rs.counters.Lost++

@@ -2,7 +2,6 @@ package stateserver
 
 import (
 	"bytes"
-	"slices"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
@@ -31,12 +30,12 @@ func sweepOf(op *wire.Op) sweepKind {
 }
 
 // sweepBelow returns the sweep that follows a bundle's deletion of an object or a row.
-func sweepBelow(id do.ID, b *wire.Bundle) sweepKind {
-	i := slices.IndexFunc(b.Ops, func(op wire.Op) bool { return op.Kind == wire.OpDelete && op.DO == id })
+func (p *part) sweepBelow(id do.ID) sweepKind {
+	i := p.index.find(p.Bundle.Ops, wire.OpDelete, id)
 	if i < 0 {
 		return sweepAll
 	}
-	return sweepOf(&b.Ops[i])
+	return sweepOf(&p.Bundle.Ops[i])
 }
 
 // storedSweep returns the sweep that the row of a tombstone stands for.

@@ -38,7 +38,7 @@ type publication struct {
 
 	lastSet  map[do.ID]int // the last step that changes a value of each object
 	withheld []*withheld   // in the order of their first steps
-	events   []*wire.Op    // in their order
+	events   []*wire.Op    // in their order; nil in place of one that has been sent ahead
 }
 
 // withheld is what the viewers of an object have not been told.
@@ -51,8 +51,9 @@ type withheld struct {
 
 	enters   bool // its entry is due
 	inherits bool // it has moved, and takes the AI of its parent when its values are out
-	events   bool // some of its events wait
-	hushed   bool // one of them follows a withdrawal in another State
+
+	events []int // the places in publication.events of its events that wait
+	hushed bool  // one of them follows a withdrawal in another State
 }
 
 func (p *publication) waitsForOthers() bool { return p.foreign < len(p.ops) }
@@ -165,7 +166,7 @@ func (ws *withdrawals) step(i int, out *wire.Outbox) {
 	}
 
 	// The events of an object that is shown only for a moment must not miss that moment.
-	if h := s.withheld[op.DO]; h != nil && h.events && !h.hushed && p.withdrawsNow() {
+	if h := s.withheld[op.DO]; h != nil && len(h.events) > 0 && !h.hushed && p.withdrawsNow() {
 		ws.publishObject(op.DO, out)
 	}
 	if p.onlyDeletionFollows() {
@@ -267,11 +268,11 @@ func (ws *withdrawals) keepsEvent(o *object, op *wire.Op) bool {
 
 	p := h.of
 	precedesWithdrawal := p.at < p.foreign && (p.waitsForOthers() || p.at < p.steps[len(p.steps)-1])
-	if precedesWithdrawal && !h.enters && !h.events {
+	if precedesWithdrawal && !h.enters && len(h.events) == 0 {
 		return false
 	}
 
-	h.events = true
+	h.events = append(h.events, len(p.events))
 	h.hushed = p.at > p.foreign
 	p.events = append(p.events, op)
 	return true
@@ -318,11 +319,11 @@ func (ws *withdrawals) publishObject(id do.ID, out *wire.Outbox) {
 	}
 
 	ws.release(h, out)
-	if h.events {
-		own := slices.DeleteFunc(slices.Clone(h.of.events), func(op *wire.Op) bool { return op.DO != id })
-		h.of.events = slices.DeleteFunc(h.of.events, func(op *wire.Op) bool { return op.DO == id })
-		ws.sendEvents(h.of, own, out)
+	own := make([]*wire.Op, len(h.events))
+	for i, at := range h.events {
+		own[i], h.of.events[at] = h.of.events[at], nil
 	}
+	ws.sendEvents(h.of, own, out)
 	h.of.noteImage()
 }
 
@@ -349,6 +350,9 @@ func (ws *withdrawals) release(h *withheld, out *wire.Outbox) {
 func (ws *withdrawals) sendEvents(p *publication, events []*wire.Op, out *wire.Outbox) {
 	s := ws.state
 	for _, op := range events {
+		if op == nil {
+			continue
+		}
 		if o := s.objects[op.DO]; o != nil {
 			s.bundles.doStep(op, o, false, p.writer, nil, out)
 		}

@@ -186,7 +186,9 @@ func (p *publication) rest(of *wire.Prepare) wire.Bundle {
 		}
 	}
 	for _, op := range p.events {
-		b.Ops = append(b.Ops, *op)
+		if op != nil {
+			b.Ops = append(b.Ops, *op)
+		}
 	}
 	return b
 }
@@ -228,7 +230,7 @@ func (ps *participant) awaitsGrant(m *wire.Message, asksFor func(*object) bool) 
 func (ps *participant) awaitsCreation(m *wire.Message, ids []do.ID) bool {
 	i := slices.IndexFunc(ids, func(id do.ID) bool {
 		b := ps.waits.blockOf(id)
-		return b != nil && b.part != nil && ps.world.objects[id] == nil && has(b.part.Bundle.Ops, wire.OpCreate, id) &&
+		return b != nil && b.part != nil && ps.world.objects[id] == nil && b.part.has(wire.OpCreate, id) &&
 			len(ps.waits.lines[id].queue) < ps.cfg.MaxParked
 	})
 

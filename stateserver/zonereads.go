@@ -147,9 +147,9 @@ func (zr *zoneReads) begin(r *zoneRead) {
 		r.next = append(r.next, q)
 	}
 	r.planSurvey(s.markClass)
-	for _, w := range s.rows.dirtyRows() {
+	for _, w := range slices.Collect(s.rows.goneBelow[parentIn(place)].All) {
 		value, _ := w.unwritten(decl.PlaceField)
-		if at := placeOf(value); w.gone && (at == place || where.Is == wire.Prefix && strings.HasPrefix(at, place)) {
+		if at := placeOf(value); at == place || (where.Is == wire.Prefix && strings.HasPrefix(at, place)) {
 			r.waits = append(r.waits, w.id)
 			s.rows.hurry(w)
 		}
