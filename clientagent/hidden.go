@@ -36,7 +36,8 @@ func (t *session) alwaysSees(id do.ID) bool {
 
 // surelyOwnsID is surelyOwns for any object.
 func (t *session) surelyOwnsID(id do.ID) bool {
-	return slices.ContainsFunc(t.owned, func(own *object) bool { return own.id == id && t.surelyOwns(own) })
+	o := t.ownedObject(id)
+	return o != nil && t.surelyOwns(o)
 }
 
 // inParty reports whether the session owns an object in a party.

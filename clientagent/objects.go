@@ -120,7 +120,7 @@ func (ob *objects) setOwner(o *object, k *knownObject) {
 	if o.owner = k; k != nil {
 		k.owned = true
 		k.checkInterval()
-		k.t.owned = append(k.t.owned, o)
+		k.t.addOwned(o)
 		k.t.expectLogin()
 		k.t.changeWill()
 		if o.hidden {
@@ -137,8 +137,7 @@ func (ob *objects) setOwner(o *object, k *knownObject) {
 		old.t.conn.entered.again()
 		ob.zones.reviewOwner(old)
 		ob.clearWatched(old.t, o)
-		i := slices.Index(old.t.owned, o)
-		old.t.owned = slices.Delete(old.t.owned, i, i+1)
+		old.t.removeOwned(o)
 		old.t.changeWill()
 		ob.zones.noteMove(old)
 	}

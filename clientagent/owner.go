@@ -5,6 +5,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/sys/ordered"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -150,6 +151,41 @@ func (vs *views) askOwner(o *object, others ...do.Channel) {
 	if o.owner != nil {
 		vs.out.SendTo(do.ObjectChannel(o.id), vs.self, &wire.AskHeld{Owners: append(others, o.owner.t.channel), DOs: []do.ID{o.id}})
 	}
+}
+
+// fewOwned is how many objects a session owns without an index of them.
+const fewOwned = 16
+
+func (t *session) addOwned(o *object) {
+	t.owned = append(t.owned, o)
+	if t.ownedByID != nil {
+		t.ownedByID[o.id] = o
+	} else if len(t.owned) > fewOwned {
+		t.ownedByID = make(map[do.ID]*object)
+		for _, own := range t.owned {
+			t.ownedByID[own.id] = own
+		}
+	}
+}
+
+// removeOwned is called when the object has its next owner, which may be the same session.
+func (t *session) removeOwned(o *object) {
+	t.owned = ordered.Without(t.owned, o)
+	if t.ownedByID[o.id] == o && !o.ownedBy(t) {
+		delete(t.ownedByID, o.id)
+	}
+}
+
+// ownedObject returns the object with an id if the session owns it, and otherwise nil.
+func (t *session) ownedObject(id do.ID) *object {
+	if t.ownedByID != nil {
+		return t.ownedByID[id]
+	}
+
+	if i := slices.IndexFunc(t.owned, func(o *object) bool { return o.id == id }); i >= 0 {
+		return t.owned[i]
+	}
+	return nil
 }
 
 // ownedBy reports whether t owns the object. It may be called on nil.

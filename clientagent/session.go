@@ -63,7 +63,8 @@ type session struct {
 	missed     uint64     // events that it has missed while it was paused
 
 	known        knownObjects
-	owned        []*object // in the order in which it got them
+	owned        []*object         // in the order in which it got them
+	ownedByID    map[do.ID]*object // the same; nil until they are more than fewOwned
 	history      history
 	lostRights   map[do.ID]int64  // until when the client is excused if it uses a lost right to an object
 	excusedUntil int64            // the same for all objects

@@ -243,7 +243,7 @@ func (ws *watching) askAll(lost bool) {
 
 // watchList has the objects that a session watches, which the watch fields of its owned objects name.
 type watchList struct {
-	named   map[do.ID]map[fields.Number][]do.ID // by owned object and field; ascending, and never changed in place
+	named   map[do.ID]map[fields.Number][]do.ID // by owned object and field: see name
 	ids     map[do.ID]bool                      // all of them when they were last settled; true: its entry is awaited
 	missing int                                 // number of awaited entries
 	changed bool                                // in objects.relisted
@@ -258,6 +258,23 @@ type watchList struct {
 
 // loading reports whether the session waits for a watched object. It may be called on nil.
 func (l *watchList) loading() bool { return l != nil && (l.changed || l.missing+len(l.unread) > 0) }
+
+// name notes what a watch field names. ids is ascending, and is never changed in place. Empty fields are left out, so
+// that a session can own thousands of objects whose fields name nothing.
+func (l *watchList) name(owned do.ID, field fields.Number, ids []do.ID) {
+	if len(ids) == 0 {
+		delete(l.named[owned], field)
+		if len(l.named[owned]) == 0 {
+			delete(l.named, owned)
+		}
+		return
+	}
+
+	if l.named[owned] == nil {
+		l.named[owned] = map[fields.Number][]do.ID{}
+	}
+	l.named[owned][field] = ids
+}
 
 // wanted returns the named objects, ascending.
 func (l *watchList) wanted() []do.ID {
@@ -326,10 +343,7 @@ func (ob *objects) setWatched(o *object, m fields.Map) {
 			return
 		}
 		l := ob.relist(o.owner.t)
-		if l.named[o.id] == nil {
-			l.named[o.id] = map[fields.Number][]do.ID{}
-		}
-		l.named[o.id][f.Number] = sortIDs(readIDs(f.Type, value))
+		l.name(o.id, f.Number, sortIDs(readIDs(f.Type, value)))
 	}
 	for it := m.Iter(); it.Next(); {
 		switch f := o.class.Field(it.Number()); {

@@ -47,8 +47,13 @@ func (t *session) namedWith(word fields.Words) []do.ID {
 // namedBy is namedWith for the watch fields whose keywords match.
 func (t *session) namedBy(match func(*do.Field) bool) []do.ID {
 	var all idUnion
-	for _, o := range t.owned {
-		for n, named := range t.watchList.named[o.id] {
+	for id, byField := range t.watchList.named {
+		o := t.ownedObject(id)
+		if o == nil {
+			continue
+		}
+
+		for n, named := range byField {
 			if f := o.class.Field(n); f != nil && match(f) {
 				all.add(named)
 			}
