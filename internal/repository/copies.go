@@ -26,6 +26,33 @@ type handlerCopy struct {
 type copies struct {
 	list  []handlerCopy
 	added int // since the last call of prune
+
+	known map[*do.Object]bool // has at least the Go objects of list; nil until mayHave needs it
+}
+
+// fewCopies is how many copies are searched faster than they are indexed.
+const fewCopies = 64
+
+func (c *copies) add(list ...handlerCopy) {
+	c.list = append(c.list, list...)
+	for i := 0; i < len(list) && c.known != nil; i++ {
+		c.known[list[i].in.Object()] = true
+	}
+}
+
+// mayHave reports false if a Go object is certain not to be a copy, as most of those that are inserted.
+func (c *copies) mayHave(x *do.Object) bool {
+	if len(c.list) <= fewCopies {
+		return true
+	}
+
+	if c.known == nil {
+		c.known = make(map[*do.Object]bool, len(c.list))
+		for i := range c.list {
+			c.known[c.list[i].in.Object()] = true
+		}
+	}
+	return c.known[x]
 }
 
 // keptCopies is how many of its newest copies a handler can change without that going unnoticed. A loop over a million
@@ -41,7 +68,7 @@ func (s *State) NoteCopy(in *binding.Instance, remedy string) {
 	}
 
 	c := &a.copies
-	c.list = append(c.list, handlerCopy{in: in, remedy: remedy})
+	c.add(handlerCopy{in: in, remedy: remedy})
 	c.added++
 	if c.added == keptCopies {
 		c.prune(s)
@@ -55,13 +82,15 @@ func (c *copies) prune(s *State) {
 	changed := slices.DeleteFunc(c.list[begin:end], func(x handlerCopy) bool { return x.changed(s) == nil })
 
 	c.list = slices.Delete(c.list, begin+len(changed), end)
-	c.added = 0
+	c.added, c.known = 0, nil
 }
 
 // NoteInserted is NoteCopy for a Go object whose present values have become a row.
 func (s *State) NoteInserted(in *binding.Instance) {
 	if a := s.running(); a != nil {
-		a.copies.forget(func(x *do.Object) bool { return x == in.Object() })
+		if a.copies.mayHave(in.Object()) {
+			a.copies.forget(func(x *do.Object) bool { return x == in.Object() })
+		}
 		s.NoteCopy(in, "its row has the values that it had when it was inserted, so set them before")
 		s.NoteWritten(in)
 	}
@@ -81,6 +110,10 @@ func (s *State) NoteWritten(in *binding.Instance) {
 
 // find returns the copy with a Go object, or nil.
 func (c *copies) find(x *do.Object) *handlerCopy {
+	if !c.mayHave(x) {
+		return nil
+	}
+
 	for i := range slices.Backward(c.list) {
 		if c.list[i].in.Object() == x {
 			return &c.list[i]

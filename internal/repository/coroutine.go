@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/otpd/otpd/internal/sys/ordered"
 )
 
 // coroutine runs handlers, one after the other. It lets a handler wait in the middle: the handler's stack stays, and the
@@ -35,10 +37,9 @@ const maxIdle = 4096
 type scheduler struct {
 	timers   *Timers
 	health   *health
-	cancels  []*Waiter // whose context can be cancelled; checked on each tick
 	ready    []Runnable
 	idle     []*coroutine
-	order    []*coroutine // all, in the order of their creation, so that closing is deterministic
+	order    ordered.Set[*coroutine] // all, in the order of their creation, so that closing is deterministic
 	current  *coroutine
 	thread   thread // that drives it now
 	draining bool
@@ -47,6 +48,9 @@ type scheduler struct {
 	pause    gate                  // is always closed: Release replaces it
 	HoldBack func(r Runnable) bool // takes what must not run now; nil: nothing
 	running  atomic.Uint64         // the goroutine of the running coroutine; 0: the loop itself
+
+	cancels        ordered.Set[*Waiter] // whose context can be cancelled
+	cancelsChecked int64                // when checkCancelled last looked at them
 
 	// For Loop.Stuck. A piece of work is an input with all that it causes.
 	Following  bool        // handlers run for messages that the repository has sent to itself, which belong to the present piece
@@ -160,7 +164,7 @@ func (d *scheduler) endUnhurried() {
 func (d *scheduler) retire(c *coroutine) {
 	c.dead = true
 	d.switchTo(c, c.stop)
-	d.forget(c)
+	d.order.Remove(c)
 }
 
 // take returns an idle coroutine, or a new one.
@@ -188,7 +192,7 @@ func (d *scheduler) take() *coroutine {
 			}
 		}
 	})
-	d.order = append(d.order, c)
+	d.order.Add(c)
 	return c
 }
 
@@ -215,17 +219,12 @@ func (d *scheduler) suspend(c *coroutine) bool {
 
 // Waits reports whether a handler is suspended of which is reports true.
 func (d *scheduler) Waits(is func(*Handler) bool) bool {
-	return slices.ContainsFunc(d.order, func(c *coroutine) bool { return c.suspended && is(c.Run) })
-}
-
-// forget removes a stopped coroutine.
-func (d *scheduler) forget(c *coroutine) {
-	for i, o := range d.order {
-		if o == c {
-			d.order = append(d.order[:i], d.order[i+1:]...)
-			return
+	for c := range d.order.All {
+		if c.suspended && is(c.Run) {
+			return true
 		}
 	}
+	return false
 }
 
 // close ends all coroutines: the waits of their handlers fail. If a handler calls it, that handler's own coroutine ends when
@@ -241,7 +240,7 @@ func (d *scheduler) close() {
 	d.ready = nil
 	d.idle = nil
 	closer := d.current
-	for _, c := range d.order {
+	for _, c := range slices.Collect(d.order.All) {
 		if c == closer || c.dead {
 			continue
 		}
@@ -254,7 +253,7 @@ func (d *scheduler) close() {
 	if closer != nil {
 		d.running.Store(closer.gid)
 	}
-	d.order = nil
+	d.order = ordered.Set[*coroutine]{}
 }
 
 // Sleep lets a handler wait for d while others run. It fails if ctx ends first or the repository closes. It is a save point.

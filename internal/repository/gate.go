@@ -2,7 +2,8 @@ package repository
 
 import (
 	"context"
-	"slices"
+
+	"github.com/otpd/otpd/internal/sys/ordered"
 )
 
 // gate is what handlers wait for when they cannot go on yet. It is closed when it is made, and opens once. Whatever
@@ -43,7 +44,7 @@ func (g *gate) await(ctx context.Context, d *scheduler, what string, deadline in
 	w := &Waiter{what: what, ctx: ctx}
 	g.waiters = append(g.waiters, w)
 	_, err := d.await(w, deadline)
-	g.waiters = slices.DeleteFunc(g.waiters, func(other *Waiter) bool { return other == w })
+	g.waiters = ordered.Without(g.waiters, w)
 	return err
 }
 

@@ -3,7 +3,6 @@ package repository
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/otpd/otpd/do"
@@ -32,7 +31,7 @@ const parentLasts = time.Second
 
 // awaitParents queues a new write until its unknown parents are known to exist, and refuses it if one does not.
 func (ws *writes) awaitParents(w *Write) {
-	var asked []do.ID
+	asked := make(map[do.ID]bool)
 	for i := range w.Ops {
 		p := &w.Ops[i]
 		if p.Kind != OpCreate && (p.Kind != OpMove || !p.Reparents()) {
@@ -41,8 +40,8 @@ func (ws *writes) awaitParents(w *Write) {
 
 		parent := p.To.Parent
 		known := parent.IsZero() || ws.s.Objects[parent] != nil || (p.Kind == OpCreate && ws.foundParents[parent])
-		if !known && !ws.NeverAsks && !slices.Contains(asked, parent) {
-			asked = append(asked, parent)
+		if !known && !ws.NeverAsks && !asked[parent] {
+			asked[parent] = true
 			ws.askForParent(w, p.Object, parent)
 		}
 	}

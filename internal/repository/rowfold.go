@@ -28,6 +28,34 @@ type rowIndex struct {
 	inserted map[*do.Object]int // the last insertion of each Go object
 	repeats  bool               // some row has had several ops
 	messages bool               // a message was sent after the insertion of a Go object
+
+	lives   map[lifeOp]int // the places of creations and deletions; nil until findLife needs it
+	indexed int            // how many ops lives knows of
+}
+
+// lifeOp names the creation or the deletion of an object.
+type lifeOp struct {
+	kind opKind
+	id   do.ID
+}
+
+// fewOps is how many ops are searched faster than they are indexed.
+const fewOps = 16
+
+// findLife returns where a creation or a deletion was last seen in some ops. It may miss one that follows an undo.
+func (index *rowIndex) findLife(ops []Op, wanted lifeOp) (i int, ok bool) {
+	if index.lives == nil {
+		index.lives = make(map[lifeOp]int)
+	}
+	for i := min(index.indexed, len(ops)); i < len(ops); i++ {
+		if p := &ops[i]; p.Kind == OpCreate || p.Kind == OpDelete {
+			index.lives[lifeOp{p.Kind, p.Object.ID}] = i
+		}
+	}
+	index.indexed = len(ops)
+
+	i, ok = index.lives[wanted]
+	return i, ok && i < len(ops)
 }
 
 // HasRow reports whether the handler has inserted or removed a row since its last wait.

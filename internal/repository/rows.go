@@ -30,18 +30,6 @@ func (s *State) InsertRow(id do.ID, class *do.Class, values fields.Map, of *do.O
 	return s.WriteRow(id, class, Op{Kind: OpInsert, Fields: values, of: of})
 }
 
-// unsent returns the last op of the running handler that has not left and that is wanted, or nil.
-func (s *State) unsent(wanted func(*Op) bool) *Op {
-	if a := s.running(); a != nil {
-		for i := range slices.Backward(a.ops) {
-			if wanted(&a.ops[i]) {
-				return &a.ops[i]
-			}
-		}
-	}
-	return nil
-}
-
 // Inserts reports whether the running handler has inserted a row since its last wait.
 func (s *State) Inserts(id do.ID) bool {
 	a := s.running()
@@ -50,18 +38,40 @@ func (s *State) Inserts(id do.ID) bool {
 
 // InsertedAs returns the id under which the running handler has inserted a Go object since its last wait, or zero.
 func (s *State) InsertedAs(x *do.Object) do.ID {
-	if a := s.running(); a == nil || len(a.rows.byID) == 0 {
+	a := s.running()
+	if a == nil {
 		return do.ID{}
 	}
-	if p := s.unsent(func(p *Op) bool { return p.of == x }); p != nil && s.Objects[p.Object.ID] == nil {
-		return p.Object.ID
+	last, ok := a.rows.inserted[x]
+	if !ok {
+		return do.ID{}
+	}
+
+	for i := min(last, len(a.ops)-1); i >= 0; i-- { // the last insertion may have been undone
+		if p := &a.ops[i]; p.of == x {
+			if s.Objects[p.Object.ID] != nil {
+				break
+			}
+			return p.Object.ID
+		}
 	}
 	return do.ID{}
 }
 
 // Does reports whether the running handler has created or deleted an object since its last wait.
 func (s *State) Does(kind opKind, id do.ID) bool {
-	return s.unsent(func(p *Op) bool { return p.Kind == kind && p.Object.ID == id }) != nil
+	a := s.running()
+	if a == nil {
+		return false
+	}
+
+	is := func(p Op) bool { return p.Kind == kind && p.Object.ID == id }
+	if len(a.ops) > fewOps {
+		if i, ok := a.rows.findLife(a.ops, lifeOp{kind, id}); ok && is(a.ops[i]) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(a.ops, is)
 }
 
 // RemoveRow adds the removal of a row to what the running handler does. The row must have the version, or with 0 the class.
@@ -142,7 +152,7 @@ func (a *Handler) TakeRows(fn func() error) (rows TakenRows, err error) {
 // Transacted is called when a transaction was committed, or err says that its outcome is unknown. Its inserted objects
 // are compared when the handler ends, like any others.
 func (a *Handler) Transacted(rows *TakenRows, err error) {
-	a.copies.list = append(a.copies.list, rows.copies...)
+	a.copies.add(rows.copies...)
 	a.starts.list = append(a.starts.list, rows.starts.list...)
 	rows.starts = starts{}
 

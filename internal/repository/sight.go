@@ -13,28 +13,81 @@ import (
 // what only the AI can do: an event must follow the withdrawals that the game has made before it, a tick has to send a
 // withdrawal in one bundle with what it hides, and a request that withdraws must not wait for the handler's changes.
 
-// lostSight is what some changes take out of the sight of clients. Its values are the objects with these changes.
+// lostSight is what some changes take out of the sight of clients, with the objects that have these changes.
 type lostSight struct {
-	trees   map[do.ID][]*Object // an object, and all that is below it
-	parties map[uint64][]*Object
-	places  []lostPlace
-	all     []*Object // it may be anything
+	trees   map[do.ID]*lossCauses // an object, and all that is below it
+	parties map[uint64]*lossCauses
+	places  map[do.ID]*lostPlaces // by parent
+	all     *lossCauses           // it may be anything
 }
 
-// lostPlace is a location from which a client's object may have been looking around.
-type lostPlace struct {
-	do.Location
-	grid do.Grid
-	by   *Object
+// lossCauses are the objects whose changes take one thing out of sight. Some may be there twice.
+type lossCauses struct {
+	objects []*Object
+	joined  bool // joinWithdrawals has put them into one group
 }
 
-func (l *lostSight) empty() bool { return len(l.trees)+len(l.parties)+len(l.places)+len(l.all) == 0 }
+// with adds an object. c may be nil.
+func (c *lossCauses) with(o *Object) *lossCauses {
+	if c == nil {
+		c = new(lossCauses)
+	}
+	c.objects = append(c.objects, o)
+	return c
+}
+
+// lostPlaces are the zones of one parent from which clients' objects may have been looking around.
+type lostPlaces struct {
+	grid    do.Grid
+	cells   map[do.Zone]*lossCauses
+	offGrid *lossCauses // these may have seen any zone
+}
+
+func (l *lostSight) empty() bool {
+	return l.all == nil && len(l.trees)+len(l.parties)+len(l.places) == 0
+}
 
 func (l *lostSight) addTree(id do.ID, by *Object) {
 	if l.trees == nil {
-		l.trees = map[do.ID][]*Object{}
+		l.trees = map[do.ID]*lossCauses{}
 	}
-	l.trees[id] = append(l.trees[id], by)
+	l.trees[id] = l.trees[id].with(by)
+}
+
+func (l *lostSight) addPlace(at do.Location, by *Object) {
+	if l.places == nil {
+		l.places = map[do.ID]*lostPlaces{}
+	}
+	p := l.places[at.Parent]
+	if p == nil {
+		p = &lostPlaces{cells: map[do.Zone]*lossCauses{}}
+		p.grid, _ = by.s.GridBelow(at.Parent)
+		l.places[at.Parent] = p
+	}
+
+	if p.grid.Contains(at.Zone) {
+		p.cells[at.Zone] = p.cells[at.Zone].with(by)
+	} else {
+		p.offGrid = p.offGrid.with(by)
+	}
+}
+
+// appendSeeing appends the causes in the places from which a zone can be seen. Some may be nil.
+func (p *lostPlaces) appendSeeing(list []*lossCauses, z do.Zone) []*lossCauses {
+	list = append(list, p.offGrid)
+	if side := 2*int(p.grid.Radius) + 1; len(p.cells) > side*side && p.grid.Contains(z) {
+		for _, near := range p.grid.Around(nil, z) {
+			list = append(list, p.cells[near])
+		}
+		return list
+	}
+
+	for cell, causes := range p.cells {
+		if cells, onGrid := p.grid.Distance(cell, z); !onGrid || cells <= p.grid.Radius {
+			list = append(list, causes)
+		}
+	}
+	return list
 }
 
 // addValue adds what the change of a field withdraws.
@@ -46,12 +99,12 @@ func (l *lostSight) addValue(x *Object, f *do.Field, old, now []byte) {
 			l.addTree(id, x)
 		}
 	case words.Has(fields.Edges):
-		l.all = append(l.all, x)
+		l.all = l.all.with(x)
 	case words.Has(fields.PartyID) && x.ownedByClient():
 		if l.parties == nil {
-			l.parties = map[uint64][]*Object{}
+			l.parties = map[uint64]*lossCauses{}
 		}
-		l.parties[partyIn(old)] = append(l.parties[partyIn(old)], x)
+		l.parties[partyIn(old)] = l.parties[partyIn(old)].with(x)
 		l.addTree(x.ID, x)
 	default:
 		l.addTree(x.ID, x)
@@ -86,13 +139,12 @@ func (l *lostSight) addOp(p *Op) {
 	case p.Kind != OpDelete:
 		return
 	case x.anyBelow((*Object).givesSight):
-		l.all = append(l.all, x)
+		l.all = l.all.with(x)
 	default:
 		from = x.At
 	}
 	if x.anyBelow((*Object).ownedByClient) {
-		grid, _ := x.s.GridBelow(from.Parent)
-		l.places = append(l.places, lostPlace{from, grid, x})
+		l.addPlace(from, x)
 	}
 }
 
@@ -101,28 +153,29 @@ func (o *Object) givesSight() bool {
 	return o.ownedByClient() && o.Class.Marks().Any(fields.Watch|fields.PartyID)
 }
 
-// causes returns the objects whose changes may take o out of somebody's sight. Some may be there twice.
-func (l *lostSight) causes(o *Object) []*Object {
-	list := slices.Clip(l.all)
+// causes returns the objects whose changes may take o out of somebody's sight, in no particular order.
+func (l *lostSight) causes(o *Object) []*lossCauses {
+	if l.empty() {
+		return nil
+	}
+
+	list := []*lossCauses{l.all}
 	x := o
 	for range len(o.s.Objects) { // own moves may have made a cycle, which the State will refuse
 		if x == nil {
 			break
 		}
 
-		list = append(list, l.trees[x.ID]...)
+		list = append(list, l.trees[x.ID])
 		if len(l.parties) > 0 {
-			list = append(list, l.parties[x.partyNow()]...)
+			list = append(list, l.parties[x.partyNow()])
 		}
-		for _, p := range l.places {
-			cells, onGrid := p.grid.Distance(p.Zone, x.At.Zone)
-			if p.Parent == x.At.Parent && (!onGrid || cells <= p.grid.Radius) {
-				list = append(list, p.by)
-			}
+		if p := l.places[x.At.Parent]; p != nil {
+			list = p.appendSeeing(list, x.At.Zone)
 		}
 		x = o.s.Objects[x.At.Parent]
 	}
-	return list
+	return slices.DeleteFunc(list, func(c *lossCauses) bool { return c == nil })
 }
 
 // saveWithdrawals is called when the game sends an event of o. The assignments that have taken o out of somebody's
@@ -226,8 +279,12 @@ func joinWithdrawals(writes []*Write) []*Write {
 
 	groups := objectGroups{}
 	for _, w := range writes {
-		for _, cause := range lost.causes(w.Lead()) {
-			groups.join(cause, w.Lead())
+		for _, causes := range lost.causes(w.Lead()) {
+			groups.join(causes.objects[0], w.Lead())
+			for i := 1; i < len(causes.objects) && !causes.joined; i++ {
+				groups.join(causes.objects[0], causes.objects[i])
+			}
+			causes.joined = true
 		}
 	}
 	groups.joinTreeChanges(writes)

@@ -227,8 +227,8 @@ func (s *State) RunDue() {
 // Next returns when Tick has to be called at the latest, unix nanoseconds, or 0.
 func (s *State) Next() int64 {
 	next := s.Timers.next()
-	if len(s.Scheduler.cancels) > 0 {
-		if soon := s.now + int64(20*time.Millisecond); next == 0 || soon < next {
+	if s.Scheduler.cancels.Len() > 0 {
+		if soon := s.now + cancelsEvery; next == 0 || soon < next {
 			next = soon
 		}
 	}

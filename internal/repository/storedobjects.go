@@ -62,6 +62,11 @@ func (a *Handler) checkRows() error {
 // row could be activated again, and paid out again. An object that goes with an ancestor counts if the handler has used
 // it.
 func (a *Handler) checkPayouts() error {
+	first := slices.IndexFunc(a.ops, func(p Op) bool { return p.mayPay() })
+	if first < 0 {
+		return nil
+	}
+
 	deleted := a.deletedObjects()
 	logout := a.What == leaveHookName || a.deadline != 0
 	for o := range a.involved() {
@@ -74,12 +79,13 @@ func (a *Handler) checkPayouts() error {
 			continue
 		}
 
-		i := slices.IndexFunc(a.ops, func(p Op) bool { return p.mayPay() && p.Object.ID != o.ID })
+		payments := a.ops[first:]
+		i := slices.IndexFunc(payments, func(p Op) bool { return p.mayPay() && p.Object.ID != o.ID })
 		if i >= 0 {
 			return fmt.Errorf("repository: delete %s: %w: its row stays, so it can be activated again, but the same "+
 				"transaction changes a stored %s, and may have paid it out. Call ai.Remove after Delete, or give the "+
 				"do.Object of its class the word persistent. If the row is meant to stay, give it the word manualrow",
-				o, do.ErrOverlooked, a.ops[i].Object.Class)
+				o, do.ErrOverlooked, payments[i].Object.Class)
 		}
 	}
 	return nil

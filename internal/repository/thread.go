@@ -96,7 +96,7 @@ func (d *scheduler) abandon(c *coroutine) {
 	c.dead = true
 	c.suspended = false
 	d.timers.Stop(&c.timeout)
-	d.dropCancel(c.waiter)
+	d.cancels.Remove(c.waiter)
 
 	if a := c.Run; a != nil {
 		c.Run = nil

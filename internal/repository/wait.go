@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/sys/ordered"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -160,7 +161,7 @@ func (d *scheduler) await(w *Waiter, deadline int64) (_ any, err error) {
 	w.co, a.co.waiter = a.co, w
 	d.timers.list.Add(deadline, &w.co.timeout)
 	if cancelled(w.ctx) {
-		d.cancels = append(d.cancels, w)
+		d.cancels.Add(w)
 	}
 	a.setBusy(false)
 	a.noteWait()
@@ -170,7 +171,7 @@ func (d *scheduler) await(w *Waiter, deadline int64) (_ any, err error) {
 	a.setBusy(true)
 	d.timers.Stop(&w.co.timeout)
 	w.co.waiter = nil
-	d.dropCancel(w)
+	d.cancels.Remove(w)
 	if !ok {
 		return nil, w.interrupted(ErrClosed)
 	}
@@ -200,20 +201,25 @@ func (d *scheduler) wake(w *Waiter, body any, err error) {
 	}
 }
 
+const (
+	// cancelsEvery is how long an idle loop takes to notice that the context of a wait has ended, nanoseconds.
+	cancelsEvery = int64(20 * time.Millisecond)
+	// fewCancels is how many such contexts a busy loop checks in each round. It checks more of them twice in
+	// cancelsEvery, or each answer would cost as much as there are handlers that wait.
+	fewCancels = 64
+)
+
 // checkCancelled wakes waiters whose context has ended.
 func (d *scheduler) checkCancelled() {
-	for _, w := range d.cancels {
+	now := d.timers.now
+	if d.cancels.Len() > fewCancels && now-d.cancelsChecked < cancelsEvery/2 {
+		return
+	}
+
+	d.cancelsChecked = now
+	for w := range d.cancels.All {
 		if err := w.ctx.Err(); err != nil {
 			d.wake(w, nil, w.interrupted(err))
-		}
-	}
-}
-
-func (d *scheduler) dropCancel(w *Waiter) {
-	for i, o := range d.cancels {
-		if o == w {
-			d.cancels = append(d.cancels[:i], d.cancels[i+1:]...)
-			return
 		}
 	}
 }
@@ -339,7 +345,9 @@ func (l *Waitlist) wait(s *State, ctx context.Context, what string, end int64) e
 	w := &Waiter{what: what, ctx: ctx}
 	*l = append(*l, w)
 	_, err := s.Scheduler.await(w, end)
-	*l = slices.DeleteFunc(*l, func(x *Waiter) bool { return x == w })
+	if err != nil { // otherwise Wake has removed it
+		*l = ordered.Without(*l, w)
+	}
 	return err
 }
 

@@ -64,6 +64,8 @@ type Write struct {
 	order
 
 	ejections []ejection
+	followUps []*followUp // the messages that wait for its outcome
+	setsOf    objectSet   // made by the first call of Sets
 
 	Refusable bool // its handler's answer will wait for its rows, so it is refused while the database takes no writes
 }
@@ -81,6 +83,21 @@ func (w *Write) Lead() *Object {
 		return w.Ops[0].Object
 	}
 	return nil
+}
+
+// Sets reports whether a write that has been sent sets or unsets fields of an object.
+func (w *Write) Sets(o *Object) bool {
+	if w.setsOf == nil {
+		w.setsOf = make(objectSet)
+		for i := range w.Ops {
+			if p := &w.Ops[i]; p.Kind == OpSet || p.Kind == OpUnset {
+				w.setsOf[p.Object] = struct{}{}
+			}
+		}
+	}
+
+	_, ok := w.setsOf[o]
+	return ok
 }
 
 // OfTick reports whether a tick has made the write.
@@ -533,50 +550,75 @@ const maxLost = 1024
 
 // followUps are messages to sessions, processes and UberDOGs that a handler has sent. Each leaves when the write with what else
 // the handler did is applied, and after earlier messages to the same channel.
-type followUps []followUp
+type followUps struct {
+	waiting map[do.Channel][]*followUp // in order; the first of each channel waits for its write
+	last    uint64                     // number of the last message
+}
 
 type followUp struct {
+	number  uint64
 	channel do.Channel
-	send    func()
-	with    *Write // nil: applied
+	send    func() // nil: its write was refused
+	waits   bool   // its write is not settled
 }
 
 // add sends messages when w is applied, or at once if w is nil.
 func (f *followUps) add(w *Write, sends []Op) {
-	for _, p := range sends {
-		*f = append(*f, followUp{p.Channel, p.Send, w})
+	if len(sends) == 0 {
+		return
 	}
+	if f.waiting == nil {
+		f.waiting = make(map[do.Channel][]*followUp)
+	}
+
+	added := make([]*followUp, len(sends))
+	for i := range sends {
+		f.last++
+		m := &followUp{number: f.last, channel: sends[i].Channel, send: sends[i].Send, waits: w != nil}
+		added[i], f.waiting[m.channel] = m, append(f.waiting[m.channel], m)
+	}
+
 	if w == nil {
-		f.sendReady()
+		f.sendReady(added)
+	} else {
+		w.followUps = append(w.followUps, added...)
 	}
 }
 
 // settled sends the messages that waited for an applied write, and drops those of a refused one.
 func (f *followUps) settled(w *Write, applied bool) {
-	if len(*f) == 0 {
-		return
-	}
-	*f = slices.DeleteFunc(*f, func(m followUp) bool { return m.with == w && !applied })
-	for i := range *f {
-		if (*f)[i].with == w {
-			(*f)[i].with = nil
+	list := w.followUps
+	w.followUps = nil
+	for _, m := range list {
+		m.waits = false
+		if !applied {
+			m.send = nil
 		}
 	}
-	f.sendReady()
+	f.sendReady(list)
 }
 
-// sendReady sends the messages that need not wait any more.
-func (f *followUps) sendReady() {
-	list := *f
-	*f = nil
-	var wait followUps
-	blocked := make(map[do.Channel]bool) // the channels in wait
-	for _, m := range list {
-		if m.with != nil || blocked[m.channel] {
-			wait, blocked[m.channel] = append(wait, m), true
+// sendReady sends what need not wait any more in the channels of some messages, in the order in which it was added.
+func (f *followUps) sendReady(changed []*followUp) {
+	var ready []*followUp
+	for _, m := range changed {
+		line := f.waiting[m.channel]
+		for len(line) > 0 && !line[0].waits {
+			ready = append(ready, line[0])
+			line[0], line = nil, line[1:]
+		}
+
+		if len(line) > 0 {
+			f.waiting[m.channel] = line
 		} else {
+			delete(f.waiting, m.channel)
+		}
+	}
+
+	slices.SortFunc(ready, func(a, b *followUp) int { return cmp.Compare(a.number, b.number) })
+	for _, m := range ready {
+		if m.send != nil {
 			m.send()
 		}
 	}
-	*f = append(wait, *f...)
 }

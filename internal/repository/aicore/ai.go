@@ -14,6 +14,7 @@ import (
 	"github.com/otpd/otpd/internal/repository/courier"
 	"github.com/otpd/otpd/internal/repository/scorekeeper"
 	"github.com/otpd/otpd/internal/rules/serials"
+	"github.com/otpd/otpd/internal/sys/ordered"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -116,7 +117,9 @@ func NewAI(cfg repository.Config, ac AIConfig) *AI {
 		a: a, warned: make(map[*binding.Behaviour]bool),
 	}
 	a.takeovers, a.farGrids.byParent = takeovers{a: a, byRoot: make(map[do.ID]*takeover)}, make(map[do.ID]*farGrid)
+	a.transactions.parts, a.transactions.requests = make(map[do.ID][]*transactionPart), make(map[uint32]*transaction)
 	a.view = zoneView{
+		watchesBelow: make(map[do.ID]*ordered.Set[*Watch]), openings: newOpenings(),
 		a: a, watched: make(map[do.Location]*watched), watchedBelow: make(map[do.ID]int),
 	}
 	a.lastWrites = lastWrites{a: a, byID: make(map[do.ID]*objectWrites), words: make(map[do.ID]do.Version)}
@@ -206,7 +209,7 @@ func (a *AI) fail(err error) {
 	a.failure = err
 	a.Writes.LoseAll(err)
 	a.lastWrites.fail(err)
-	for _, w := range a.view.watches {
+	for w := range a.view.watches.All {
 		w.Complete(err)
 	}
 	a.settled()

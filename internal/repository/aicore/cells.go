@@ -34,8 +34,8 @@ func (a *AI) TakeCells(ctx context.Context, parent do.ID, part image.Rectangle) 
 
 // coverCells opens or alters one of the two interests of TakeCells, and waits for it.
 func (a *AI) coverCells(ctx context.Context, parent do.ID, zones []do.Zone, takes bool) error {
-	for _, w := range a.view.watches {
-		if w.ofCells && w.Parent == parent && w.takes == takes {
+	for w := range a.view.watchesBelow[parent].All {
+		if w.ofCells && w.takes == takes {
 			w.cover(parent, zones)
 			return w.Wait(ctx)
 		}

@@ -38,7 +38,6 @@ type attempts struct {
 
 	// Of the present attempt.
 	hasNext  bool       // another one may follow, so this one has conditions
-	request  uint32     // the context of its request
 	conflict do.ID      // the row that the database has refused
 	present  fields.Map // the compared values of that row
 }
@@ -103,10 +102,8 @@ func (ts *transactions) addConditions(t *transaction) {
 
 // noteConflict keeps what the database says about the row that has made a transaction fail.
 func (ts *transactions) noteConflict(b *wire.Failed) {
-	for _, t := range ts.open {
-		if t.request == b.Context && b.Code == wire.CodeConflict {
-			t.conflict, t.present = b.DO, slices.Clone(b.Fields)
-		}
+	if t := ts.requests[b.Context]; t != nil && b.Code == wire.CodeConflict {
+		t.conflict, t.present = b.DO, slices.Clone(b.Fields)
 	}
 }
 

@@ -16,8 +16,8 @@ func (v *zoneView) withZones(expected []wire.Expected) []wire.Expected {
 			continue
 		}
 
-		for _, w := range v.watches {
-			if w.Parent == e.DO && !w.takes && w.Completed && w.Err == nil {
+		for w := range v.watchesBelow[e.DO].All {
+			if !w.takes && w.Completed && w.Err == nil {
 				e.Zones = append(e.Zones, w.Zones...)
 			}
 		}

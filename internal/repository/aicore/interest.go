@@ -9,6 +9,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/sys/ordered"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -30,10 +31,11 @@ var _ repository.Interest = (*Watch)(nil)
 // their parent for its list, and takes in entries until every listed object is accounted for.
 type zoneView struct {
 	a            *AI
-	watches      []*Watch
+	watches      ordered.Set[*Watch]
+	watchesBelow map[do.ID]*ordered.Set[*Watch] // the same, by their parents
 	watched      map[do.Location]*watched
 	watchedBelow map[do.ID]int // number of watched locations by parent, whose children channel announces its end (rule 123)
-	openings     []*opening
+	openings     openings
 	unsubscribed bool // the director has forgotten the subscriptions
 	holds        bool // the holds of its interests are going to be repeated
 	reopens      bool // see reopenSoon
@@ -45,6 +47,7 @@ type watched struct {
 	takers  int      // those of them that take what is there
 	taken   bool     // what was there has been claimed, so that only arrivals are
 	opening *opening // nil: complete
+	waiting []*Watch // the interests that have waited for opening. They may have changed since
 }
 
 // count adds n to the interests of one kind, and returns how many of that kind there are then.
@@ -66,19 +69,6 @@ func (v *zoneView) sees(at do.Location) bool {
 // WatchesBelow implements the port.
 func (a *AI) WatchesBelow(parent do.ID) bool { return a.view.watchedBelow[parent] > 0 }
 
-// opening is a request to a parent for the objects in some of its zones.
-type opening struct {
-	context uint32
-	parent  do.ID
-	zones   []do.Zone
-	asked   bool // the request was sent
-	last    bool // the list is complete
-	listed  map[do.ID]bool
-	here    map[do.ID]bool // accounted for, whether listed yet or not
-	claims  map[do.ID]bool // of objects in taken zones, without an answer
-	timer   *repository.Timer
-}
-
 // AddInterest opens an interest.
 func (a *AI) AddInterest(parent do.ID, zones ...do.Zone) (*Watch, error) {
 	return a.watch(parent, zones, false)
@@ -89,7 +79,7 @@ func (a *AI) watch(parent do.ID, zones []do.Zone, takes bool) (*Watch, error) {
 		return nil, a.failure
 	}
 	w := &Watch{BaseInterest: repository.BaseInterest{State: &a.State}, a: a, takes: takes}
-	a.view.watches = append(a.view.watches, w)
+	a.view.watches.Add(w)
 	w.cover(parent, zones)
 	return w, nil
 }
@@ -97,7 +87,9 @@ func (a *AI) watch(parent do.ID, zones []do.Zone, takes bool) (*Watch, error) {
 // cover changes what the interest covers. It opens new zones, and closes those that no interest covers any more.
 func (w *Watch) cover(parent do.ID, zones []do.Zone) {
 	oldParent, old := w.Parent, w.Zones
+	w.a.view.unlistBelow(w)
 	w.Parent, w.Zones = parent, slices.Compact(slices.Sorted(slices.Values(zones)))
+	w.a.view.listBelow(w)
 	w.Completed, w.Err = false, nil
 	var fresh []do.Zone
 	for _, z := range w.Zones {
@@ -114,8 +106,33 @@ func (w *Watch) cover(parent do.ID, zones []do.Zone) {
 	}
 	w.a.view.uncover(oldParent, old, w.takes)
 	w.a.view.open(parent, fresh, false)
-	w.a.view.checkWatches()
+	w.checkComplete()
 	w.a.Scheduler.Drain()
+}
+
+func (v *zoneView) listBelow(w *Watch) {
+	if v.watchesBelow[w.Parent] == nil {
+		v.watchesBelow[w.Parent] = new(ordered.Set[*Watch])
+	}
+	v.watchesBelow[w.Parent].Add(w)
+}
+
+func (v *zoneView) unlistBelow(w *Watch) {
+	if set := v.watchesBelow[w.Parent]; set.Len() > 1 {
+		set.Remove(w)
+	} else if set.Has(w) {
+		delete(v.watchesBelow, w.Parent)
+	}
+}
+
+// findWatches returns those of the interests below a parent for which is reports true.
+func (v *zoneView) findWatches(parent do.ID, is func(*Watch) bool) (list []*Watch) {
+	for w := range v.watchesBelow[parent].All {
+		if is(w) {
+			list = append(list, w)
+		}
+	}
+	return list
 }
 
 // uncover removes an interest from zones. It closes zones without any, whose objects leave the view (rule 117).
@@ -155,9 +172,8 @@ func (v *zoneView) open(parent do.ID, zones []do.Zone, refresh bool) {
 	if len(zones) == 0 {
 		return
 	}
-	p := &opening{parent: parent, zones: zones, listed: make(map[do.ID]bool), here: make(map[do.ID]bool), claims: make(map[do.ID]bool)}
+	p := v.openings.add(parent, zones)
 	p.context = v.a.Requests.Add(p)
-	v.openings = append(v.openings, p)
 	channels := make([]do.Channel, 0, len(zones)+1)
 	for _, z := range zones {
 		at := do.Location{Parent: parent, Zone: z}
@@ -190,13 +206,13 @@ func (v *zoneView) timedOut(p *opening) {
 	}
 
 	asleep := &wire.Error{Code: wire.CodeAsleep}
-	if !slices.ContainsFunc(v.watches, func(w *Watch) bool { return w.Completed && p.concerns(w) }) {
+	if len(v.findWatches(p.parent, func(w *Watch) bool { return w.Completed && p.concerns(w) })) == 0 {
 		v.opened(p, asleep)
 		return
 	}
 
 	p.timer = v.a.Timers.After(openingTimeout, func() { v.timedOut(p) })
-	v.closeWatches(func(w *Watch) bool { return !w.Completed && p.concerns(w) }, asleep)
+	v.closeWatches(v.findWatches(p.parent, func(w *Watch) bool { return !w.Completed && p.concerns(w) }), asleep)
 }
 
 // concerns reports whether an interest covers one of the opening's zones.
@@ -208,7 +224,7 @@ func (v *zoneView) subscribed(context uint32) {
 	if p == nil || p.asked {
 		return
 	}
-	p.asked = true
+	v.openings.noteAsked(p)
 	v.hold(p.parent, p.zones)
 	v.a.send(do.ObjectChannel(p.parent), &wire.GetZonesObjects{Context: context, Parent: p.parent, Zones: p.zones})
 }
@@ -216,12 +232,7 @@ func (v *zoneView) subscribed(context uint32) {
 // askMissing asks the States of listed objects that are not accounted for. The parent's State has asked them already, but
 // their answers to this AI may have been lost.
 func (v *zoneView) askMissing(p *opening) {
-	var ids []do.ID
-	for id := range p.listed {
-		if !p.here[id] {
-			ids = append(ids, id)
-		}
-	}
+	ids := slices.Collect(maps.Keys(p.missing))
 	ask := wire.AskEntries{Context: p.context, Asker: v.a.channel, Parent: p.parent, Zones: p.zones, DOs: ids}
 	for _, b := range ask.Split() {
 		v.a.send(do.ObjectChannel(b.DOs[0]), b)
@@ -235,13 +246,14 @@ func (v *zoneView) receiveZones(b *wire.ZonesObjects) {
 		return
 	}
 	for i := range b.List {
-		p.listed[b.List[i].DO] = true
+		v.openings.list(p, b.List[i].DO)
 	}
 	for i := range b.Entries {
 		p.listed[b.Entries[i].DO] = true
 		v.see(&b.Entries[i], false)
 	}
 	p.last = p.last || b.Last
+	v.openings.check(p)
 	v.checkOpenings()
 }
 
@@ -259,7 +271,7 @@ func (v *zoneView) receiveEntries(b *wire.ZoneEntries) {
 // see applies an entry. The object enters the view if its location is watched. If it is unseen, it waits for its parent, and
 // is in no view.
 func (v *zoneView) see(e *wire.Entry, unseen bool) {
-	v.account(e.DO)
+	v.openings.account(e.DO)
 	v.a.view.checkRelations(e)
 	if !unseen {
 		v.claim(e, false)
@@ -291,7 +303,7 @@ func (v *zoneView) checkRelations(e *wire.Entry) {
 
 // notThere handles that an object is not where it was listed.
 func (v *zoneView) notThere(parent do.ID, l *wire.Listed) {
-	v.account(l.DO)
+	v.openings.account(l.DO)
 	o := v.a.Objects[l.DO]
 	if o == nil || o.Creating != nil || o.UberDOG {
 		return
@@ -309,93 +321,79 @@ func (v *zoneView) notThere(parent do.ID, l *wire.Listed) {
 	}
 }
 
-// account marks an object as accounted for in all openings that have asked. Until then, entries may be left from an earlier subscription.
-func (v *zoneView) account(id do.ID) {
-	for _, p := range v.openings {
-		p.here[id] = p.asked
-	}
-}
-
 // checkOpenings completes the openings whose objects are all accounted for.
 func (v *zoneView) checkOpenings() {
-	for _, p := range slices.Clone(v.openings) {
-		if p.complete() {
-			v.opened(p, nil)
-		}
+	for p := v.openings.nextComplete(); p != nil; p = v.openings.nextComplete() {
+		v.opened(p, nil)
 	}
-}
-
-func (p *opening) complete() bool {
-	if !p.last || len(p.claims) > 0 {
-		return false
-	}
-	for id := range p.listed {
-		if !p.here[id] {
-			return false
-		}
-	}
-	return true
 }
 
 // opened ends an opening. Objects in its zones that were not listed leave the view, and interests are completed.
 func (v *zoneView) opened(p *opening, err error) {
 	v.forgetOpening(p)
+	defer v.openings.prune()
+
 	covered := make(map[do.Location]bool)
+	var waiting []*Watch
 	for _, z := range p.zones {
 		at := do.Location{Parent: p.parent, Zone: z}
 		if x := v.watched[at]; x != nil && x.opening == p {
 			x.opening, x.taken = nil, x.takers > 0 && p.complete()
 			covered[at] = true
+			waiting, x.waiting = append(waiting, x.waiting...), nil
 		}
 	}
 	if err == nil && p.last {
 		for _, o := range v.a.VisibleIn(covered) {
-			if !p.listed[o.ID] && !p.here[o.ID] {
+			if !p.listed[o.ID] && !v.openings.isAccounted(p, o.ID) {
 				o.Visible = false
 				o.EndIfUnreferenced()
 			}
 		}
 	}
 	if err != nil {
-		v.closeWatches(p.concerns, err)
+		v.closeWatches(v.findWatches(p.parent, p.concerns), err)
 	}
-	v.checkWatches()
+	for _, w := range waiting {
+		w.checkComplete()
+	}
 }
 
+// overlap reports whether two sorted lists have a zone in common.
 func overlap(x, y []do.Zone) bool {
-	return slices.ContainsFunc(x, func(z do.Zone) bool { return slices.Contains(y, z) })
+	return slices.ContainsFunc(x, func(z do.Zone) bool {
+		_, found := slices.BinarySearch(y, z)
+		return found
+	})
 }
 
 func (v *zoneView) forgetOpening(p *opening) {
 	v.a.Requests.Remove(p.context)
 	v.a.Timers.Stop(p.timer)
-	v.openings = slices.DeleteFunc(v.openings, func(x *opening) bool { return x == p })
+	v.openings.remove(p)
 }
 
-// checkWatches completes the interests without an opening zone (rule 107).
-func (v *zoneView) checkWatches() {
-	for _, w := range v.watches {
-		if w.Completed || slices.ContainsFunc(w.Zones, func(z do.Zone) bool {
-			x := v.watched[do.Location{Parent: w.Parent, Zone: z}]
-			return x != nil && x.opening != nil
-		}) {
-			continue
-		}
-		w.Complete(nil)
+// checkComplete completes the interest if none of its zones is opening (rule 107). Otherwise it waits for one of them.
+func (w *Watch) checkComplete() {
+	if w.Completed {
+		return
 	}
+
+	for _, z := range w.Zones {
+		if x := w.a.view.watched[do.Location{Parent: w.Parent, Zone: z}]; x != nil && x.opening != nil {
+			x.waiting = append(x.waiting, w)
+			return
+		}
+	}
+	w.Complete(nil)
 }
 
 // closeWatches closes interests.
-func (v *zoneView) closeWatches(which func(*Watch) bool, err error) {
-	var left, closing []*Watch
-	for _, w := range v.watches {
-		if which(w) {
-			closing = append(closing, w)
-		} else {
-			left = append(left, w)
-		}
+func (v *zoneView) closeWatches(closing []*Watch, err error) {
+	for _, w := range closing {
+		v.watches.Remove(w)
+		v.unlistBelow(w)
 	}
-	v.watches = left
 	for _, w := range closing {
 		w.IsClosed = true
 		v.a.loseCells(w)
@@ -406,7 +404,10 @@ func (v *zoneView) closeWatches(which func(*Watch) bool, err error) {
 
 // closeBelow closes the interests below an object that was deleted (rule 123).
 func (v *zoneView) closeBelow(parent do.ID) {
-	v.closeWatches(func(w *Watch) bool { return w.Parent == parent }, fmt.Errorf("repository: interest below %s: %w", parent, &wire.Error{Code: wire.CodeGone}))
+	if closing := slices.Collect(v.watchesBelow[parent].All); len(closing) > 0 {
+		gone := &wire.Error{Code: wire.CodeGone}
+		v.closeWatches(closing, fmt.Errorf("repository: interest below %s: %w", parent, gone))
+	}
 }
 
 // reopen opens all watched zones again.
@@ -476,7 +477,7 @@ func (w *Watch) Remove() error {
 	if w.IsClosed {
 		return fmt.Errorf("repository: remove interest: %w", repository.ErrClosed)
 	}
-	w.a.view.closeWatches(func(x *Watch) bool { return x == w }, nil)
+	w.a.view.closeWatches([]*Watch{w}, nil)
 	w.a.view.checkOpenings()
 	w.a.Scheduler.Drain()
 	return nil

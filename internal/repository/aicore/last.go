@@ -46,7 +46,7 @@ func (x *lastWrites) awaitSaved(w *objectWrites, o *repository.Object) {
 			return p.Object == o && (p.Kind == repository.OpSet || p.Kind == repository.OpUnset)
 		}
 		alone := !slices.ContainsFunc(r.Ops, func(p repository.Op) bool { return !sets(p) })
-		if alone && (r.Run != nil || r.Waited) || !alone && !slices.ContainsFunc(r.Ops, sets) {
+		if alone && (r.Run != nil || r.Waited) || !alone && !r.Sets(o) {
 			continue
 		}
 		w.handlers++

@@ -48,7 +48,7 @@ func (v *zoneView) hold(parent do.ID, zones []do.Zone) {
 	v.holds = true
 	v.a.Timers.After(time.Duration(wire.HoldEvery), func() {
 		v.holds = false
-		for _, w := range v.watches {
+		for w := range v.watches.All {
 			v.hold(w.Parent, w.Zones)
 		}
 	})

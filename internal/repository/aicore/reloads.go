@@ -301,7 +301,7 @@ func (l *reloads) askPage(state do.Channel, page uint32) {
 
 // endDead ends the objects of dead States, which are gone from memory.
 func (l *reloads) endDead(b *wire.LinkLost) {
-	for _, w := range slices.Clone(l.a.view.watches) {
+	for _, w := range slices.Collect(l.a.view.watches.All) {
 		if b.Holds(w.Parent) {
 			l.a.view.closeBelow(w.Parent)
 		}
@@ -451,17 +451,14 @@ func transacted(f *do.Field) bool {
 
 // noteNews records the db fields that somebody else has set of an object in a transaction.
 func (ts *transactions) noteNews(id do.ID, m fields.Map) {
-	for _, t := range ts.open {
-		for i := range t.parts {
-			p := &t.parts[i]
-			if p.id != id || p.o == nil || p.o.Instance != p.in {
-				continue
-			}
-			p.o.EachValue(m, func(f *do.Field, _ []byte) {
-				if transacted(f) && !slices.Contains(p.news, f) {
-					p.news = append(p.news, f)
-				}
-			})
+	for _, p := range ts.parts[id] {
+		if p.o == nil || p.o.Instance != p.in {
+			continue
 		}
+		p.o.EachValue(m, func(f *do.Field, _ []byte) {
+			if transacted(f) && !slices.Contains(p.news, f) {
+				p.news = append(p.news, f)
+			}
+		})
 	}
 }

@@ -102,20 +102,14 @@ func (v *zoneView) claim(e *wire.Entry, arrived bool) {
 	}
 	v.a.send(do.ObjectChannel(e.DO), &wire.ClaimObject{DO: e.DO, AI: v.a.channel, At: e.Location})
 	if p := x.opening; p != nil && (!p.last || p.listed[e.DO]) { // later arrivals must not keep it open for ever
-		p.claims[e.DO] = true
+		v.openings.claim(p, e.DO)
 	}
 }
 
 // claimed is called when an object has come to this AI, or a claim of it was refused.
 func (v *zoneView) claimed(id do.ID) {
-	awaited := false
-	for _, p := range v.openings {
-		awaited = awaited || p.claims[id]
-		delete(p.claims, id)
-	}
-	if awaited {
-		v.checkOpenings()
-	}
+	v.openings.claimed(id)
+	v.checkOpenings()
 }
 
 // takeEntry applies an entry. mark notes the reason why the object is here.

@@ -14,14 +14,16 @@ import (
 	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/class/tracking"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/sys/ordered"
 	"github.com/otpd/otpd/wire"
 )
 
 // transactions are this repository's transactions without an outcome. Until it is known, handlers of their objects wait: they would
 // use values that the transaction may change.
 type transactions struct {
-	a    *AI
-	open []*transaction
+	a        *AI
+	parts    map[do.ID][]*transactionPart // by their objects, in the order of their transactions
+	requests map[uint32]*transaction      // those that wait for the answer to a DBTransact, by its context
 }
 
 // transaction is a transaction without an outcome.
@@ -127,10 +129,11 @@ func (ts *transactions) Transact(ctx context.Context, fn func() error, objects [
 // doubt puts the objects of a transaction in doubt until it has an outcome, since it may change the values that their
 // handlers would use.
 func (ts *transactions) doubt(t *transaction) {
-	ts.open = append(ts.open, t)
 	for i := range t.parts {
-		if o := ts.a.Objects[t.parts[i].id]; o != nil {
-			ts.doubtPart(&t.parts[i], o)
+		p := &t.parts[i]
+		ts.parts[p.id] = append(ts.parts[p.id], p)
+		if o := ts.a.Objects[p.id]; o != nil {
+			ts.doubtPart(p, o)
 		}
 	}
 }
@@ -143,15 +146,9 @@ func (ts *transactions) doubtPart(p *transactionPart, o *repository.Object) {
 
 // entered puts an object in doubt that enters during a transaction over it. Its entry may be older or newer than that.
 func (ts *transactions) entered(o *repository.Object) {
-	for _, t := range ts.open {
-		for i := range t.parts {
-			p := &t.parts[i]
-			if p.id != o.ID {
-				continue
-			}
-			if p.late = true; p.o != o {
-				ts.doubtPart(p, o)
-			}
+	for _, p := range ts.parts[o.ID] {
+		if p.late = true; p.o != o {
+			ts.doubtPart(p, o)
 		}
 	}
 }
@@ -163,13 +160,15 @@ func (ts *transactions) decided(t *transaction, committed bool) {
 		ts.a.courier.Committed(t.rows.Ops)
 		ts.a.scores.Committed(t.rows.Ops)
 	}
-	ts.open = slices.DeleteFunc(ts.open, func(x *transaction) bool { return x == t })
+	for i := range t.parts {
+		unlist(ts.parts, t.parts[i].id, &t.parts[i])
+	}
 	for i := range t.parts {
 		p := &t.parts[i]
 		if p.o == nil || p.o.Doubt == nil {
 			continue
 		}
-		p.o.Doubt.Transactions = slices.DeleteFunc(p.o.Doubt.Transactions, func(x repository.OpenTransaction) bool { return x == p })
+		p.o.Doubt.Transactions = ordered.Without(p.o.Doubt.Transactions, repository.OpenTransaction(p))
 		p.o.Doubt.Settle()
 		f := p.o.Class.Marked(fields.Position)
 		if committed && f != nil && slices.ContainsFunc(p.sets, func(x transactionSet) bool { return x.Number == f.Number }) {
@@ -185,8 +184,9 @@ func (ts *transactions) decide(ctx context.Context, t *transaction) error {
 	if ts.a.Delivery(to) == repository.NotSent {
 		return cmp.Or(ts.a.failure, errLinkLost)
 	}
+	var request uint32
 	_, err := ts.a.Request(ctx, "transact "+t.tx.String(), to, func(c uint32) wire.Body {
-		t.request = c
+		request, ts.requests[c] = c, t
 		b := &wire.DBTransact{Context: c, Tx: t.tx}
 		for i := range t.parts {
 			b.Parts = append(b.Parts, t.parts[i].where)
@@ -196,6 +196,7 @@ func (ts *transactions) decide(ctx context.Context, t *transaction) error {
 		}
 		return b
 	})
+	delete(ts.requests, request)
 	if unsure(err) {
 		return ts.settle(ctx, t, err)
 	}
@@ -205,14 +206,16 @@ func (ts *transactions) decide(ctx context.Context, t *transaction) error {
 // begin sends what the handler and the objects have not sent yet, so that fn's changes stand alone.
 func (ts *transactions) begin(h *repository.Handler, t *transaction, objects []*do.Object) error {
 	var rows []*binding.Instance // an object that is gone counts as a row, too
+	seen := make(map[do.ID]bool)
 	for i, x := range objects {
 		in := binding.InstanceOf(x)
 		if in == nil || x.ID().IsZero() {
 			return fmt.Errorf("repository: transact: %w: object %d has no id", repository.ErrTransaction, i)
 		}
-		if slices.ContainsFunc(t.parts, func(p transactionPart) bool { return p.id == x.ID() }) {
+		if seen[x.ID()] {
 			return fmt.Errorf("repository: transact: %w: %s is there twice", repository.ErrTransaction, x.ID())
 		}
+		seen[x.ID()] = true
 		if o := ts.a.Objects[x.ID()]; o != nil && o.Instance == in {
 			h.BuildOn(o)
 			if err := ts.a.Save(x); err != nil {
@@ -262,9 +265,11 @@ func (ts *transactions) collect(h *repository.Handler, t *transaction, fn func()
 			t.parts[i].in.Undo()
 		}
 	}()
-	listed := func(x *do.Object) bool {
-		return slices.ContainsFunc(t.parts, func(p transactionPart) bool { return p.in.Object() == x })
+	objects := make(map[*do.Object]bool)
+	for i := range t.parts {
+		objects[t.parts[i].in.Object()] = true
 	}
+	listed := func(x *do.Object) bool { return objects[x] }
 	h.Discard(&t.rows)
 
 	var err error
@@ -312,7 +317,7 @@ func (ts *transactions) checkLatest(h *repository.Handler, t *transaction) error
 
 // gather takes what fn changed, and the values before.
 func (t *transaction) gather() error {
-	changed := len(t.rows.Ops) > 0
+	changed, removedAnyVersion := len(t.rows.Ops) > 0, t.removedAnyVersion()
 	for i := range t.parts {
 		p := &t.parts[i]
 		var build fields.MapBuilder
@@ -338,7 +343,7 @@ func (t *transaction) gather() error {
 			}
 			p.sets, pairs = append(p.sets, set), append(pairs, set.Pair)
 		}
-		if len(pairs) > 0 && t.removesAnyVersion(p.id) {
+		if len(pairs) > 0 && removedAnyVersion[p.id] {
 			return fmt.Errorf("repository: transact %s: %w: its row is changed and removed, but Remove got no version "+
 				"to compare: pass it the Row that was read", p.id, repository.ErrTransaction)
 		}
@@ -389,11 +394,17 @@ func (t *transaction) noteSaved(h *repository.Handler) {
 	}
 }
 
-// removesAnyVersion reports whether the transaction removes a row, whatever that contains by now.
-func (t *transaction) removesAnyVersion(id do.ID) bool {
-	return slices.ContainsFunc(t.rows.Ops, func(p repository.Op) bool {
-		return p.Kind == repository.OpRemove && p.Object.ID == id && p.Row == 0
-	})
+// removedAnyVersion returns the rows that the transaction removes, whatever they contain by now. It may be nil.
+func (t *transaction) removedAnyVersion() (ids map[do.ID]bool) {
+	for i := range t.rows.Ops {
+		if p := &t.rows.Ops[i]; p.Kind == repository.OpRemove && p.Row == 0 {
+			if ids == nil {
+				ids = make(map[do.ID]bool)
+			}
+			ids[p.Object.ID] = true
+		}
+	}
+	return ids
 }
 
 // unsure reports whether the transaction may have been done in spite of the error.
@@ -516,14 +527,19 @@ func (ts *transactions) ownSet(id do.ID, m fields.Map) {
 
 // eachSet calls fn for what open transactions set of an object and m has, too.
 func (ts *transactions) eachSet(id do.ID, m fields.Map, fn func(x *transactionSet, told []byte)) {
-	for _, t := range ts.open {
-		for i := range t.parts {
-			p := &t.parts[i]
-			for j := range p.sets {
-				if told, ok := m.Get(p.sets[j].Number); ok && p.id == id {
-					fn(&p.sets[j], told)
-				}
+	for _, p := range ts.parts[id] {
+		for j := range p.sets {
+			if told, ok := m.Get(p.sets[j].Number); ok {
+				fn(&p.sets[j], told)
 			}
 		}
+	}
+}
+
+// unlist removes an item from the list of an object, and the list if that leaves it empty.
+func unlist[T comparable](lists map[do.ID][]T, id do.ID, item T) {
+	lists[id] = ordered.Without(lists[id], item)
+	if len(lists[id]) == 0 {
+		delete(lists, id)
 	}
 }
