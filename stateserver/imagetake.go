@@ -52,7 +52,7 @@ func (im *Images) drop(id do.ID) {
 	}
 	s.autoDeletes.forget(id)
 	delete(s.loose.all, id)
-	delete(s.rows.all, id)
+	s.rows.forget(id)
 	delete(s.moves.expected, id)
 	delete(im.open, id)
 	delete(im.turns, id)
@@ -159,13 +159,18 @@ func (o *object) takeImage(k *class, img *wire.Image) {
 	x.by, x.writes = img.Writer, slices.Clone(img.Written)
 }
 
+// forget drops what an earlier image has said of a row.
+func (rs *rows) forget(id do.ID) {
+	if w := rs.all[id]; w != nil {
+		rs.fileBelow(w, "")
+	}
+	delete(rs.all, id)
+}
+
 // takeImage takes in what is known of a row. What may not be in the database is written after Start.
 func (rs *rows) takeImage(id do.ID, list []wire.RowImage, gone bool) *rowWriter {
 	if len(list) == 0 || gone && list[0].Fields.Len()+len(list[0].Delete) == 0 {
-		if w := rs.all[id]; w != nil {
-			rs.fileBelow(w, "")
-		}
-		delete(rs.all, id)
+		rs.forget(id)
 		return nil
 	}
 	img := &list[0]
