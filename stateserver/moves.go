@@ -460,12 +460,19 @@ type longWalks struct {
 	free      map[do.ID]bool     // by screened parent: no object of the plan is at or above it
 	screen    []wire.PlannedMove // the plan of screening walks
 	screening do.ID              // the parent whose screening walk is under way; zero: none
+
+	firstOf map[do.ID]int // by object: the index of its first move
+	alike   int           // how many moves at the beginning have the same parent
 }
 
 func newLongWalks(plan []planned) *longWalks {
 	l := &longWalks{first: make(map[do.ID]int), visited: make(map[do.ID]bool), free: make(map[do.ID]bool)}
+	l.firstOf, l.alike = make(map[do.ID]int, len(plan)), len(plan)
 	for i, mv := range slices.Backward(plan) {
-		l.first[mv.parent] = i
+		l.first[mv.parent], l.firstOf[mv.id] = i, i
+		if mv.parent != plan[0].parent {
+			l.alike = i
+		}
 		l.screen = append(l.screen, wire.PlannedMove{DO: mv.id, Parent: plan[0].id})
 	}
 	return l
@@ -494,6 +501,19 @@ func (l *longWalks) shorten(probe *wire.Probe) *wire.Probe {
 		probe.Plan = nil // it would only make the message long
 	}
 	return probe
+}
+
+// planForLeaf returns as much of the earlier moves as the new parent of a leaf has to know: whether they move the
+// parent itself, and which children they take away if parents have limits. See announce.
+func (l *longWalks) planForLeaf(probe *wire.Probe, limits bool) []wire.PlannedMove {
+	before := probe.Plan
+	if limits && len(before) >= l.alike {
+		return before
+	}
+	if i, moved := l.firstOf[probe.At]; moved && i < len(before) {
+		return before[i : i+1 : i+1]
+	}
+	return nil
 }
 
 // screened takes the answer to a screening walk, and reports whether it was one. The move still has to be decided. l may be nil.

@@ -64,6 +64,8 @@ func (ms *moves) nextProbe(p *pendingMove) *wire.Probe {
 	}
 	if !ms.hearsOfEach(mv.parent) { // a choosy parent has to hear of each object
 		probe = p.long.shorten(probe)
+	} else if probe.Leaf {
+		probe.Plan = p.long.planForLeaf(probe, s.schema.Marks().Any(choosy))
 	}
 	p.long.visited[mv.parent] = true
 	return probe

@@ -38,3 +38,27 @@ func TestIndexesOfStepsAgreeWithASearch(t *testing.T) {
 		}
 	}
 }
+
+func TestParentOfALeafHearsWhatItNeedsOfALongPlan(t *testing.T) {
+	hall, yard, cart := do.WellKnown(1), do.WellKnown(2), do.WellKnown(3)
+	p := pendingMove{moves: []planned{
+		{id: do.WellKnown(10), parent: hall},
+		{id: do.WellKnown(11), parent: hall},
+		{id: do.WellKnown(12), parent: cart},
+		{id: cart, parent: yard},
+		{id: do.WellKnown(13), parent: cart},
+		{id: do.WellKnown(14), parent: hall},
+	}}
+	p.startWalks()
+	planFor := func(i int, limits bool) []wire.PlannedMove {
+		return newLongWalks(p.moves).planForLeaf(&wire.Probe{At: p.moves[i].parent, Plan: p.plan[:i]}, limits)
+	}
+
+	require.Empty(t, planFor(2, false), "its parent moves later")
+	require.Equal(t, p.plan[3:4], planFor(4, false), "its parent has moved")
+	require.Empty(t, planFor(5, false))
+
+	require.Empty(t, planFor(1, true), "nothing has left the hall")
+	require.Equal(t, p.plan[:2], planFor(2, true), "these may have left the cart")
+	require.Equal(t, p.plan[:5], planFor(5, true))
+}
