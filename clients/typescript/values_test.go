@@ -136,3 +136,30 @@ func TestValuesArriveOrAreRefused(t *testing.T) {
 		})
 	}
 }
+
+func TestAValueThatIsCutShortThrows(t *testing.T) {
+	t.Parallel()
+	var read []string
+	inNode(t, Client, `
+		const packed = { is: 'packed', as: 'int16', scale: 10 }, row = { is: 'struct', row: true, of: { X: packed } }
+		const values = [
+			[{ is: 'int' }, 70000], [{ is: 'bigint' }, 2n ** 40n], [{ is: 'float32' }, 1.5], [{ is: 'float64' }, 0.1],
+			[row, { X: -1.5 }], [{ is: 'struct', of: { A: { is: 'bool' }, B: row } }, { A: true, B: { X: 2 } }],
+		]
+		const damaged = values.flatMap(([type, value]) => {
+			const w = new otpd.Writer()
+			otpd.write(w, type, value)
+			const b = w.take()
+			return Array.from(b, (_, n) => [type, b.subarray(0, n)])
+		})
+		damaged.push([row, Uint8Array.of(0xc4, 1, 7, 7)])
+
+		return damaged.flatMap(([type, b]) => {
+			try {
+				return [type.is + ' ' + otpd.read(new otpd.Reader(b), type)]
+			} catch {
+				return []
+			}
+		})`, nil, &read)
+	require.Empty(t, read)
+}

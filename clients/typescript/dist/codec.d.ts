@@ -35,11 +35,14 @@ export declare const utf8: TextEncoder;
 export declare class Reader {
     readonly b: Uint8Array;
     at: number;
-    private view;
     constructor(b: Uint8Array);
     private fail;
     /** A big-endian number of so many bytes. */
     private uint;
+    /** Has the next four or eight bytes at its start, until the next call. */
+    private words;
+    /** Moves past so many bytes, and returns where they start. */
+    pass(n: number): number;
     int(): number;
     bigint(): bigint;
     /** An int that is not one of 64 bits. */
@@ -50,6 +53,8 @@ export declare class Reader {
     string(): string;
     /** Bytes; they share the memory of the frame. */
     bytes(): Uint8Array;
+    /** How many bytes follow. */
+    bin(): number;
     /** How many elements follow. */
     array(): number;
     /** How many pairs follow. */
@@ -73,6 +78,8 @@ export declare class Writer {
     /** Makes room for n bytes, and gives their place. */
     private room;
     raw(b: Uint8Array): this;
+    /** A few of some bytes. A subarray would make the engine move a small array out of its heap. */
+    part(b: Uint8Array, from: number, to: number): this;
     /** A byte, and a big-endian number of so many bytes behind it. */
     private head;
     int(v: number | bigint): this;

@@ -190,7 +190,9 @@ var Track = class {
   add(c, now, s) {
     this.endWait(c);
     const { samples, newest: last } = this;
-    const next = { ...last, ...s, at: Math.max(s.at, last.at) };
+    const { teleports, input, value } = s;
+    const { parent, orphan, rare } = last;
+    const next = { at: Math.max(s.at, last.at), teleports, input, value, parent, orphan, rare };
     const jumps = s.teleports - last.teleports & 255;
     if (jumps) next.parent = this.parent;
     if (jumps >= boarding) this.ahead = Math.min(this.ahead + 1, 1);

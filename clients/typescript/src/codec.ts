@@ -39,13 +39,13 @@ export const unhex = (s: string) => Uint8Array.from(s.match(/../g) ?? [], x => p
 export const utf8 = new TextEncoder()
 const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }) // a leading U+FEFF is part of the value
 
+/** Turns bytes into floats and bigints. A DataView for each Reader would cost more than reading a small value. */
+const scratch = new DataView(new ArrayBuffer(8))
+
 /** Reads msgpack from the front of some bytes. What is cut short or of another type throws. */
 export class Reader {
   at = 0
-  private view: DataView
-  constructor(readonly b: Uint8Array) {
-    this.view = new DataView(b.buffer, b.byteOffset, b.byteLength)
-  }
+  constructor(readonly b: Uint8Array) {}
 
   private fail(want: string): never {
     throw new TypeError(`byte ${this.at - 1}: no ${want}`)
@@ -53,9 +53,22 @@ export class Reader {
 
   /** A big-endian number of so many bytes. */
   private uint(size: number): number {
-    const at = this.at
-    this.at += size
-    return size === 1 ? this.view.getUint8(at) : size === 2 ? this.view.getUint16(at) : this.view.getUint32(at)
+    let n = 0
+    for (let i = this.pass(size); i < this.at; i++) n = n * 256 + this.b[i]!
+    return n
+  }
+
+  /** Has the next four or eight bytes at its start, until the next call. */
+  private words(size: number): DataView {
+    for (let i = 0; i < size; i += 4) scratch.setUint32(i, this.uint(4))
+    return scratch
+  }
+
+  /** Moves past so many bytes, and returns where they start. */
+  pass(n: number): number {
+    this.at += n
+    if (this.at > this.b.length) throw new RangeError('cut short')
+    return this.at - n
   }
 
   int(): number {
@@ -74,8 +87,8 @@ export class Reader {
   bigint(): bigint {
     const c = this.b[this.at]
     if (c !== 0xcf && c !== 0xd3) return BigInt(this.int64())
-    this.at += 9
-    return c === 0xcf ? this.view.getBigUint64(this.at - 8) : this.view.getBigInt64(this.at - 8)
+    this.at++
+    return c === 0xcf ? this.words(8).getBigUint64(0) : this.words(8).getBigInt64(0)
   }
 
   /** An int that is not one of 64 bits. */
@@ -87,8 +100,7 @@ export class Reader {
 
   float(): number {
     const c = this.uint(1)
-    this.at += c === 0xca ? 4 : 8
-    return c === 0xca ? this.view.getFloat32(this.at - 4) : c === 0xcb ? this.view.getFloat64(this.at - 8) : this.fail('float')
+    return c === 0xca ? this.words(4).getFloat32(0) : c === 0xcb ? this.words(8).getFloat64(0) : this.fail('float')
   }
 
   bool(): boolean {
@@ -97,9 +109,7 @@ export class Reader {
   }
 
   private take(n: number): Uint8Array {
-    this.at += n
-    if (this.at > this.b.length) throw new RangeError('cut short')
-    return this.b.subarray(this.at - n, this.at)
+    return this.b.subarray(this.pass(n), this.at)
   }
 
   string(): string {
@@ -109,9 +119,13 @@ export class Reader {
 
   /** Bytes; they share the memory of the frame. */
   bytes(): Uint8Array {
+    return this.take(this.bin())
+  }
+
+  /** How many bytes follow. */
+  bin(): number {
     const c = this.uint(1)
-    if (c === 0xc0) return new Uint8Array()
-    return this.take(c >= 0xc4 && c <= 0xc6 ? this.uint(1 << (c - 0xc4)) : this.fail('bytes'))
+    return c === 0xc0 ? 0 : c >= 0xc4 && c <= 0xc6 ? this.uint(1 << (c - 0xc4)) : this.fail('bytes')
   }
 
   /** How many elements follow. */
@@ -208,6 +222,12 @@ export class Writer {
     return this
   }
 
+  /** A few of some bytes. A subarray would make the engine move a small array out of its heap. */
+  part(b: Uint8Array, from: number, to: number): this {
+    for (let at = this.room(to - from); from < to; from++) this.b[at++] = b[from]!
+    return this
+  }
+
   /** A byte, and a big-endian number of so many bytes behind it. */
   private head(c: number, size: number, n: number): this {
     const at = this.room(1 + size)
@@ -300,24 +320,49 @@ export function read(r: Reader, t: Type): any {
     case 'packed': return r.int() / t.scale!
     case 'list': return Array.from({ length: r.array() }, () => read(r, t.of as Type))
     case 'map': return Object.fromEntries(Array.from({ length: r.map() }, () => [r.string(), read(r, t.of as Type)]))
-    case 'struct': {
-      const members = Object.entries(t.of!)
-      if (!t.row) {
-        if (r.array() !== members.length) throw new TypeError('another struct')
-        return Object.fromEntries(members.map(([name, m]) => [name, read(r, m)]))
-      }
-      const b = r.bytes()
-      let at = 0
-      return Object.fromEntries(members.map(([name, m]) => {
-        const size = sizeOf(m.as!)
-        let v = 0
-        for (let i = size; i-- > 0;) v = v * 256 + b[at + i]!
-        at += size
-        if (m.as![0] !== 'u' && v >= 2 ** (8 * size - 1)) v -= 2 ** (8 * size)
-        return [name, v / m.scale!]
-      }))
-    }
+    case 'struct': return t.row ? readRow(r, layoutOf(t)) : readStruct(r, layoutOf(t))
   }
+}
+
+/** What is the same for all values of a struct. */
+interface Layout {
+  members: { name: string; type: Type; size: number }[]
+  /** It has all members, so that a copy is quick to fill in. */
+  blank: Record<string, unknown>
+}
+
+const layouts = new WeakMap<Type, Layout>()
+
+function layoutOf(t: Type): Layout {
+  let layout = layouts.get(t)
+  if (!layout) {
+    const members = Object.entries(t.of!).map(([name, type]) => ({ name, type, size: t.row ? sizeOf(type.as) : 0 }))
+    layout = { members, blank: Object.fromEntries(members.map(m => [m.name, null])) }
+    layouts.set(t, layout)
+  }
+  return layout
+}
+
+function readStruct(r: Reader, { members, blank }: Layout): object {
+  if (r.array() !== members.length) throw new TypeError('another struct')
+
+  const value = { ...blank }
+  for (const { name, type } of members) value[name] = read(r, type)
+  return value
+}
+
+function readRow(r: Reader, { members, blank }: Layout): object {
+  const value = { ...blank }
+  let at = r.pass(r.bin())
+  for (const { name, type, size } of members) {
+    let v = 0
+    for (let i = size; i-- > 0;) v = v * 256 + r.b[at + i]!
+    if (type.as![0] !== 'u' && r.b[at + size - 1]! >= 0x80) v -= 2 ** (8 * size)
+    value[name] = v / type.scale!
+    at += size
+  }
+  if (at > r.at) throw new TypeError('another struct')
+  return value
 }
 
 /** Orders bytes. */

@@ -11,14 +11,16 @@ export class Listeners {
   observer?: (e: Entry, what: string) => void
   /** By class. The lists are replaced, not changed, because handlers may add and remove handlers. */
   private lists = new Map<string, { handlers: any }[]>()
+  /** The same for a class together with its ancestors. */
+  private inherited = new WeakMap<readonly string[], { handlers: any }[]>()
 
   /** Returns a function that removes them again. */
   add(type: string, handlers: object): () => void {
     const added = { handlers }
-    this.lists.set(type, [...this.of(type), added])
+    this.replace(type, [...this.of(type), added])
     return () => {
       added.handlers = {}
-      this.lists.set(type, this.of(type).filter(x => x !== added))
+      this.replace(type, this.of(type).filter(x => x !== added))
     }
   }
 
@@ -36,7 +38,14 @@ export class Listeners {
   }
 
   private all(e: Entry): { handlers: any }[] {
-    return e.kind.is.flatMap(type => this.of(type))
+    const { is } = e.kind
+    if (!this.inherited.has(is)) this.inherited.set(is, is.flatMap(type => this.of(type)))
+    return this.inherited.get(is)!
+  }
+
+  private replace(type: string, list: { handlers: any }[]): void {
+    this.lists.set(type, list)
+    this.inherited = new WeakMap()
   }
 
   private of(type: string): { handlers: any }[] {

@@ -112,8 +112,7 @@ export class SmallValues {
       const c = b[at]!
       if (isInt(b, at)) {
         const n = c === 0xcf || c === 0xd3 ? BigInt.asIntN(64, r.bigint() + BigInt(next())) : r.int() + next()
-        if (copied < at) sum.raw(b.subarray(copied, at))
-        sum.int(n)
+        sum.part(b, copied, at).int(n)
         copied = r.at
       } else if (c === 0xc2 || c === 0xc3) {
         b[r.at++] = c ^ (next() & 1)
@@ -121,8 +120,7 @@ export class SmallValues {
         r.float()
         for (let i = at + 4; i < r.at; i += 4) addToWord(b, i, i - 4, next())
       } else if (c >= 0xc4 && c <= 0xc6) {
-        const bin = r.bytes()
-        for (let i = 0; i < bin.length; i += 2) addToWord(bin, i, Math.min(i + 2, bin.length), next())
+        for (let i = r.pass(r.bin()); i < r.at; i += 2) addToWord(b, i, Math.min(i + 2, r.at), next())
       } else if (c >> 4 === 9 || c === 0xdc || c === 0xdd) {
         r.array()
       } else if (c >> 4 === 8 || c === 0xde || c === 0xdf) {
@@ -131,7 +129,7 @@ export class SmallValues {
         r.value()
       }
     }
-    return copied ? sum.raw(b.subarray(copied)).take() : b
+    return copied ? sum.part(b, copied, b.length).take() : b
   }
 }
 

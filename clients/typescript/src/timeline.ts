@@ -103,10 +103,15 @@ export class Timeline<G extends Game = Game> {
   ): Drawn<G['classes'][K], NonNullable<G['classes'][K][F]>>[] {
     if (!this.world.kindOf(type)?.named.get(field)?.position) throw new TypeError(`${type} has no position ${field}.`)
 
-    return this.play.tracks.map(track => this.actors.get(track)!).filter(a => a.kind.is.includes(type)).map(a => {
+    const all = []
+    for (const track of this.play.tracks) {
+      const a = this.actors.get(track)!
+      if (!a.kind.is.includes(type)) continue
+
       const [parent, position] = this.place(a)
-      return { key: a.track.key, object: a.track.undecided ? undefined : a.o, parent, position }
-    })
+      all.push({ key: track.key, object: track.undecided ? undefined : a.o, parent, position })
+    }
+    return all
   }
 
   /** @internal Draws an object as it is predicted, and returns how its positions are interpolated. */
@@ -195,12 +200,15 @@ function sampleOf(field: Actor['field'], value: any): Sample {
 
 /** Interpolates the floats of a position. Angles turn the short way. Members that a flight leaves out are b's. */
 function betweenOf(field: Field): Between {
-  const floats = Object.entries(field.type!.of as Record<string, Type>).filter(([, t]) => /float|packed/.test(t.is))
+  const members = Object.entries(field.type!.of as Record<string, Type>)
+    .map(([name, t]) => ({ name, float: /float|packed/.test(t.is), mod: t.mod }))
 
   return (a, b, f) => {
-    const result = { ...b, ...a }
-    for (const [name, { mod }] of floats) {
-      const from = result[name]
+    const result = { ...a } // a second spread would take several times as long
+    for (const { name, float, mod } of members) {
+      const from = a[name] ?? (result[name] = b[name])
+      if (!float) continue
+
       const way = b[name] - from
       result[name] = mod ? (from + (way - mod * Math.round(way / mod)) * f + mod) % mod : from + way * f
     }

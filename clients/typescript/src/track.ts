@@ -163,7 +163,9 @@ export class Track {
   add(c: Reading, now: number, s: Sample): void {
     this.endWait(c)
     const { samples, newest: last } = this
-    const next = { ...last, ...s, at: Math.max(s.at, last.at) }
+    const { teleports, input, value } = s
+    const { parent, orphan, rare } = last
+    const next: Point = { at: Math.max(s.at, last.at), teleports, input, value, parent, orphan, rare }
 
     const jumps = (s.teleports - last.teleports) & 0xff
     if (jumps) next.parent = this.parent
