@@ -2,6 +2,7 @@ package wire
 
 import (
 	"encoding/json"
+	"math"
 	"reflect"
 	"strings"
 	"testing"
@@ -308,4 +309,27 @@ func FuzzJSON(f *testing.F) {
 		require.True(t, frameOf(t, frame).FrameType().FromClient())
 		clear(j.asked)
 	})
+}
+
+func TestWhatJSONHasNoNumberForIsText(t *testing.T) {
+	type odd struct {
+		Floats []float64
+		Ints   []int64
+		Raw    []byte
+		At     time.Time
+		DO     do.ID
+	}
+	typ, err := fields.TypeOf(reflect.TypeFor[odd](), fields.Tag{})
+	require.NoError(t, err)
+	codec, err := fields.CodecOf(reflect.TypeFor[odd](), typ)
+	require.NoError(t, err)
+
+	v := odd{
+		Floats: []float64{math.NaN(), math.Inf(1), math.Inf(-1), 1e21}, Ints: []int64{exact - 1, exact, -exact},
+		Raw: []byte{1}, At: time.Unix(1, 5e8), DO: do.WellKnown(7),
+	}
+	const want = `[{"Floats":["NaN","Infinity","-Infinity",1e+21],` +
+		`"Ints":[9007199254740991,"9007199254740992","-9007199254740992"],` +
+		`"Raw":"0x01","At":"1970-01-01T00:00:01.5Z","DO":"#7"}`
+	require.Equal(t, want, string(AppendValueJSON([]byte("["), typ, codec.Append(nil, unsafe.Pointer(&v)))))
 }

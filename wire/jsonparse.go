@@ -290,27 +290,37 @@ func appendPlain(dst []byte, t *fields.Type, b []byte) (out, rest []byte, err er
 	if kind == fields.KindDuration {
 		t, kind = intJSON, fields.KindInt64 // nanoseconds
 	}
-	text := t.Text(v)
+
 	switch kind {
 	case fields.KindString:
 		s, _, _ := fields.ReadString(v)
-		text = string(s)
+		return appendMarshaled(dst, string(s)), rest, nil
 	case fields.KindID:
 		var id do.ID
 		s, _, _ := fields.ReadBin(v)
 		copy(id[:], s)
-		text = id.String()
-	case fields.KindInt64, fields.KindUint64:
-		if f, _ := strconv.ParseFloat(text, 64); math.Abs(f) < exact {
-			return append(dst, text...), rest, nil
-		}
-	default:
-		if json.Valid([]byte(text)) {
-			return append(dst, text...), rest, nil
-		}
-		text = strings.TrimPrefix(strings.Replace(text, "Inf", "Infinity", 1), "+")
+		return quoteFrom(append(dst, id.String()...), len(dst)), rest, nil
 	}
-	return appendMarshaled(dst, text), rest, nil
+
+	out = t.AppendText(dst, v)
+	switch text := out[len(dst):]; {
+	case kind == fields.KindBytes, kind == fields.KindTime, string(text) == "NaN":
+		out = quoteFrom(out, len(dst))
+	case string(text) == "+Inf":
+		out = append(dst, `"Infinity"`...)
+	case string(text) == "-Inf":
+		out = append(dst, `"-Infinity"`...)
+	case kind == fields.KindInt64, kind == fields.KindUint64:
+		if f, _ := strconv.ParseFloat(string(text), 64); math.Abs(f) >= exact {
+			out = quoteFrom(out, len(dst))
+		}
+	}
+	return out, rest, nil
+}
+
+// quoteFrom puts the end of a text in quotes. That end needs no escapes.
+func quoteFrom(text []byte, from int) []byte {
+	return append(slices.Insert(text, from, '"'), '"')
 }
 
 func parsePlain(dst []byte, t *fields.Type, v any) ([]byte, error) {
