@@ -26,6 +26,7 @@ func BenchmarkDraw(b *testing.B) {
 	for bytes.Count(frame(), []byte("Hero")) < 1000 {
 		continue
 	}
+	b.ReportAllocs()
 	for b.Loop() {
 		frame()
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 
 	"github.com/otpd/otpd/client"
@@ -15,15 +16,67 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// message is a JSON object for the game.
+// message is a JSON object for the game. Its keys are identifiers.
 type message = map[string]any
 
 func (p *player) put(m message) {
-	text, err := json.Marshal(m)
+	text, err := appendJSON(p.text[:0], m)
 	if err != nil { // our mistake, but a panic would take the game's process along
 		text, _ = json.Marshal(message{"saw": "error", "error": describe(err)})
 	}
 	p.box.Put(text)
+
+	if cap(text) <= maxKept {
+		p.text = text
+	}
+}
+
+// maxKept is the size in bytes up to which the buffer of a message is kept for the next one.
+const maxKept = 1 << 20
+
+// appendJSON appends what json.Marshal would return, but needs no reflection for the parts of updates and frames. It
+// trusts a json.RawMessage, which json.Marshal would parse again.
+func appendJSON(dst []byte, v any) ([]byte, error) {
+	switch v := v.(type) {
+	case message:
+		return appendMessage(dst, v)
+	case json.RawMessage:
+		return append(dst, v...), nil
+	case do.ID:
+		return appendName(dst, v.String()), nil
+	case []drawn:
+		return appendFrame(dst, v), nil
+	}
+
+	text, err := json.Marshal(v)
+	return append(dst, text...), err
+}
+
+func appendMessage(dst []byte, m message) (_ []byte, err error) {
+	keys := slices.AppendSeq(make([]string, 0, 8), maps.Keys(m))
+	slices.Sort(keys)
+
+	dst = append(dst, '{')
+	for _, key := range keys {
+		dst, err = appendJSON(appendKey(dst, key), m[key])
+		if err != nil {
+			return nil, err
+		}
+	}
+	return append(dst, '}'), nil
+}
+
+// appendKey begins the next member of the object that is open at the end of dst.
+func appendKey(dst []byte, name string) []byte {
+	if dst[len(dst)-1] != '{' {
+		dst = append(dst, ',')
+	}
+	return append(appendName(dst, name), ':')
+}
+
+// appendName quotes an identifier or an id, which needs no escapes.
+func appendName(dst []byte, name string) []byte {
+	return append(append(append(dst, '"'), name...), '"')
 }
 
 // say sends a message after all changes of objects so far.

@@ -47,6 +47,8 @@ type player struct {
 	incoming  map[int64]incomingCall
 	lastCall  int64
 	stage     *stage.Stage // nil until the game uses the timeline
+	frame     []drawn      // the last result of draw, whose memory the next one reuses
+	text      []byte       // the same for put
 }
 
 // Run plays until the game releases the handle, or the client ends for good.

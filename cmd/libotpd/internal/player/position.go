@@ -3,7 +3,6 @@ package player
 import (
 	"encoding/json"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/otpd/otpd/fields"
@@ -15,17 +14,32 @@ import (
 // position is a struct whose floats can be interpolated. It is immutable.
 type position struct {
 	members []fields.Member
-	texts   map[string]json.RawMessage // of all members, as they were received
-	numbers []float64                  // by member; 0 for what is no number
+	numbers []float64 // by member; 0 for what is no number
+	texts   [][]byte  // the JSON of the members that are no floats, in their order
+	at      float64   // the member At in milliseconds, or 0
 }
 
+// positionOf decodes a value that was checked.
 func positionOf(t *fields.Type, value []byte) position {
-	p := position{members: t.Members()}
-	_ = json.Unmarshal(formatValue(t, value), &p.texts) // the value was checked
-
-	p.numbers = make([]float64, len(p.members))
+	p := position{members: t.Members(), numbers: make([]float64, len(t.Members()))}
 	for i := range p.numbers {
 		p.numbers[i], _ = t.NumberAt(value, i)
+	}
+
+	_, rest, err := fields.ReadArrayHeader(value)
+	if err != nil {
+		return p // a struct of packed floats alone is no array
+	}
+	for _, m := range p.members {
+		size, _ := fields.Skip(rest)
+		if !isFloat(m.Type) {
+			p.texts = append(p.texts, formatValue(m.Type, rest[:size]))
+		}
+		if m.Name == "At" && m.Type.Kind() == fields.KindTime {
+			nanoseconds, _, _ := fields.ReadInt(rest)
+			p.at = float64(time.Unix(0, nanoseconds).UnixMicro()) / 1000
+		}
+		rest = rest[size:]
 	}
 	return p
 }
@@ -56,22 +70,19 @@ func (p position) towards(to position, f float64) position {
 	return p
 }
 
-// MarshalJSON implements json.Marshaler.
-func (p position) MarshalJSON() ([]byte, error) {
-	text := append(make([]byte, 0, 128), '{')
+func (p position) appendJSON(dst []byte) []byte {
+	texts := p.texts
+	dst = append(dst, '{')
 	for i, m := range p.members {
-		if i > 0 {
-			text = append(text, ',')
-		}
-		text = append(strconv.AppendQuote(text, m.Name), ':')
-
+		dst = appendKey(dst, m.Name)
 		if isFloat(m.Type) {
-			text = appendFloat(text, p.numbers[i])
+			dst = appendFloat(dst, p.numbers[i])
 		} else {
-			text = append(text, p.texts[m.Name]...)
+			dst = append(dst, texts[0]...)
+			texts = texts[1:]
 		}
 	}
-	return append(text, '}'), nil
+	return append(dst, '}')
 }
 
 // shape is the stage.Shape of a field with the keyword position.
@@ -83,12 +94,8 @@ func (s shape) decode(encoded []byte) position {
 
 func (s shape) Sample(encoded []byte) playback.Sample {
 	p := s.decode(encoded)
-	sample := playback.Sample{Value: p, Teleports: playback.Unmarked}
+	sample := playback.Sample{Value: p, At: p.at, Teleports: playback.Unmarked}
 
-	var at time.Time
-	if p.has("At", fields.KindTime) && at.UnmarshalJSON(p.texts["At"]) == nil {
-		sample.At = float64(at.UnixMicro()) / 1000
-	}
 	if p.has("Teleports", fields.KindUint8) {
 		sample.Teleports = int(p.number("Teleports"))
 	}

@@ -2,6 +2,7 @@ package player
 
 import (
 	"context"
+	"strconv"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
@@ -27,14 +28,43 @@ func (p *player) shapeOf(record *repository.Object, served *do.Field) stage.Shap
 
 // drawn is an object as one frame shows it.
 type drawn struct {
-	Key      int    `json:"key"`
-	ID       do.ID  `json:"id,omitzero"`
-	Class    string `json:"class"`
-	Parent   any    `json:"parent"`
-	Position any    `json:"position"`
+	key      int
+	id       do.ID // zero: a projectile whose object is not known yet
+	class    string
+	parent   do.ID
+	position position
 
-	Predicted bool `json:"predicted,omitempty"` // the game draws its prediction instead
-	Held      bool `json:"held,omitempty"`      // but that of the last frame: the newest one has another parent
+	predicted bool // the game draws its prediction instead
+	held      bool // but that of the last frame: the newest one has another parent
+}
+
+func appendFrame(dst []byte, frame []drawn) []byte {
+	dst = append(dst, '[')
+	for i := range frame {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		dst = frame[i].appendJSON(dst)
+	}
+	return append(dst, ']')
+}
+
+func (d *drawn) appendJSON(dst []byte) []byte {
+	dst = strconv.AppendInt(append(dst, `{"key":`...), int64(d.key), 10)
+	if !d.id.IsZero() {
+		dst = appendName(appendKey(dst, "id"), d.id.String())
+	}
+	dst = appendName(appendKey(dst, "class"), d.class)
+	dst = appendName(appendKey(dst, "parent"), d.parent.String())
+	dst = d.position.appendJSON(appendKey(dst, "position"))
+
+	if d.predicted {
+		dst = append(dst, `,"predicted":true`...)
+	}
+	if d.held {
+		dst = append(dst, `,"held":true`...)
+	}
+	return append(dst, '}')
 }
 
 func (p *player) draw(c *command) (any, error) {
@@ -43,32 +73,34 @@ func (p *player) draw(c *command) (any, error) {
 		s.Advance()
 	}
 
-	all := make([]drawn, 0, len(s.Play.Tracks))
+	p.frame = p.frame[:0]
 	for _, track := range s.Play.Tracks {
-		all = append(all, p.drawActor(track.Data.(*stage.Actor)))
+		p.frame = append(p.frame, p.drawActor(track.Data.(*stage.Actor)))
 	}
-	return message{"now": s.Play.Now, "delay": s.Play.Delay, "drawn": all}, nil
+	return message{"now": s.Play.Now, "delay": s.Play.Delay, "drawn": p.frame}, nil
 }
 
 func (p *player) drawActor(a *stage.Actor) drawn {
-	d := drawn{Key: a.Track.Key}
+	d := drawn{key: a.Track.Key}
 	if a.Record == nil {
-		d.Class = a.Projectile.Class.(string)
+		d.class = a.Projectile.Class.(string)
 	} else {
-		d.Class = a.Record.Class.Name()
+		d.class = a.Record.Class.Name()
 	}
 	if a.Record != nil && !a.Track.Undecided() {
-		d.ID = a.Record.ID
+		d.id = a.Record.ID
 	}
 
 	if o := p.objects[a.Record]; o != nil && o.owned && o.steering != nil && a.Field.Keywords.Has(fields.Predicted) {
 		_, known := a.Track.Parent()
-		d.Predicted = true
-		d.Held = !known
+		d.predicted = true
+		d.held = !known
 		a.Predicted = func() any { return a.Shape.Present(a.Record) }
 	}
 
-	d.Parent, d.Position = p.stage.Place(a)
+	parent, place := p.stage.Place(a)
+	d.parent = parent.(do.ID)
+	d.position = place.(position)
 	return d
 }
 

@@ -2,7 +2,6 @@ package player
 
 import (
 	"context"
-	"encoding/json"
 	"strings"
 	"testing"
 	"time"
@@ -59,8 +58,7 @@ func TestPositionsAreSampledAndInterpolated(t *testing.T) {
 	require.InDelta(t, 1500, from.At, 0)
 	require.Equal(t, 3, from.Teleports)
 
-	text, err := json.Marshal(s.Between(from.Value, to.Value, 0.5))
-	require.NoError(t, err)
+	text := s.Between(from.Value, to.Value, 0.5).(position).appendJSON(nil)
 	want := Spot{X: 3, Heading: 10, At: time.UnixMilli(1500).UTC(), Teleports: 3}
 	require.Equal(t, want, parse[Spot](t, string(text)))
 }
