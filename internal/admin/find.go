@@ -43,7 +43,7 @@ type search struct {
 // newSearch reads the parameters for paging. A cursor is TABLE:ID, or TABLE:ID:LOCATION. See also PartsMark.
 func newSearch(r *Request) (q *search, err error) {
 	q = &search{r: r, memory: true}
-	if q.Limit, err = r.Int("limit", UsualPage, 1, maxPage); err != nil || r.Param("after") == "" {
+	if q.Limit, err = r.Int("limit", UsualPage, 1, api.MaxFound); err != nil || r.Param("after") == "" {
 		return q, err
 	}
 	table, id, _ := strings.Cut(r.Param("after"), ":")
@@ -252,7 +252,7 @@ func (q *search) operation(c *do.Class, k classFilter) (op database.Op, ok bool)
 	want, ok := op.Want, true
 	switch {
 	case q.Parent != nil:
-		op.Limit = max(q.Limit, UsualPage) // the last page reaches beyond the location
+		op.Limit = min(max(q.Limit, UsualPage), database.MaxPage) // the last page reaches beyond the location
 	case q.Field != "" && hasIndex(k.field):
 		op, ok = findOp(c, k.field, q.Value)
 	case q.byNameAlone() && hasIndex(k.name):

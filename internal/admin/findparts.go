@@ -34,7 +34,7 @@ func (q *search) findParts(classes []*do.Class) error {
 		}
 
 		for more := k.wanted && inRow(k.name) && !q.skips(c, k); more; {
-			room := q.Limit - len(q.found.Objects)
+			room := min(q.Limit-len(q.found.Objects), database.MaxPage) // rows that are read in one batch
 			if room == 0 || !time.Now().Before(end) {
 				q.found.Next = PartsMark + c.Name() + ":" + q.After.String()
 				return nil

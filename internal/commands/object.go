@@ -239,14 +239,22 @@ func (c *objectFindCmd) Run() error {
 
 // list reads pages until it has limit objects, or all.
 func list(ctx context.Context, d *Client, path string, params query, limit int) (api.Found, error) {
-	const maxPage = 1000
+	const olderMaxFound = 1000
+	size := api.MaxFound
 	all := api.Found{Objects: []api.Listed{}}
 	for {
-		params["limit"] = strconv.Itoa(min(limit-len(all.Objects), maxPage))
+		wanted := min(limit-len(all.Objects), size)
+		params["limit"] = strconv.Itoa(wanted)
 		var page api.Found
-		if err := d.Get(ctx, path, params, &page); err != nil {
+		err := d.Get(ctx, path, params, &page)
+		if r, ok := err.(*Refusal); ok && r.Status == http.StatusBadRequest && wanted > olderMaxFound {
+			size = olderMaxFound // during an upgrade, the daemon may still have the release before
+			continue
+		}
+		if err != nil {
 			return all, err
 		}
+
 		all.Skipped = append(all.Skipped, page.Skipped...)
 		all.Objects, all.Next, params["after"] = append(all.Objects, page.Objects...), page.Next, page.Next
 		for _, s := range page.Silent {

@@ -86,7 +86,7 @@ type Called struct {
 //	field=NAME&value=V  with this value, as JSON or plain text; needs class
 //	zone=PARENT[/ZONE]  in this zone, or below this parent; in the database only persistent objects. It wakes no zone
 //	in=memory|database  only there; by default in both, memory first
-//	after=NEXT&limit=N  paging; 100 objects by default and 1,000 at most
+//	after=NEXT&limit=N  paging; 100 objects by default and MaxFound at most
 //
 // One request reads a bounded number of rows. So a page may be short or empty although Next is set.
 type Found struct {
@@ -95,6 +95,10 @@ type Found struct {
 	Skipped []string `json:"skipped,omitempty"` // classes whose rows were not searched, because their Name has no index
 	Silent  []Silent `json:"silent,omitempty"`
 }
+
+// MaxFound is the largest page of Found. Each page takes a pass through all objects in memory, so a long list needs
+// large pages.
+const MaxFound = 20_000
 
 // Listed is an object in a list. GET /tree?parent=ID&after=NEXT&limit=N answers with a Found of an object's children, or without
 // parent, of the objects that have none.
