@@ -134,7 +134,7 @@ func (p *squirePlayer) has(at *server, what string, fits func(*Squire) bool) {
 var printedConsole = regexp.MustCompile(`http://\S+/console/#token=[\w.~-]+`)
 
 // openConsole opens the link that a process has printed. The test fails if the page reports an error or breaks its content security policy.
-func openConsole(t *testing.T, b *browser.Browser, p *process) *browser.Page {
+func openConsole(t testing.TB, b *browser.Browser, p *process) *browser.Page {
 	var link string
 	p.until(func() bool {
 		link = printedConsole.FindString(p.out.String())

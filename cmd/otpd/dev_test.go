@@ -18,7 +18,7 @@ import (
 
 // project is a game that otpd new has made, with the otpd dev that runs it.
 type project struct {
-	t   *testing.T
+	t   testing.TB
 	dir string
 	dev *process
 	url string
@@ -29,13 +29,13 @@ type project struct {
 }
 
 // emptyProject is a folder with a space in its path.
-func emptyProject(t *testing.T) *project {
+func emptyProject(t testing.TB) *project {
 	p := &project{t: t, dir: filepath.Join(t.TempDir(), "my games")}
 	require.NoError(t, os.Mkdir(p.dir, 0o777))
 	return p
 }
 
-func newProject(t *testing.T, template string) *project {
+func newProject(t testing.TB, template string) *project {
 	p := emptyProject(t)
 	p.sh("otpd new example.com/ann/fun --template " + template).succeeds()
 	p.dir = filepath.Join(p.dir, "fun")

@@ -65,16 +65,18 @@ var quietDotnet = []string{
 	"DOTNET_GENERATE_ASPNET_CERTIFICATE=false", "DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=1",
 }
 
-func buildCSharpWalker(t *testing.T, library, schema string) (dotnet, program string) {
-	source, out := t.TempDir(), filepath.Dir(library)
+// buildCSharp builds a program of one source file into the folder out.
+func buildCSharp(t testing.TB, out, schema, file string) (dotnet, program string) {
+	source := t.TempDir()
 	project := filepath.Join(source, "walker")
 	require.NoError(t, os.CopyFS(source, os.DirFS("../../clients/csharp")))
 	require.NoError(t, os.CopyFS(project, os.DirFS("testdata/engines/walker")))
+	finish(t, nil, "cp", file, filepath.Join(project, "Program.cs"))
 	classes := finish(t, nil, otpd(t), "schema", "cs", schema)
 	require.NoError(t, os.WriteFile(filepath.Join(project, "Game.cs"), []byte(classes), 0o600))
 
 	dotnet = finish(t, nil, "bash", "../../scripts/csharp.sh", "dotnet")
-	finish(t, quietDotnet, dotnet, "build", project,
+	finish(t, quietDotnet, dotnet, "build", project, "--configuration", "Release",
 		"--output", out, "--source", t.TempDir(), "--disable-build-servers")
 	return dotnet, filepath.Join(out, "Walker.dll")
 }
@@ -102,7 +104,7 @@ func TestNativePlayersMeetAndOutliveADaemon(t *testing.T) {
 	library, arena := buildLibrary(t), buildArena(t)
 	schema := dcFile(t, "arena.dc", finish(t, nil, arena, "--print-schema")+"\n")
 	inC := buildCWalker(t, library)
-	dotnet, inCSharp := buildCSharpWalker(t, library, schema)
+	dotnet, inCSharp := buildCSharp(t, filepath.Dir(library), schema, "testdata/engines/walker/Program.cs")
 
 	script, err := os.ReadFile("testdata/engines/walker.gd")
 	require.NoError(t, err)

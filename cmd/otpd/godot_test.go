@@ -15,7 +15,7 @@ import (
 
 const godotSource = "../../clients/godot"
 
-func generateGD(t *testing.T, c schemaGDCmd) string {
+func generateGD(t testing.TB, c schemaGDCmd) string {
 	t.Helper()
 	var out strings.Builder
 	require.NoError(t, c.Run(&out, io.Discard))
@@ -40,7 +40,7 @@ func TestSchemaGD(t *testing.T) {
 
 // godotProject is a Godot project in a test's folder.
 type godotProject struct {
-	t           *testing.T
+	t           testing.TB
 	engine, dir string
 	leaks       bool // objects may be left at the exit
 }
@@ -48,6 +48,10 @@ type godotProject struct {
 func newGodotProject(t *testing.T) *godotProject {
 	tier.Long(t)
 	t.Parallel()
+	return emptyGodotProject(t)
+}
+
+func emptyGodotProject(t testing.TB) *godotProject {
 	install := start(t, nil, "bash", "../../scripts/godot.sh")
 	<-install.done // a download may take longer than patience
 	g := &godotProject{t: t, engine: strings.TrimSpace(install.succeeds().out.String()), dir: t.TempDir()}

@@ -25,7 +25,7 @@ dclass Avatar {
 `
 
 // dcFile writes a .dc file and returns its path.
-func dcFile(t *testing.T, name, text string) string {
+func dcFile(t testing.TB, name, text string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), name)
 	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))

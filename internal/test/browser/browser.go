@@ -53,7 +53,7 @@ type maker interface {
 
 // Browser is a running browser. It ends with the test.
 type Browser struct {
-	t     *testing.T
+	t     testing.TB
 	maker maker
 	ws    *websocket.Conn
 
@@ -80,7 +80,7 @@ type event struct {
 }
 
 // Start starts a browser. Chromium reaches only 127.0.0.1, and the given addresses of the test's own network.
-func Start(t *testing.T, addresses ...string) *Browser {
+func Start(t testing.TB, addresses ...string) *Browser {
 	t.Helper()
 	return start(t, chromium{addresses: addresses})
 }
@@ -96,7 +96,7 @@ func StartTrusting(t *testing.T, cert tls.Certificate) *Browser {
 	return start(t, chromium{trustedKey: base64.StdEncoding.EncodeToString(sum[:])})
 }
 
-func start(t *testing.T, c chromium) *Browser {
+func start(t testing.TB, c chromium) *Browser {
 	t.Helper()
 	tier.Integration(t)
 	b := &Browser{t: t, maker: c, waiting: map[int]chan answer{}, pages: map[string]*Page{}}
