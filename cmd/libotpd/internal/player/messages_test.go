@@ -34,7 +34,8 @@ func parsePosition(t *testing.T, typ, text string) position {
 
 	var v any
 	require.NoError(t, fields.ParseJSON([]byte(text), &v))
-	value, err := wire.ParseFieldJSON(withType(new(do.Field), parsed), v)
+	spot := do.New[Hero]().Class().FieldByName("Spot")
+	value, err := wire.ParseFieldJSON(withType(spot, parsed), v)
 	require.NoError(t, err)
 	return positionOf(parsed, value)
 }
