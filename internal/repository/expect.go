@@ -77,6 +77,7 @@ func (ws *writes) expectDeleted(w *Write) {
 // collectExpectations returns what a write expects of the objects that it deletes.
 func collectExpectations(w *Write, onlyUsed, children bool) *expectations {
 	x := &expectations{run: w.by, before: stateBefore(w.Ops), onlyUsed: onlyUsed, children: children}
+	x.ops = make([]Op, 0, len(w.Ops))
 	for _, p := range w.Ops {
 		if p.Kind == OpDelete {
 			x.addBelow(p.Object)

@@ -155,10 +155,6 @@ func (o *Object) givesSight() bool {
 
 // causes returns the objects whose changes may take o out of somebody's sight, in no particular order.
 func (l *lostSight) causes(o *Object) []*lossCauses {
-	if l.empty() {
-		return nil
-	}
-
 	list := []*lossCauses{l.all}
 	x := o
 	for range len(o.s.Objects) { // own moves may have made a cycle, which the State will refuse
@@ -219,6 +215,10 @@ func delayEvents(ops []Op) []Op {
 		} else if p.Kind == OpDelete || p.Kind == OpLeave {
 			deleted[p.Object] = true
 		}
+	}
+
+	if lost.empty() {
+		return ops
 	}
 
 	var rest, late []Op
