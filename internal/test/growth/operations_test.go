@@ -246,7 +246,7 @@ var operations = []operation{
 	{"Create below", monsters, repeatable | ticks, func(_ context.Context, w *world, i int) error {
 		return w.game.Create(&MonsterAI{w: w}, do.Location{Parent: w.ids[i], Zone: 1})
 	}},
-	{"Create below in another shard", monsters, repeatable, func(_ context.Context, w *world, i int) error {
+	{"Create below elsewhere", monsters, repeatable | sendsPlans, func(_ context.Context, w *world, i int) error {
 		at := do.Location{Parent: w.ids[i], Zone: 1}
 		return w.game.CreateAs(&MonsterAI{w: w}, ai.Place{At: at, Partition: at.Parent.Partition()%8 + 1})
 	}},
