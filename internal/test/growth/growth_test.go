@@ -167,9 +167,9 @@ func (j job) few(byDefault int) int {
 // isKnownToGrow reports whether an item is known to cost more among more. The traits say why.
 func (j job) isKnownToGrow() bool {
 	inLoop := strings.HasPrefix(j.form.name, "loop")
-	return j.is&growsInSession != 0 ||
+	return j.is&(growsInSession|limited|oneParty) != 0 ||
 		(j.is&comparesAll != 0 && inLoop && !j.form.same) ||
-		(j.is&(comparesCopies|sendsPlans|limited) != 0 && inLoop) ||
+		(j.is&(comparesCopies|sendsPlans|checksOps) != 0 && inLoop) ||
 		(j.is&growsOnOne != 0 && !inLoop && j.form.same)
 }
 

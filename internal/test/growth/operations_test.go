@@ -36,6 +36,8 @@ const (
 	comparesCopies // each round of a loop compares the rows of the last 2,048 rounds at most
 	sendsPlans     // a State tells the new parent of each object in another shard all earlier moves of the handler
 	limited        // the parent has a limit, and goes through all objects that are on their way there
+	oneParty       // all join the same party, and each secret event is ordered against each of them
+	checksOps      // each round of a loop checks the ops of all earlier rounds again
 	growsInSession // the agent sends its director all objects of the session each time
 	growsOnOne     // each handler goes through those that are under way for the same object
 )
@@ -227,6 +229,10 @@ func transact(ctx context.Context, w *world, i int) error {
 	return w.game.Transact(ctx, func() error { p.Gold++; return nil }, &p.Object)
 }
 
+func earnAtomically(ctx context.Context, w *world, i int) error {
+	return ai.Atomic(ctx, func(ctx context.Context) error { return earn(ctx, w, i) })
+}
+
 func errOf[T any](_ T, err error) error { return err }
 
 var errUndone = errors.New("undone on purpose")
@@ -384,7 +390,7 @@ var operations = []operation{
 		w.monster(i).Reveals = secret.ID()
 		return errors.Join(err, secret.Roar.Send(1))
 	}},
-	{"join a party", watched(avatars), repeatable | ticks | growsOnOne, func(_ context.Context, w *world, i int) error {
+	{"join a party", watched(avatars), repeatable | ticks | oneParty, func(_ context.Context, w *world, i int) error {
 		w.monster(i).Party++
 		return w.monster(i).Whisper.Send(1)
 	}},
@@ -460,9 +466,7 @@ var operations = []operation{
 		return w.game.Compute(ctx, "nothing", func() error { return nil })
 	}},
 
-	{"Atomic", purses, repeatable | waits | comparesAll, func(ctx context.Context, w *world, i int) error {
-		return ai.Atomic(ctx, func(ctx context.Context) error { return earn(ctx, w, i) })
-	}},
+	{"Atomic", purses, repeatable | waits | comparesAll | checksOps, earnAtomically},
 	{"Atomic undone", monsters, repeatable | waits | comparesAll, func(ctx context.Context, w *world, i int) error {
 		err := ai.Atomic(ctx, func(ctx context.Context) error { return errors.Join(kill(ctx, w, i), errUndone) })
 		if errors.Is(err, errUndone) {
