@@ -24,6 +24,7 @@ type Hoard struct {
 	Counts  map[string]int32     `do:"ram"`
 	Names   map[string]string    `do:"ram"`
 	Items   map[string]hoardItem `do:"ram"`
+	Sorted  Map[hoardItem]       `do:"ram"`
 	Numbers []int32              `do:"ram"`
 	Slots   []hoardItem          `do:"ram"`
 }
@@ -43,6 +44,7 @@ func BenchmarkOneEntry(b *testing.B) {
 		{"Counts", func(h *Hoard, i int, n int32) { h.Counts[keys[i]] = n }},
 		{"Names", func(h *Hoard, i int, n int32) { h.Names[keys[i]] = keys[n] }},
 		{"Items", func(h *Hoard, i int, n int32) { h.Items[keys[i]] = hoardItem{"sword", n, 0.5} }},
+		{"Sorted", func(h *Hoard, i int, n int32) { h.Sorted.Set(keys[i], hoardItem{"sword", n, 0.5}) }},
 		{"Numbers", func(h *Hoard, i int, n int32) { h.Numbers[i] = n }},
 		{"Slots", func(h *Hoard, i int, n int32) { h.Slots[i] = hoardItem{"sword", n, 0.5} }},
 	} {

@@ -82,6 +82,10 @@ func bindAs(p *tracking.Plan, target any) *instance {
 			if v := reflect.NewAt(m.GoType, at).Elem(); v.IsNil() {
 				v.Set(reflect.MakeMap(m.GoType))
 			}
+		case m.Content != nil:
+			if v := reflect.NewAt(m.Content, at).Elem(); v.IsNil() {
+				v.Set(reflect.MakeSlice(m.Content, 1, 1))
+			}
 		}
 	}
 

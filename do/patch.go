@@ -49,9 +49,10 @@ func (b *matcher) matchEntries(method reflect.Method, name string) (ok bool, err
 		return true, fmt.Errorf("%w: %s is no map, slice or array, so it has no entries", ErrSchema, f)
 	}
 	i := b.plan.Find(f.Number)
-	key, elem := reflect.TypeFor[int](), b.plan.Members[i].GoType.Elem()
+	container := fields.PlainType(b.plan.Members[i].GoType)
+	key, elem := reflect.TypeFor[int](), container.Elem()
 	if f.Type.Kind() == fields.KindMap {
-		key = b.plan.Members[i].GoType.Key()
+		key = container.Key()
 	}
 	arg := method.Type.In(method.Type.NumIn() - 1)
 	if arg.Kind() != reflect.Struct || arg.PkgPath() != objectType.PkgPath() || !arg.Implements(entryChangeType) ||

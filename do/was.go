@@ -59,7 +59,7 @@ func wasOf(kind FieldKind, tag fields.Tag, rt reflect.Type, t *fields.Type) map[
 		was[""] = tag.Was
 	}
 	if kind == FieldState && inputTypeOf(rt) == nil {
-		membersWere(rt, t, "", was)
+		membersWere(fields.PlainType(rt), t, "", was)
 	}
 	if len(was) == 0 {
 		return nil

@@ -49,7 +49,7 @@ func CodecOf(rt reflect.Type, t *Type) (*Codec, error) {
 
 // coderOf compiles one part.
 func coderOf(rt reflect.Type, t *Type) (coder, error) {
-	kind, err := kindOf(rt)
+	kind, err := kindOf(PlainType(rt))
 	if err != nil {
 		return coder{}, err
 	}
@@ -283,10 +283,14 @@ func sliceCoder(rt reflect.Type, t *Type) (coder, error) {
 }
 
 func mapCoder(rt reflect.Type, t *Type) (coder, error) {
-	elem, err := coderOf(rt.Elem(), t.elem)
+	elem, err := coderOf(PlainType(rt).Elem(), t.elem)
 	if err != nil {
 		return coder{}, err
 	}
+	if s := sortedIn(rt); s != nil {
+		return s.mapCoder(elem), nil
+	}
+
 	return coder{
 		append: func(dst []byte, p unsafe.Pointer) []byte {
 			m := reflect.NewAt(rt, p).Elem()

@@ -36,6 +36,9 @@ func typeOf(rt reflect.Type, tag Tag, path []reflect.Type) (*Type, error) {
 	if len(path) > MaxDepth {
 		return nil, fmt.Errorf("%w: %v: %w (at most %d)", ErrDeclare, rt, ErrDepth, MaxDepth)
 	}
+	if IsSorted(rt) {
+		return sortedTypeOf(rt, tag, path)
+	}
 	kind, err := kindOf(rt)
 	if err != nil {
 		return nil, err
@@ -54,6 +57,21 @@ func typeOf(rt reflect.Type, tag Tag, path []reflect.Type) (*Type, error) {
 		return structOf(rt, tag, path)
 	}
 	return newScalar(kind, tag)
+}
+
+// sortedTypeOf is typeOf for a do.Map.
+func sortedTypeOf(rt reflect.Type, tag Tag, path []reflect.Type) (*Type, error) {
+	if len(path) > 0 {
+		return nil, fmt.Errorf("%w: a do.Map cannot be a part of another value: give it a field of its own, or use %v",
+			ErrDeclare, PlainType(rt))
+	}
+
+	t, err := typeOf(PlainType(rt), tag, nil)
+	if err == nil && !t.elem.isFlat() {
+		return nil, fmt.Errorf("%w: the values of a do.Map cannot have maps or slices: use arrays, or %v",
+			ErrDeclare, PlainType(rt))
+	}
+	return t, err
 }
 
 // kindOf returns the kind of a Go type.

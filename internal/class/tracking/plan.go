@@ -6,6 +6,7 @@
 package tracking
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 
@@ -86,7 +87,8 @@ type Member struct {
 	Shadow   shadow.Type // copies and compares the Go values
 	group    int
 	copyAt   uintptr
-	reencode fields.Reencoder // nil unless it is a map
+	reencode fields.Reencoder // nil unless it is a Go map
+	Content  reflect.Type     // of a do.Map: the slice that is all of its memory. Otherwise nil
 
 	// Of a predicted field.
 	used  uintptr // the offset of its UsedMember in the plan's type
@@ -123,8 +125,11 @@ func (p *Plan) Finish() {
 			m.Shadow = shadow.Of(m.GoType)
 		}
 
+		if fields.IsSorted(m.GoType) {
+			m.Content = m.GoType.Field(0).Type
+		}
 		if m.Input == nil {
-			p.addContainers(i, m.Offset, m.GoType)
+			p.addContainers(i, m.Offset, cmp.Or(m.Content, m.GoType))
 		}
 		p.HasDB = p.HasDB || m.Keywords.Has(fields.DB)
 		if p.unloaded == nil && !m.Keywords.Any(fields.Required|fields.RAM) && !m.RowOnly {

@@ -43,11 +43,12 @@ func (vs *Values) HasLarge() bool {
 	return vs.copies != nil && slices.Contains(unsafe.Slice((*Scope)(vs.copies), len(vs.Plan.groups)), Large)
 }
 
-// scopeOfCopy returns the scope of a group whose values are saved. A list that decides who sees what is never Large.
+// scopeOfCopy returns the scope of a group whose values are saved. A list that decides who sees what is never Large,
+// and neither is a do.Map.
 func (vs *Values) scopeOfCopy(g *group) Scope {
 	large := g.size > largeBytes*flatFactor
 	if g.same != nil {
-		large = len(vs.saved(g.first)) > largeBytes
+		large = len(vs.saved(g.first)) > largeBytes && vs.Plan.Members[g.first].Content == nil
 	}
 
 	if large && g.scope == Stored && !vs.Plan.Members[g.first].Keywords.Has(fields.Watch) {

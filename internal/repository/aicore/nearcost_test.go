@@ -27,6 +27,7 @@ type Pedlar struct {
 	Pos       coretest.Ground  `do:"required,broadcast,position"`
 	Counts    map[string]int32 `do:"required,db"`
 	Wares     map[string]Ware  `do:"required,db"`
+	Sorted    do.Map[Ware]     `do:"required,db"`
 	Slots     []Ware           `do:"required,db"`
 }
 
@@ -40,6 +41,7 @@ func BenchmarkLookAtNeighbours(b *testing.B) {
 		{"empty", func(*Pedlar, string) {}},
 		{"map of numbers", func(p *Pedlar, item string) { p.Counts[item] = 1 }},
 		{"map of structs", func(p *Pedlar, item string) { p.Wares[item] = Ware{Count: 1, Maker: item} }},
+		{"do.Map of structs", func(p *Pedlar, item string) { p.Sorted.Set(item, Ware{Count: 1, Maker: item}) }},
 		{"list of structs", func(p *Pedlar, item string) { p.Slots = append(p.Slots, Ware{Count: 1, Maker: item}) }},
 	} {
 		b.Run(c.name, func(b *testing.B) {
@@ -82,4 +84,33 @@ func BenchmarkLookAtNeighbours(b *testing.B) {
 			require.Empty(b, x.Errs)
 		})
 	}
+}
+
+// A visit that changes only a large Go map needs Atomic for that.
+func TestAVisitSendsTheChangeOfADoMapAtOnce(t *testing.T) {
+	x := newAITest(t, func(c *repository.Config) {
+		c.AlwaysSkims = true
+		require.NoError(t, c.Registry.Class(Pedlar{}))
+	})
+	x.step(shardOf(0, 1, 2, 3, 4))
+
+	p := do.New[Pedlar]()
+	for i := range 200 {
+		p.Sorted.Set(fmt.Sprint("item ", i), Ware{Count: 1})
+	}
+	require.NoError(t, x.a.Create(p, Place{At: coretest.StreetAt}))
+	x.accept(x.one())
+
+	visits := 0
+	repository.TickEach(&x.a.State, period, func(_ context.Context, p *Pedlar, _ time.Duration) error {
+		if visits++; visits == 3 {
+			p.Sorted.Set("item 7", Ware{Count: 2})
+		}
+		return nil
+	})
+	for want := range 3 {
+		x.tick(int64(period))
+		require.Len(t, x.bodies(), want/2)
+	}
+	require.Empty(t, x.Errs)
 }

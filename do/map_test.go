@@ -1,0 +1,161 @@
+package do_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"testing"
+	"unsafe"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+)
+
+func codecFor[T any](t *testing.T) *fields.Codec {
+	typ, err := fields.TypeOf(reflect.TypeFor[T](), fields.Tag{})
+	require.NoError(t, err)
+	codec, err := fields.CodecOf(reflect.TypeFor[T](), typ)
+	require.NoError(t, err)
+	return codec
+}
+
+// The map grows to three levels of nodes, and shrinks to nothing, twice.
+func TestAMapBehavesLikeAGoMap(t *testing.T) {
+	const keys = 3000
+	ofMap, ofPlain := codecFor[do.Map[int32]](t), codecFor[map[string]int32](t)
+	m, plain := do.MapOf[int32](nil), map[string]int32{}
+	rng := rand.New(rand.NewPCG(1, 2))
+
+	for round := range 4 {
+		for step, n := range rng.Perm(keys) {
+			key, other := fmt.Sprint(n), fmt.Sprint(rng.IntN(keys))
+			earlier, wasLong := m.All(), len(plain)
+
+			if round%2 == 0 {
+				m.Set(key, int32(step))
+				plain[key] = int32(step)
+			} else {
+				m.Delete(key)
+				m.Delete(key)
+				delete(plain, key)
+			}
+			if _, has := plain[other]; has {
+				m.Set(other, m.Get(other)+1)
+				plain[other]++
+			}
+
+			_, has := plain[key]
+			require.Equal(t, has, m.Has(key))
+			require.Equal(t, plain[other], m.Get(other))
+			require.Equal(t, len(plain), m.Len())
+			if step%101 != 0 {
+				continue
+			}
+
+			require.Len(t, maps.Collect(earlier), wasLong, "a loop does not see changes")
+			encoded := ofMap.Append(nil, unsafe.Pointer(&m))
+			require.Equal(t, ofPlain.Append(nil, unsafe.Pointer(&plain)), encoded)
+
+			switch step % 3 { // go on with a tree that was built at once
+			case 0:
+				m = do.MapOf(plain)
+			case 1:
+				_, err := ofMap.Decode(unsafe.Pointer(&m), encoded)
+				require.NoError(t, err)
+			}
+			require.Equal(t, plain, maps.Collect(m.All()))
+		}
+	}
+	require.Zero(t, m.Len())
+}
+
+func TestALoopOverAMapIsInOrderAndCanEnd(t *testing.T) {
+	m := do.MapOf[bool](nil)
+	for i := range 2000 {
+		m.Set(fmt.Sprint(i), true)
+	}
+
+	var keys []string
+	for key := range m.All() {
+		if keys = append(keys, key); len(keys) == 1500 {
+			break
+		}
+	}
+	require.Len(t, keys, 1500)
+	require.True(t, slices.IsSorted(keys))
+}
+
+func TestCopiesOfAMapShareItsEntries(t *testing.T) {
+	m := do.MapOf(map[string]int32{"rope": 1})
+	give := func(to do.Map[int32]) { to.Set("axe", 2) }
+	give(m)
+	require.Equal(t, "map[axe:2 rope:1]", fmt.Sprint(m))
+
+	text, err := json.Marshal(m)
+	require.NoError(t, err)
+	var read do.Map[int32]
+	require.NoError(t, json.Unmarshal(text, &read))
+	require.Equal(t, m.String(), read.String())
+
+	other := m
+	other.Clear()
+	require.Zero(t, m.Len())
+}
+
+func TestTheZeroMapIsLikeANilMap(t *testing.T) {
+	var m do.Map[string]
+	m.Delete("rope")
+	m.Clear()
+	require.Empty(t, m.Get("rope"))
+	require.Empty(t, maps.Collect(m.All()))
+	require.Equal(t, []byte(fields.EmptyMap()), codecFor[do.Map[string]](t).Append(nil, unsafe.Pointer(&m)))
+	require.PanicsWithValue(t, "do: Set of a zero Map: make the object with do.New, or the Map with do.MapOf",
+		func() { m.Set("rope", "long") })
+}
+
+func TestAMapIsRefusedWhereItsChangesCouldBeMissed(t *testing.T) {
+	type Rune struct{ Marks [2][]byte }
+	type Nested struct {
+		do.Object
+		Bags []do.Map[int32] `do:"ram"`
+	}
+	type Deep struct {
+		do.Object
+		Runes do.Map[Rune] `do:"ram"`
+	}
+	type Posted struct {
+		do.Object
+		Gold   int32 `do:"required,db"`
+		Parcel do.Message[do.Map[int32]]
+	}
+
+	require.ErrorContains(t, do.NewRegistry().Class(Nested{}), "cannot be a part of another value")
+	require.ErrorContains(t, do.NewRegistry().Class(Deep{}), "cannot have maps or slices")
+	require.ErrorContains(t, do.NewRegistry().Class(Posted{}), "argument of a message cannot be a do.Map")
+}
+
+func TestAMapHasTheSchemaOfAGoMap(t *testing.T) {
+	type Tool struct {
+		Runes [2]int32 `do:"was=Marks"`
+	}
+	plain, sorted := do.NewRegistry(), do.NewRegistry()
+	{
+		type Bag struct {
+			do.Object
+			Items map[string]Tool `do:"required,db,maxlen=50"`
+		}
+		require.NoError(t, plain.Class(Bag{}))
+	}
+	type Bag struct {
+		do.Object
+		Items do.Map[Tool] `do:"required,db,maxlen=50"`
+	}
+	require.NoError(t, sorted.Class(Bag{}))
+	require.Equal(t, string(plain.Schema().Text()), string(sorted.Schema().Text()))
+	require.Equal(t, map[string]string{"Runes": "Marks"}, sorted.Schema().Class("Bag").FieldByName("Items").Was)
+}
