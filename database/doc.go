@@ -25,7 +25,7 @@
 // canonical msgpack, as in messages. A backend may keep them in another form, with the same limits everywhere:
 //
 //   - a time is kept to the microsecond, rounded down, as PostgreSQL does, wherever it is in a value;
-//   - the negative zero of a float becomes zero;
+//   - the negative zero of a float becomes zero, and each NaN becomes that of package math;
 //   - a string with a NUL character is refused with ErrValue, wherever it is in a value, since PostgreSQL has no way to
 //     hold one. State servers refuse it before anybody hears of it.
 //

@@ -71,7 +71,7 @@ func (s *suite) everyType(t *testing.T) {
 	for _, c := range typeValues {
 		types = append(types, c.typ)
 	}
-	d := s.openWith(t, typedClass(t, "db", any, append(types, "time", "[]time", "{T time}")...))
+	d := s.openWith(t, typedClass(t, "db", any, append(types, "time", "[]time", "{T time}", "{F float64}")...))
 	next := uint64(0)
 	check := func(name string, stored, want []byte) {
 		next++
@@ -104,12 +104,15 @@ func (s *suite) everyType(t *testing.T) {
 	float := fmt.Sprintf("F%d", 10)
 	check(float, fields.AppendFloat64(nil, math.Copysign(0, -1)), fields.AppendFloat64(nil, 0))
 	check(float, fields.AppendFloat64(nil, math.Inf(-1)), fields.AppendFloat64(nil, math.Inf(-1)))
-	nan := id(9999)
-	d.must(database.Op{Kind: database.OpCreate, ID: nan, Class: d.class("Typed"), Fields: fields.MapOf(fields.Pair{Number: d.number("Typed", float), Value: fields.AppendFloat64(nil, math.NaN())})})
-	got, _ := d.all(nan).Get(d.number("Typed", float))
-	v, _, err := fields.ReadFloat64(got)
-	require.NoError(t, err)
-	require.True(t, math.IsNaN(v), "a NaN is a value, not absent")
+
+	// On x86, 0/0 has other bits than math.NaN.
+	single, nested := "F9", fmt.Sprintf("F%d", len(types)+3)
+	inStruct := func(f float64) []byte { return fields.AppendFloat64(fields.AppendArrayHeader(nil, 1), f) }
+	for _, nan := range []float64{math.NaN(), math.Float64frombits(0xfff8 << 48)} {
+		check(float, fields.AppendFloat64(nil, nan), fields.AppendFloat64(nil, math.NaN()))
+		check(single, fields.AppendFloat32(nil, float32(nan)), fields.AppendFloat32(nil, float32(math.NaN())))
+		check(nested, inStruct(nan), inStruct(math.NaN()))
+	}
 }
 
 // randomValues writes random values of a few types and compares the results with a map in memory.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/stored/storedvalue"
 )
 
 // scalar decodes the value of a type without parts as bool, int64, uint64, float32, float64, string, []byte, time.Time or
@@ -90,11 +91,11 @@ func appendScalar(dst []byte, t *fields.Type, v any) ([]byte, error) {
 		}
 	case fields.KindFloat32:
 		if f, ok := asFloat(v); ok {
-			return fields.AppendFloat32(dst, float32(f)), nil
+			return fields.AppendFloat32(dst, storedvalue.Float(float32(f))), nil
 		}
 	case fields.KindFloat64:
 		if f, ok := asFloat(v); ok {
-			return fields.AppendFloat64(dst, f), nil
+			return fields.AppendFloat64(dst, storedvalue.Float(f)), nil
 		}
 	case fields.KindPacked:
 		if f, ok := asFloat(v); ok {

@@ -22,10 +22,10 @@ func appendNormal(dst []byte, t *fields.Type, b []byte) (out, rest []byte, err e
 	switch t.Kind() {
 	case fields.KindFloat32:
 		v, rest, err := fields.ReadFloat32(b)
-		return fields.AppendFloat32(dst, v+0), rest, err // +0 makes a negative zero positive
+		return fields.AppendFloat32(dst, Float(v)), rest, err
 	case fields.KindFloat64:
 		v, rest, err := fields.ReadFloat64(b)
-		return fields.AppendFloat64(dst, v+0), rest, err
+		return fields.AppendFloat64(dst, Float(v)), rest, err
 	case fields.KindString:
 		v, rest, err := fields.ReadString(b)
 		if bytes.IndexByte(v, 0) >= 0 {
@@ -69,6 +69,14 @@ func appendNormal(dst []byte, t *fields.Type, b []byte) (out, rest []byte, err e
 		return nil, nil, err
 	}
 	return append(dst, b[:n]...), b[n:], nil
+}
+
+// Float returns the normal form of a float: there is only one zero, and only one NaN.
+func Float[F float32 | float64](v F) F {
+	if math.IsNaN(float64(v)) {
+		return F(math.NaN())
+	}
+	return v + 0 // which makes a negative zero positive
 }
 
 // wholeMicros rounds unix nanoseconds down to the microsecond, or up where the result would overflow.
