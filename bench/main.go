@@ -100,7 +100,8 @@ func (o *options) choose() ([]row, []pair, error) {
 		return nil, nil, fmt.Errorf("-players %d: use a multiple of ten", o.players)
 	}
 	if o.page != "" && (o.console || o.players > 0 || o.against != "" || o.ratios) {
-		return nil, nil, errors.New("-page is for the default settings: leave out -console, -players, -against and -ratios")
+		return nil, nil, errors.New("-page is for the default settings: " +
+			"leave out -console, -players, -against and -ratios")
 	}
 
 	var rows, peers []row

@@ -116,5 +116,6 @@ func (r ratio) interval() string {
 // ratioLine is the result of a pair in the terminal.
 func (all results) ratioLine(p pair) string {
 	r := all.ratio(p)
-	return fmt.Sprintf("%s against %s: %.3f%s in %d rounds", p.ours.name(), p.theirs.name(), r.mean, r.interval(), r.rounds)
+	return fmt.Sprintf("%s against %s: %.3f%s in %d rounds",
+		p.ours.name(), p.theirs.name(), r.mean, r.interval(), r.rounds)
 }

@@ -24,8 +24,8 @@ import (
 // A Map can be the type of a whole field, but not a part of another value, or the argument of a [Message]. V must not
 // have maps or slices, since a change inside one of those would go unnoticed.
 type Map[V any] struct {
-	// content has one element, unless the Map is zero. It is a slice, so that package tracking handles it like any other
-	// memory that variables and fields can share.
+	// content has one element, unless the Map is zero. It is a slice, so that package tracking handles it like any
+	// other memory that variables and fields can share.
 	content []fields.Sorted[V]
 }
 

@@ -115,7 +115,8 @@ func (w *walker) message(class *decl.Class, f reflect.StructField, base uintptr)
 		Secret: tag.Secret, Alarm: f.Type == reflect.TypeFor[Alarm](), Arg: messageArgOf(f.Type),
 	}}
 	if fields.IsSorted(m.Kind.Arg) {
-		return fmt.Errorf("%w: the argument of a message cannot be a do.Map: use %v", ErrSchema, fields.PlainType(m.Kind.Arg))
+		return fmt.Errorf("%w: the argument of a message cannot be a do.Map: use %v",
+			ErrSchema, fields.PlainType(m.Kind.Arg))
 	}
 
 	m.Limits, err = fields.TypeOf(m.Kind.Arg, tag)

@@ -11,7 +11,8 @@ import (
 // has no keys but those of earlier, which must be a checked map with any type of elements, and must not overlap dst.
 type Reencoder func(dst []byte, p unsafe.Pointer, earlier []byte) []byte
 
-// ReencoderOf, for otpd's own packages, returns the Reencoder of a Go map for which CodecOf succeeds, and otherwise nil.
+// ReencoderOf, for otpd's own packages, returns the Reencoder of a Go map for which CodecOf succeeds.
+// It returns nil for any other type.
 func ReencoderOf(rt reflect.Type, t *Type) Reencoder {
 	if rt.Kind() != reflect.Map {
 		return nil

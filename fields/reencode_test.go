@@ -38,6 +38,7 @@ func TestReencodingGivesTheBytesOfEncoding(t *testing.T) {
 
 		m.Elem().SetMapIndex(reflect.ValueOf("m"), elem)
 		m.Elem().SetMapIndex(reflect.ValueOf("c"), reflect.Value{})
-		require.Equal(t, whole.append(nil, m.UnsafePointer()), ReencoderOf(rt, typ)(nil, m.UnsafePointer(), earlier), rt)
+		again := ReencoderOf(rt, typ)(nil, m.UnsafePointer(), earlier)
+		require.Equal(t, whole.append(nil, m.UnsafePointer()), again, rt)
 	}
 }

@@ -5,8 +5,9 @@ import (
 	"unsafe"
 )
 
-// entries is the copy of a map that is not empty. The variable of the copy points to it instead of a map, because reflect cannot look a
-// key up without allocating. Go begins each iteration at a random entry, but mostly goes on in the same order, so nothing is hashed.
+// entries is the copy of a map that is not empty. The variable of the copy points to it instead of a map, because
+// reflect cannot look a key up without allocating. Go begins each iteration at a random entry, but mostly goes on in
+// the same order, so nothing is hashed.
 type entries struct {
 	keys       []string // in the order of one iteration
 	values     unsafe.Pointer

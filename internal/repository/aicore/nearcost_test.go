@@ -59,7 +59,8 @@ func BenchmarkLookAtNeighbours(b *testing.B) {
 				}
 				require.NoError(b, x.a.Create(p, Place{At: coretest.StreetAt}))
 				made := x.one().(*wire.Create)
-				x.step(&wire.Done{Context: made.Context, Of: made.Type(), DO: made.DO, Version: do.Version{Inc: 1, N: 1}})
+				first := do.Version{Inc: 1, N: 1}
+				x.step(&wire.Done{Context: made.Context, Of: made.Type(), DO: made.DO, Version: first})
 			}
 			repository.TickEach(&x.a.State, period, func(_ context.Context, p *Pedlar, _ time.Duration) error {
 				p.Pos.X++
