@@ -283,7 +283,7 @@ func (c *crowd) answered(context uint32, b wire.Body) {
 		return
 	}
 	c.first(context, b)
-	if failed {
+	if failed && f.Text != wire.LastWriteKept { // a change that is kept has taken effect
 		require.Empty(c.t, c.updates, "%v to %v, of which something was done", b, a)
 		c.failed(a, f)
 		return
@@ -452,6 +452,8 @@ func (c *crowd) failed(a *errand, f *wire.Failed) {
 			switch op.Kind {
 			case wire.OpMove:
 				ok = ok || c.mayFail(op.Location, f.Code)
+			case wire.OpReply: // it would have to wait for a database that takes no writes
+				ok = ok || f.Code == wire.CodeAway || f.Code == wire.CodeReadOnly
 			case wire.OpSet:
 				if set := valuesOf(op.Fields); set[handle] != "" {
 					ok = ok || unique
