@@ -14,6 +14,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
+	"github.com/otpd/otpd/internal/class/tracking"
 )
 
 func codecFor[T any](t *testing.T) *fields.Codec {
@@ -158,4 +160,29 @@ func TestAMapHasTheSchemaOfAGoMap(t *testing.T) {
 	require.NoError(t, sorted.Class(Bag{}))
 	require.Equal(t, string(plain.Schema().Text()), string(sorted.Schema().Text()))
 	require.Equal(t, map[string]string{"Runes": "Marks"}, sorted.Schema().Class("Bag").FieldByName("Items").Was)
+}
+
+// A visit of TickEach may put off the comparison of a large Go map.
+func TestALargeMapIsAlwaysCompared(t *testing.T) {
+	type Chest struct {
+		do.Object
+		Plain  map[string]int32 `do:"db"`
+		Sorted do.Map[int32]    `do:"db"`
+	}
+
+	entries := map[string]int32{}
+	for i := range 200 {
+		entries[fmt.Sprint("item ", i)] = 1
+	}
+	isPutOff := func(fill func(*Chest)) bool {
+		c := do.New[Chest]()
+		fill(c)
+		in := binding.InstanceOf(&c.Object)
+		in.MarkSaved()
+		require.False(t, in.HasChanges(tracking.All))
+		return in.HasLarge()
+	}
+
+	require.True(t, isPutOff(func(c *Chest) { c.Plain = entries }))
+	require.False(t, isPutOff(func(c *Chest) { c.Sorted = do.MapOf(entries) }))
 }

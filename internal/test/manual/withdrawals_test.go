@@ -430,3 +430,14 @@ func TestLastValuesPrecedeTheDeletionOfAParent(t *testing.T) {
 	})
 	require.Contains(t, g.Saw("spectator"), "four aces")
 }
+
+func TestAnEventBetweenTwoMovesArrivesOnce(t *testing.T) {
+	g := newCardGame(t, 1, 0)
+	g.run(false, assign(func(g *cardGame) { g.casino.Public = []do.Zone{tableZone} }))
+	g.openTable()
+
+	g.run(false, func(_ context.Context, g *cardGame) error {
+		return errors.Join(g.bag.Move(g.in(lobbyZone)), g.bag.Shown.Send("four aces"), g.bag.Move(g.in(tableZone)))
+	})
+	require.Equal(t, 1, strings.Count(g.Saw("spectator"), "four aces"))
+}
