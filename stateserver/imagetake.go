@@ -424,10 +424,11 @@ func (im *Images) goOnWithOpen(out *wire.Outbox) {
 			prepare, _ := m.Body.(*wire.Prepare)
 			t, _ := m.Body.(*wire.OpenTransaction)
 			_, children := m.Body.(*wire.ChildrenHere)
+			turn := turnOf(turns[id], i) // a question about several objects may wait in the line of any of them
 			switch {
 			case t != nil:
 				coordinated = append(coordinated, t)
-			case !slices.Contains(m.To, do.ObjectChannel(id)):
+			case turn == 0 && !slices.Contains(m.To, do.ObjectChannel(id)):
 				im.goOnWith(id, &m, out)
 			case prepare != nil && prepare.Held:
 				if p := im.state.participant.resume(&m); p.Recorded { // it may not have voted yet
@@ -436,7 +437,7 @@ func (im *Images) goOnWithOpen(out *wire.Outbox) {
 			case children:
 				im.state.remotes.childrenReported(&m, m.Body.(*wire.ChildrenHere), out)
 			default:
-				later = append(later, waiting{Message: m, turn: turnOf(turns[id], i)})
+				later = append(later, waiting{Message: m, turn: turn})
 			}
 		}
 	}
