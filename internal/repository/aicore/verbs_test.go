@@ -286,3 +286,24 @@ func TestShardsAreForgottenWithTheirHost(t *testing.T) {
 	require.NotEqual(t, shards.Of(purse.ID()), shards.Of(door.ID()))
 	require.True(t, shards.Known(far.ID()))
 }
+
+// What a tick has changed of another AI's object is held, and leaves when the object goes out of view.
+func TestWriteToAnObjectThatHasLeftTheViewIsCompared(t *testing.T) {
+	x := newAITest(t)
+	e := x.entry(1, 1, 20, "Flippy", 1)
+	_, asked := x.open(20)
+	x.step(&wire.ZonesObjects{Context: asked.Context, Entries: []wire.Entry{e}, Last: true})
+
+	x.a.StartTicks(100*time.Millisecond, func(context.Context, time.Duration) error {
+		x.a.Find(e.DO).(*coretest.AvatarAI).HP--
+		return nil
+	})
+	for range 5 {
+		x.tick(int64(100 * time.Millisecond))
+	}
+	x.sent()
+
+	elsewhere := do.Location{Parent: coretest.Street, Zone: 21}
+	x.step(&wire.ChangingLocation{DO: e.DO, New: elsewhere, Version: do.Version{Inc: 1, N: 9}})
+	require.NotZero(t, x.one().(*wire.SetFields).Had)
+}

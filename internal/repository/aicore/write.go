@@ -126,13 +126,18 @@ func had(p *repository.Op, set fields.Map) uint32 {
 		return fieldset.Had(o.Class, set, func(slot int) []byte { return valueBefore(p, slot) })
 	}
 
+	relation := o.Relation()
+	if relation == 0 && o.Generated { // it has just left the view, and the set builds on what was seen of it
+		relation = fields.Views
+	}
+
 	unknown, stored := false, false
 	for it := set.Iter(); it.Next(); {
 		f := o.Class.Field(it.Number())
 		if f == nil {
 			return 0
 		}
-		unknown = unknown || !f.Keywords.Audience().Any(o.Relation())
+		unknown = unknown || !f.Keywords.Audience().Any(relation)
 		stored = stored || f.Keywords&(fields.DB|fields.Latest) == fields.DB
 	}
 	if unknown && !stored {
