@@ -122,7 +122,7 @@ func (t *tellings) numbered(id do.ID, v do.Version, serial uint16, m fields.Map)
 	t.all(id, m.Filter(func(n fields.Number) bool { return n != f.Number }))
 	value, ok := m.Get(f.Number)
 	x, told := slot{id, int(f.Number)}, numberedValue{v.Inc, serial, string(value)}
-	if !ok || fields.IsNil(value) || slices.Contains(t.bySerial[x], told) {
+	if !ok || fields.IsNil(value) {
 		return
 	}
 
@@ -132,7 +132,11 @@ func (t *tellings) numbered(id do.ID, v do.Version, serial uint16, m fields.Map)
 	for at > 0 && !sorted[at-1].before(told) {
 		at--
 	}
-	t.bySerial[x] = slices.Insert(sorted, at, told)
+	if !slices.Contains(sorted, told) {
+		t.bySerial[x] = slices.Insert(sorted, at, told)
+	} else if !t.w.promoting { // a standby repeats the latest sets that it lacks, be they reports or not
+		return
+	}
 	for _, later := range t.bySerial[x][at:] {
 		t.one(x, later.value)
 	}
