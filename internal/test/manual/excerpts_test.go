@@ -131,6 +131,11 @@ var _ = func(cfg *accounts.Config, repo *ai.Repository, home do.Location, avatar
 
 // handlers.md: large maps
 
+type Hoarder struct {
+	do.Object
+	Items do.Map[int32] `do:"required,db,ownrecv"`
+}
+
 type Item struct{ Icon string }
 
 type Chest struct {
