@@ -156,6 +156,7 @@ type moving struct {
 	count     int
 	confirmed do.Location
 	lastOwn   uint64
+	told      do.Version // of the last move of which the State has told an AI
 }
 
 // latestSerials are the serials of the latest values that were received.

@@ -209,7 +209,14 @@ func (ws *writes) Acknowledge(w *Write, id do.ID, v do.Version, now uint16, othe
 				}
 			}
 		case OpMove:
-			if w.Commit == nil || w.spreads || !o.Runs { // or the State has told of this move long ago, and perhaps of later ones
+			applied := versions[o.ID]
+			if o.ID == id {
+				applied = v
+			}
+
+			// The State may have told of this move long ago, and of later ones.
+			overtaken := !applied.IsZero() && o.moving.told.Compare(applied) > 0
+			if !overtaken && (w.Commit == nil || w.spreads || !o.Runs) {
 				o.moving.confirmed = p.To
 			}
 			o.moving.lastOwn = max(o.moving.lastOwn, w.number)
@@ -494,6 +501,12 @@ func (o *Object) endMove() {
 		}
 	}
 	o.ReindexZone()
+}
+
+// ApplyMove is SetLocation for a move whose version is known.
+func (o *Object) ApplyMove(to do.Location, v do.Version) {
+	o.Version, o.moving.told = v, v
+	o.SetLocation(to)
 }
 
 // SetLocation applies a location that the State has told.

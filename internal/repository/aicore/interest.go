@@ -451,8 +451,7 @@ func (v *zoneView) receiveMoving(m wire.Message, b *wire.ChangingLocation) {
 	if o == nil || b.Version.Compare(o.Version) <= 0 {
 		return
 	}
-	o.Version = b.Version
-	o.SetLocation(b.New)
+	o.ApplyMove(b.New, b.Version)
 	if m.From != v.a.channel {
 		o.Tell(repository.Moved, nil, nil, nil)
 	}

@@ -307,3 +307,27 @@ func TestWriteToAnObjectThatHasLeftTheViewIsCompared(t *testing.T) {
 	x.step(&wire.ChangingLocation{DO: e.DO, New: elsewhere, Version: do.Version{Inc: 1, N: 9}})
 	require.NotZero(t, x.one().(*wire.SetFields).Had)
 }
+
+// The answer to a bundle waits for all its States, while the first one goes on.
+func TestLateAnswerToAMoveDoesNotUndoALaterMove(t *testing.T) {
+	x := newAITest(t)
+	a := x.made("Flippy", Place{At: coretest.StreetAt, Partition: 1})
+	b := x.made("Goofy", Place{Partition: 2})
+	first, second := do.Location{Parent: coretest.Street, Zone: 7}, do.Location{Parent: coretest.Street, Zone: 3}
+	x.do(func(context.Context) error {
+		x.find(b).HP--
+		return x.find(a).Move(first)
+	})
+	bundle := x.one().(*wire.Bundle)
+
+	x.from(x.a.Channel(), &wire.ChangingLocation{DO: a.ID(), New: first, Version: do.Version{Inc: 1, N: 5}})
+	x.step(&wire.ChangingLocation{DO: a.ID(), New: second, Version: do.Version{Inc: 1, N: 7}})
+
+	applied := do.Version{Inc: 1, N: 6}
+	other := map[do.ID]do.ID{a.ID(): b.ID(), b.ID(): a.ID()}[bundle.DO]
+	x.step(&wire.Done{
+		Context: bundle.Context, Of: bundle.Type(), DO: bundle.DO, Version: applied,
+		Others: []wire.Applied{{DO: other, Version: applied}},
+	})
+	require.Equal(t, second, a.Location())
+}
