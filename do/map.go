@@ -19,7 +19,9 @@ import (
 //
 // It has the schema of a Go map, and is stored and sent like one, so a field can change from one to the other without a
 // migration. As with a Go map, a copy of the variable refers to the same entries. The zero Map is empty, and panics
-// if it is set. The fields of an object are ready to be set, as its Go maps are.
+// if it is set. [New] and creating an object make its fields ready to be set, as they do with its Go maps.
+//
+// reflect.DeepEqual compares the entries. To check whether a Map is empty, use Len: other packages see a struct.
 //
 // A Map can be the type of a whole field, but not a part of another value, or the argument of a [Message]. V must not
 // have maps or slices, since a change inside one of those would go unnoticed.
@@ -84,6 +86,9 @@ func (m Map[V]) All() iter.Seq2[string, V] { return m.entries().All }
 
 // String formats the Map like a Go map.
 func (m Map[V]) String() string { return fmt.Sprint(maps.Collect(m.All())) }
+
+// GoString formats the Map for %#v, which failed tests print.
+func (m Map[V]) GoString() string { return fmt.Sprintf("do.MapOf(%#v)", maps.Collect(m.All())) }
 
 // MarshalJSON writes the Map like a Go map.
 func (m Map[V]) MarshalJSON() ([]byte, error) { return json.Marshal(maps.Collect(m.All())) }

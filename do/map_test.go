@@ -26,7 +26,7 @@ func codecFor[T any](t *testing.T) *fields.Codec {
 	return codec
 }
 
-// The map grows to three levels of nodes, and shrinks to nothing, twice.
+// The map grows to several levels of nodes, and shrinks to nothing, twice.
 func TestAMapBehavesLikeAGoMap(t *testing.T) {
 	const keys = 3000
 	ofMap, ofPlain := codecFor[do.Map[int32]](t), codecFor[map[string]int32](t)
@@ -76,6 +76,42 @@ func TestAMapBehavesLikeAGoMap(t *testing.T) {
 	require.Zero(t, m.Len())
 }
 
+// Games compare fields with require.Equal, which looks at the tree inside a Map.
+func TestMapsWithTheSameEntriesAreDeeplyEqual(t *testing.T) {
+	rng := rand.New(rand.NewPCG(3, 4))
+	for round := range 60 {
+		m, plain := do.MapOf[int](nil), map[string]int{}
+		keys := make([]string, 1+round*round/6)
+		for i := range keys {
+			keys[i] = fmt.Sprintf("%d %04d", round, i)
+		}
+
+		for pass := range 4 { // fill it and empty it, twice
+			if pass == 1+round%2 {
+				slices.Sort(keys)
+			} else {
+				rng.Shuffle(len(keys), reflect.Swapper(keys))
+			}
+			if pass == 2 {
+				slices.Reverse(keys)
+			}
+
+			for step, key := range keys {
+				if pass%2 == 0 {
+					m.Set(key, step)
+					plain[key] = step
+				} else {
+					m.Delete(key)
+					delete(plain, key)
+				}
+				if len(plain) < 40 || step%20 == 0 {
+					require.True(t, reflect.DeepEqual(do.MapOf(plain), m), "round %d, pass %d, step %d", round, pass, step)
+				}
+			}
+		}
+	}
+}
+
 func TestALoopOverAMapIsInOrderAndCanEnd(t *testing.T) {
 	m := do.MapOf[bool](nil)
 	for i := range 2000 {
@@ -97,6 +133,7 @@ func TestCopiesOfAMapShareItsEntries(t *testing.T) {
 	give := func(to do.Map[int32]) { to.Set("axe", 2) }
 	give(m)
 	require.Equal(t, "map[axe:2 rope:1]", fmt.Sprint(m))
+	require.Equal(t, `do.MapOf(map[string]int32{"axe":2, "rope":1})`, fmt.Sprintf("%#v", m))
 
 	text, err := json.Marshal(m)
 	require.NoError(t, err)

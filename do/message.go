@@ -30,7 +30,7 @@ import (
 // and can send the goods back. A behaviour with OnPay needs that method, which may be empty, unless T is an empty
 // struct. Such a message is removed if it has neither a target nor that method.
 //
-// T is any type that a field can have. A tag is optional: it may have limits for the argument, secret and was=.
+// T is any type that a field can have, except a [Map]. A tag is optional: it may have limits, secret and was=.
 // Clients know nothing of messages, and they take no field numbers. See
 // https://github.com/otpd/otpd/blob/main/docs/games/messages.md.
 type Message[T any] struct{ messageHandle }

@@ -1,28 +1,38 @@
 package fields
 
 import (
+	"hash/maphash"
+	"math/bits"
 	"reflect"
 	"slices"
 	"unsafe"
 )
 
 // Sorted, for otpd's own packages, is the content of a do.Map: entries in the order of their keys. It never changes, so
-// two that have the same address are equal. With and Without share all but one path of its B+ tree.
+// two that have the same address are equal. With and Without share all but one path of its B+ tree. The shape of the
+// tree depends on its keys alone, so reflect.DeepEqual finds two with the same entries equal, however they were made.
 type Sorted[V any] struct {
-	root *node[V] // nil: it is empty
+	root *node[V] // nil: it is empty. An inner root has several children.
 }
 
-// node is a leaf with values, or an inner node with children. It is never empty. In an inner node, keys[i] is at most
-// the first key below children[i], and above all keys of the children before it. keys[0] is not used there.
+// node is a leaf with values, or an inner node with children. It is never empty. In an inner node, keys[i] is the first
+// key below children[i].
 type node[V any] struct {
 	keys     []string
 	values   []V
 	children []*node[V]
 	entries  int // at and below it
+	height   int // 0 for a leaf
 }
 
-// nodeWidth is the most keys of a node.
-const nodeWidth = 32
+// nodeSeed is random, so that players cannot choose keys that all end up in one node.
+var nodeSeed = maphash.MakeSeed()
+
+// beginsNode reports whether a key is the first of its node at some height. One in 16 keys begins a leaf, one in 16 of
+// those also begins the node above, and so on.
+func beginsNode(key string, height int) bool {
+	return bits.TrailingZeros64(maphash.String(nodeSeed, key))/4 > height
+}
 
 // newNode returns nil if there are no keys. Either values or children is nil.
 func newNode[V any](keys []string, values []V, children []*node[V]) *node[V] {
@@ -33,34 +43,46 @@ func newNode[V any](keys []string, values []V, children []*node[V]) *node[V] {
 	n := &node[V]{keys: keys, values: values, children: children, entries: len(values)}
 	for _, child := range children {
 		n.entries += child.entries
+		n.height = child.height + 1
 	}
 	return n
 }
 
 // part returns a node with some of the keys.
 func (n *node[V]) part(from, to int) *node[V] {
-	if n.children == nil {
+	switch {
+	case to-from == len(n.keys):
+		return n
+	case n.children == nil:
 		return newNode(n.keys[from:to], n.values[from:to], nil)
 	}
 	return newNode(n.keys[from:to], nil, n.children[from:to])
 }
 
-// rootOf returns a tree with the content of a node that may be nil, or wider than nodeWidth.
+// rootOf returns a tree with the content of a node that may be nil, or undivided.
 func rootOf[V any](n *node[V]) *node[V] {
-	for n != nil && len(n.keys) > nodeWidth {
-		keys, children := n.divide()
-		n = newNode(keys, nil, children)
+	for keys, parts := n.divide(); len(parts) > 1; keys, parts = n.divide() {
+		n = newNode(keys, nil, parts)
+	}
+	for n != nil && len(n.children) == 1 {
+		n = n.children[0]
 	}
 	return n
 }
 
-// divide returns the least number of equal parts of a node that are no wider than nodeWidth, and their first keys.
+// divide cuts a node, which may be nil, before each key that begins one. It returns the parts and their first keys.
 func (n *node[V]) divide() (keys []string, parts []*node[V]) {
-	count := (len(n.keys) + nodeWidth - 1) / nodeWidth
-	for i := range count {
-		part := n.part(i*len(n.keys)/count, (i+1)*len(n.keys)/count)
-		keys = append(keys, part.keys[0])
-		parts = append(parts, part)
+	if n == nil {
+		return nil, nil
+	}
+
+	from := 0
+	for to := 1; to <= len(n.keys); to++ {
+		if to == len(n.keys) || beginsNode(n.keys[to], n.height) {
+			keys = append(keys, n.keys[from])
+			parts = append(parts, n.part(from, to))
+			from = to
+		}
 	}
 	return keys, parts
 }
@@ -79,7 +101,13 @@ func spliced[T any](list []T, from, to int, others ...T) []T {
 	return slices.Concat(list[:from], others, list[to:])
 }
 
-// with returns a copy of the node that has an entry. It may be one key wider than nodeWidth.
+// replaced returns an undivided copy of the node, in which the parts of child take the place of children[from:to].
+func (n *node[V]) replaced(from, to int, child *node[V]) *node[V] {
+	keys, parts := child.divide()
+	return newNode(spliced(n.keys, from, to, keys...), nil, spliced(n.children, from, to, parts...))
+}
+
+// with returns an undivided copy of the node that has an entry.
 func (n *node[V]) with(key string, value V) *node[V] {
 	if n.children == nil {
 		i, found := slices.BinarySearch(n.keys, key)
@@ -91,15 +119,13 @@ func (n *node[V]) with(key string, value V) *node[V] {
 
 	i := n.childFor(key)
 	child := n.children[i].with(key, value)
-	if len(child.keys) <= nodeWidth {
+	if child.entries == n.children[i].entries { // the keys are the same
 		return newNode(n.keys, nil, spliced(n.children, i, i+1, child))
 	}
-
-	keys, halves := child.divide()
-	return newNode(spliced(n.keys, i+1, i+1, keys[1]), nil, spliced(n.children, i, i+1, halves...))
+	return n.replaced(i, i+1, child)
 }
 
-// without returns a copy of the node that lacks one of its entries, or nil if that was the last one.
+// without returns an undivided copy of the node that lacks one of its entries, or nil if that was the last one.
 func (n *node[V]) without(key string) *node[V] {
 	if n.children == nil {
 		i, _ := slices.BinarySearch(n.keys, key)
@@ -107,10 +133,13 @@ func (n *node[V]) without(key string) *node[V] {
 	}
 
 	i := n.childFor(key)
-	if child := n.children[i].without(key); child != nil {
-		return newNode(n.keys, nil, spliced(n.children, i, i+1, child))
+	if i == 0 || key != n.keys[i] {
+		return n.replaced(i, i+1, n.children[i].without(key))
 	}
-	return newNode(spliced(n.keys, i, i+1), nil, spliced(n.children, i, i+1))
+
+	a, b := n.children[i-1], n.children[i] // only the key has kept them apart
+	both := newNode(slices.Concat(a.keys, b.keys), slices.Concat(a.values, b.values), slices.Concat(a.children, b.children))
+	return n.replaced(i-1, i+1, both.without(key))
 }
 
 // leaves yields the leaves at and below a node, which may be nil. It reports whether yield has wanted all of them.
@@ -173,7 +202,7 @@ func (s Sorted[V]) Without(key string) Sorted[V] {
 	if _, ok := s.Get(key); !ok {
 		return s
 	}
-	return Sorted[V]{s.root.without(key)}
+	return Sorted[V]{rootOf(s.root.without(key))}
 }
 
 // All yields the entries in the order of their keys.
