@@ -105,7 +105,8 @@ func TestMapsWithTheSameEntriesAreDeeplyEqual(t *testing.T) {
 					delete(plain, key)
 				}
 				if len(plain) < 40 || step%20 == 0 {
-					require.True(t, reflect.DeepEqual(do.MapOf(plain), m), "round %d, pass %d, step %d", round, pass, step)
+					isEqual := reflect.DeepEqual(do.MapOf(plain), m)
+					require.True(t, isEqual, "round %d, pass %d, step %d", round, pass, step)
 				}
 			}
 		}

@@ -138,7 +138,8 @@ func (n *node[V]) without(key string) *node[V] {
 	}
 
 	a, b := n.children[i-1], n.children[i] // only the key has kept them apart
-	both := newNode(slices.Concat(a.keys, b.keys), slices.Concat(a.values, b.values), slices.Concat(a.children, b.children))
+	keys := slices.Concat(a.keys, b.keys)
+	both := newNode(keys, slices.Concat(a.values, b.values), slices.Concat(a.children, b.children))
 	return n.replaced(i-1, i+1, both.without(key))
 }
 
