@@ -65,10 +65,17 @@ func playEach(t *testing.T, s *Suite, scenarios []*Scenario, udp bool) {
 // turns is held by each scenario that playEach plays.
 var turns sync.RWMutex
 
-// takeTurn waits until a scenario may be played. In dial_first_slow the link uses up 3.5 of the 5 s that a daemon allows for a handshake.
-// On a busy machine the other worlds of this process can take the rest, so it is played alone.
+// playedAlone has the scenarios that need short round trips. On a busy machine, the other worlds of this process make
+// a round trip take a second or more, and a correct client adapts to that.
+var playedAlone = map[string]bool{
+	"dial_first_slow":  true, // the link uses up 3.5 of the 5 s that a daemon allows for a handshake
+	"rest":             true, // a client repeats its ping when the pong takes more than 350 ms
+	"timing_intervals": true, // a timeline draws all objects later by half a round trip
+}
+
+// takeTurn waits until a scenario may be played.
 func takeTurn(sc *Scenario) (end func()) {
-	if sc.Name == "dial_first_slow" {
+	if playedAlone[sc.Name] {
 		turns.Lock()
 		return turns.Unlock
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/otpd/otpd/internal/sys/sleep"
 )
 
-// These steps wait for something that a client without the frames about timing never does. So a busy machine cannot
-// fail them.
+// These steps wait for something that a client without the frames about timing never does. So a short stall of the
+// machine cannot fail them.
 
 const (
 	strideTime = 500 * time.Millisecond
