@@ -1,7 +1,6 @@
 package migrate
 
 import (
-	"io"
 	"os"
 	"testing"
 	"time"
@@ -24,10 +23,10 @@ func TestMain(m *testing.M) { os.Exit(testpg.Main(m)) }
 func TestSavedShardsAreCarriedOver(t *testing.T) {
 	ctx, address := t.Context(), testpg.URL(t)
 	up := func(text string) *do.Schema {
-		s, err := do.ParseSchema([]byte(text))
-		require.NoError(t, err)
-		require.NoError(t, (&Command{DB: address, Schema: s, Replace: true, Out: io.Discard, Notices: io.Discard}).Up(ctx))
-		return s
+		c := command(t, address, "", text)
+		c.Replace = true
+		require.NoError(t, c.Up(ctx))
+		return c.Schema
 	}
 	light := up("dclass Lamp { int8 Light ram; };").Class("Lamp").Fields()[0]
 	b, err := sqldb.Open(ctx, address)

@@ -27,7 +27,10 @@ const (
 func command(t *testing.T, db, data, text string) *Command {
 	s, err := do.ParseSchema([]byte(text))
 	require.NoError(t, err)
-	return &Command{DB: db, Data: data, Schema: s, Out: io.Discard, Notices: io.Discard}
+
+	c := &Command{DB: db, Data: data, Schema: s, Out: io.Discard, Notices: io.Discard}
+	c.BackupDir = t.TempDir() // by default, a backup may go to the working directory
+	return c
 }
 
 func TestAConversionIsRefusedWhileADaemonRuns(t *testing.T) {
