@@ -65,8 +65,8 @@ func playEach(t *testing.T, s *Suite, scenarios []*Scenario, udp bool) {
 // turns is held by each scenario that playEach plays.
 var turns sync.RWMutex
 
-// playedAlone has the scenarios that need short round trips. On a busy machine, the other worlds of this process make
-// a round trip take a second or more, and a correct client adapts to that.
+// playedAlone has the scenarios that need short round trips. On a busy machine, the other worlds of this process can
+// delay an answer by hundreds of milliseconds, and a correct client adapts to that.
 var playedAlone = map[string]bool{
 	"dial_first_slow":  true, // the link uses up 3.5 of the 5 s that a daemon allows for a handshake
 	"rest":             true, // a client repeats its ping when the pong takes more than 350 ms
