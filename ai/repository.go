@@ -17,6 +17,7 @@ import (
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/internal/repository/courier"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/web/routes"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
@@ -24,14 +25,14 @@ import (
 
 // Errors, besides those that the cluster answers with (wire.Error, to be compared by wire.Code).
 var (
-	ErrClosed         = repository.ErrClosed
+	ErrClosed         = loop.ErrClosed
 	ErrNoObject       = repository.ErrNoObject
 	ErrOtherPartition = repository.ErrOtherPartition
-	ErrNoHandler      = repository.ErrNoHandler
-	ErrOffLoop        = repository.ErrOffLoop
-	ErrOnLoop         = repository.ErrOnLoop
+	ErrNoHandler      = loop.ErrNoHandler
+	ErrOffLoop        = loop.ErrOffLoop
+	ErrOnLoop         = loop.ErrOnLoop
 	ErrPanic          = repository.ErrPanic
-	ErrUnanswered     = repository.ErrUnanswered
+	ErrUnanswered     = loop.ErrUnanswered
 	// ErrOffGrid is wrapped by errors about a position outside of the grid that the object is on.
 	ErrOffGrid = repository.ErrOffGrid
 	// ErrNoParent is wrapped by the refusal of a Create or Move below a parent that does not exist.
@@ -155,7 +156,7 @@ type Repository struct {
 	// Set by Connect, then read-only.
 	holder
 	core     *aicore.AI
-	loop     *repository.Loop
+	loop     *loop.Loop
 	log      *slog.Logger
 	name     string
 	program  wire.Program
@@ -241,7 +242,7 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 		Report: r.report, Now: func() int64 { return r.director.Now().UnixNano() },
 	}
 	core.Explain = func(text string, attrs ...any) { r.log.Info("ai: "+text, append(attrs, "name", r.name)...) }
-	shell := repository.Shell{
+	shell := loop.Shell{
 		Flush: r.flush, Pull: r.pull, Wake: r.wake, Ended: r.ended, Host: host,
 	}
 	if host == nil {
@@ -271,7 +272,7 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 	})
 	r.holder = aicore.Hold(r.core)
 	r.core.Limits.Log = r.logRefusals
-	r.loop = repository.NewLoop(r.core, shell)
+	r.loop = loop.New(r.core, &r.core.Scheduler, shell)
 	aicore.AttachMover(ctx, r.core, r.loop)
 	r.deadline = aicore.LeaveDeadlineOf(ctx)
 	r.join()

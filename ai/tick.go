@@ -130,7 +130,7 @@ func (r *Repository) Sleep(ctx context.Context, d time.Duration) error { return 
 // Offload runs fn on a goroutine of its own while the handler waits and others run. It is for work that takes long or
 // blocks. fn must not use objects. If ctx ends first, fn continues. It is a save point.
 func (r *Repository) Offload(ctx context.Context, what string, fn func() error) error {
-	return r.loop.Offload(ctx, &r.core.State, what, fn)
+	return r.core.Offload(ctx, r.loop, what, fn)
 }
 
 // Elsewhere lets a handler wait for something that does not happen on the loop. start begins it and must not block. done is

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
@@ -42,7 +43,7 @@ var errBehind = errors.New("the agent does not read")
 type connection struct {
 	// Set by newConnection, then read-only.
 	conn    transport.Conn
-	loop    *repository.Loop
+	loop    *loop.Loop
 	receive func(b []byte, datagram bool, at int64) // called on the loop
 	lost    func(err error)                         // called on any goroutine when the connection has ended
 	cancel  context.CancelFunc
@@ -65,7 +66,7 @@ var _ repository.Line = (*connection)(nil)
 
 // newConnection starts the goroutines of a connection. They end with it, or by Close.
 func newConnection(
-	conn transport.Conn, loop *repository.Loop, receive func(b []byte, datagram bool, at int64), lost func(err error),
+	conn transport.Conn, loop *loop.Loop, receive func(b []byte, datagram bool, at int64), lost func(err error),
 ) *connection {
 	c := &connection{conn: conn, loop: loop, receive: receive, lost: lost, wake: make(chan struct{}, 1), written: make(chan struct{}), read: make(chan struct{})}
 	ctx, cancel := context.WithCancel(context.Background())

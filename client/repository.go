@@ -16,6 +16,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/clientcore"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/sys/sleep"
 	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
@@ -23,13 +24,13 @@ import (
 
 // Errors, besides those that the cluster answers with (wire.Error, to be compared by wire.Code).
 var (
-	ErrClosed     = repository.ErrClosed
+	ErrClosed     = loop.ErrClosed
 	ErrNoObject   = repository.ErrNoObject
-	ErrNoHandler  = repository.ErrNoHandler
+	ErrNoHandler  = loop.ErrNoHandler
 	ErrDenied     = repository.ErrDenied
-	ErrOffLoop    = repository.ErrOffLoop
-	ErrOnLoop     = repository.ErrOnLoop
-	ErrUnanswered = repository.ErrUnanswered
+	ErrOffLoop    = loop.ErrOffLoop
+	ErrOnLoop     = loop.ErrOnLoop
+	ErrUnanswered = loop.ErrUnanswered
 	ErrTooLarge   = repository.ErrTooLarge
 	// ErrConfig is wrapped by errors about a Config.
 	ErrConfig = errors.New("wrong configuration")
@@ -123,7 +124,7 @@ type Config struct {
 type Repository struct {
 	// Set by Open, then read-only.
 	core *clientcore.Client
-	loop *repository.Loop
+	loop *loop.Loop
 	host repository.Host // of a test's world; nil: none
 	log  *slog.Logger
 
@@ -280,7 +281,7 @@ func open(
 		Advise: func(advice repository.Advice) { repository.LogAdvice(r.log, "client", advice) },
 		Now:    func() int64 { return r.loop.Now() },
 	}
-	shell := repository.Shell{Flush: r.flush, Ended: r.ended, Host: host}
+	shell := loop.Shell{Flush: r.flush, Ended: r.ended, Host: host}
 	if host != nil {
 		core.Heard, shell.Now = host.Heard, host.Now
 	} else {
@@ -293,7 +294,7 @@ func open(
 		Maintenance: true,
 		Visit:       r.visit,
 	})
-	r.loop = repository.NewLoop(r.core, shell)
+	r.loop = loop.New(r.core, &r.core.Scheduler, shell)
 	if untyped := clientcore.UntypedOf(ctx); untyped != nil {
 		untyped.Attach(r.core, r.loop)
 	}
@@ -487,5 +488,5 @@ func (r *Repository) Sleep(ctx context.Context, d time.Duration) error { return 
 // Offload runs fn on a goroutine of its own while the handler waits and others run. It is for work that takes long or
 // blocks. fn must not use objects. If ctx ends first, fn continues.
 func (r *Repository) Offload(ctx context.Context, what string, fn func() error) error {
-	return r.loop.Offload(ctx, &r.core.State, what, fn)
+	return r.core.Offload(ctx, r.loop, what, fn)
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/rig/cluster"
 )
 
@@ -14,7 +14,7 @@ const longest = time.Hour
 
 // take lets the calling goroutine drive the world until release. Handlers drive it already, and so do programs during their turn.
 func (w *World) take() (release func()) {
-	me := repository.GoroutineID()
+	me := loop.GoroutineID()
 	if l := w.handling.Load(); w.holder.Load() == me || l != nil && l.OnLoop() {
 		return func() {}
 	}
@@ -133,7 +133,7 @@ func (s *host) Offload(fn func() (then func())) {
 // Wait implements repository.Host.
 func (s *host) Wait(ctx context.Context, done func() bool) {
 	w := s.w
-	if p := w.programOf(repository.GoroutineID()); p != nil {
+	if p := w.programOf(loop.GoroutineID()); p != nil {
 		p.park(func() bool { return ctx.Err() != nil || done() })
 		return
 	}
@@ -153,12 +153,12 @@ func (s *host) Wait(ctx context.Context, done func() bool) {
 // Run implements repository.Host.
 func (s *host) Run(ctx context.Context, ended func() bool, finish func()) {
 	w := s.w
-	if p := w.programOf(repository.GoroutineID()); p != nil {
+	if p := w.programOf(loop.GoroutineID()); p != nil {
 		p.park(func() bool { return ctx.Err() != nil || ended() })
 		finish()
 		return
 	}
-	if w.home == repository.GoroutineID() {
+	if w.home == loop.GoroutineID() {
 		s.Wait(ctx, ended)
 		defer w.take()()
 		finish()

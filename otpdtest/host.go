@@ -9,6 +9,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/clientcore"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/rig/cluster"
 	"github.com/otpd/otpd/internal/web/routes"
 	"github.com/otpd/otpd/wire"
@@ -37,7 +38,7 @@ var _ repository.Host = (*host)(nil)
 // member is an AI or a client in the world.
 type member struct {
 	host *host
-	loop *repository.Loop
+	loop *loop.Loop
 	end  func() // closes the repository
 
 	up, down pipe // to the daemon, and from it
@@ -68,11 +69,11 @@ func (s *host) Borrowing() repository.Borrowing { return s.w.cfg.borrowing }
 
 func (s *host) PrefersRows() bool { return !s.w.cfg.inMemory }
 
-func (s *host) newMember(l *repository.Loop, end func()) *member {
+func (s *host) newMember(l *loop.Loop, end func()) *member {
 	return &member{host: s, loop: l, end: end, up: pipe{host: s}, down: pipe{host: s}}
 }
 
-func (s *host) Join(l *repository.Loop, end func()) repository.Member {
+func (s *host) Join(l *loop.Loop, end func()) repository.Member {
 	defer s.w.take()()
 	m := s.newMember(l, end)
 	m.part = s.w.cluster.Join(s.name, func(msg wire.Message) []wire.Message {
@@ -88,7 +89,7 @@ func (s *host) Join(l *repository.Loop, end func()) repository.Member {
 	return m
 }
 
-func (s *host) Connect(l *repository.Loop, end func(), receive func([]byte, bool), lost func(error)) repository.Line {
+func (s *host) Connect(l *loop.Loop, end func(), receive func([]byte, bool), lost func(error)) repository.Line {
 	defer s.w.take()()
 	m := s.newMember(l, end)
 	m.receive, m.lost = receive, lost

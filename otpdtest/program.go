@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/sys/backoff"
 )
 
@@ -66,7 +66,7 @@ func (w *World) spawn(ctx context.Context, name string, f func(ctx context.Conte
 	known := make(chan struct{}) // the driver waits for it: a program that waits on a channel loses its turn
 	p := &program{name: name, ctx: ctx, turn: make(chan struct{}), back: make(chan struct{}, 1), ready: func() bool { <-known; return true }}
 	go func() {
-		p.id = repository.GoroutineID()
+		p.id = loop.GoroutineID()
 		w.known.Store(p.id, p)
 		close(known)
 		<-p.turn

@@ -18,6 +18,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/rig/cluster"
 	"github.com/otpd/otpd/wire"
 )
@@ -34,9 +35,9 @@ type World struct {
 
 	// driving is held by the goroutine that drives the world. It owns everything below.
 	driving  chan struct{}
-	holder   atomic.Uint64                   // the goroutine that drives, or the program that has its turn
-	handling atomic.Pointer[repository.Loop] // whose round it is
-	known    sync.Map                        // *program by goroutine
+	holder   atomic.Uint64             // the goroutine that drives, or the program that has its turn
+	handling atomic.Pointer[loop.Loop] // whose round it is
+	known    sync.Map                  // *program by goroutine
 
 	registry *do.Registry // of the present release
 	cfg      config
@@ -125,7 +126,7 @@ var begins = time.Date(2200, 1, 1, 12, 0, 0, 0, time.UTC)
 // for clients if it uses [World.Client]. The world ends with the test.
 func New(t testing.TB, registry *do.Registry, options ...Option) *World {
 	t.Helper()
-	w := &World{t: t, registry: registry, log: &logs{t: t}, driving: make(chan struct{}, 1), names: newNames(), home: repository.GoroutineID()}
+	w := &World{t: t, registry: registry, log: &logs{t: t}, driving: make(chan struct{}, 1), names: newNames(), home: loop.GoroutineID()}
 	for _, o := range options {
 		o(&w.cfg)
 	}

@@ -183,7 +183,7 @@ func Insert[A any](r *ai.Repository, name, key string, args A, at time.Time) (do
 	}
 	row, err := newJob(r, name, key, args, at)
 	if errors.Is(err, storedargs.ErrLoss) {
-		h, _ := aicore.Of(r).Scheduler.Handler() // Refuse takes nil
+		h, _ := aicore.Of(r).CurrentHandler() // Refuse takes nil
 		return do.ID{}, h.Refuse(err)
 	}
 	if err != nil {

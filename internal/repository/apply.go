@@ -12,6 +12,7 @@ import (
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/class/fieldset"
+	"github.com/otpd/otpd/internal/repository/loop"
 )
 
 func SortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
@@ -213,7 +214,7 @@ func (s *State) Enter(e Entry, mark func(o *Object)) (*Object, error) {
 	e.Again = false
 	o.ApplyFields(e, func(f *do.Field) bool { return f.Keywords.Has(fields.Required) })
 	o.Generate()
-	s.Scheduler.Enqueue(Runnable{Step: func() {
+	s.Scheduler.Enqueue(loop.Runnable{Step: func() {
 		if !o.Gone {
 			// Values that OnGenerate has set, or that are in flight, stay. The entry's become the confirmed ones.
 			o.ApplyFields(e, func(f *do.Field) bool {
@@ -328,7 +329,7 @@ func (o *Object) runGenerate() {
 	o.runLifeHandler(Generate)
 	o.followAtEntry()
 	if list := o.s.Arrivals[o.ID]; list != nil {
-		o.s.Scheduler.Enqueue(Runnable{Step: func() { list.Wake(o.s) }}) // after the fields that follow OnGenerate
+		o.s.Scheduler.Enqueue(loop.Runnable{Step: func() { list.Wake(&o.s.Scheduler) }}) // after the fields that follow OnGenerate
 	}
 }
 
@@ -353,7 +354,7 @@ func (o *Object) runLifeHandler(l Life) (runs bool) {
 	}
 	a.cause = o.causeOfLife(l)
 	if o.Gone {
-		a.deadline = o.s.now + int64(LastTime)
+		a.deadline = o.s.Now() + int64(LastTime)
 		a.lastSets = o.lastSets()
 	}
 	o.s.Spawn(a)
@@ -384,7 +385,7 @@ func (o *Object) End(l Life) {
 		o.s.LastWriter.Begin(o)
 	}
 	if runs := o.Generated && o.runLifeHandler(l); !runs && o.s.LastWriter != nil {
-		o.s.Scheduler.Enqueue(Runnable{Step: func() { o.s.LastWriter.End(o) }})
+		o.s.Scheduler.Enqueue(loop.Runnable{Step: func() { o.s.LastWriter.End(o) }})
 	}
 	if l == Disable {
 		o.s.cache.add(o)

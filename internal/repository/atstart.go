@@ -21,7 +21,7 @@ func (a *Handler) checkSentAtStart() error {
 		if !a.ops[i].sendsMessage() {
 			continue
 		}
-		if m := messagerow.Read(&wire.DBObject{Fields: a.ops[i].Fields}); m.Due.UnixNano() > a.s.now {
+		if m := messagerow.Read(&wire.DBObject{Fields: a.ops[i].Fields}); m.Due.UnixNano() > a.s.Now() {
 			return a.Abort(Mistake("Start or Restore sends the message %s for later, and stores nothing else. The "+
 				"message outlasts a restart, so each start would send another one. Make it a do.Alarm, and call "+
 				"SetIfUnset", m.Name()))

@@ -28,7 +28,7 @@ func (s *State) Answerable(o *Object, n fields.Number, args []byte, deadline int
 			code = wire.CodeNoOwner
 		}
 		return code, "no handler for " + f.Name
-	case deadline != 0 && deadline <= s.now:
+	case deadline != 0 && deadline <= s.Now():
 		return wire.CodeTimeout, ""
 	}
 	if err := f.CheckForm(args); err != nil {
@@ -111,11 +111,11 @@ func isShed(err error) bool { return errors.Is(err, errShed) || errors.Is(err, e
 // sheds reports whether a call that has waited so long, or would, is refused. expired says that it is too late for it anyway.
 func (s *State) sheds(waited int64, expired bool, cause string) bool {
 	o := &s.overload
-	if !(expired && waited >= maxStuck || s.now < o.until && waited >= shedAfter) {
+	if !(expired && waited >= maxStuck || s.Now() < o.until && waited >= shedAfter) {
 		return false
 	}
-	o.until = s.now + overloadFor
-	if s.Config.Advise != nil && o.warned.Allow(time.Unix(0, s.now), warnStuckEvery) {
+	o.until = s.Now() + overloadFor
+	if s.Config.Advise != nil && o.warned.Allow(time.Unix(0, s.Now()), warnStuckEvery) {
 		s.Config.Advise(Advice{Text: "the game is overloaded, and refuses calls that would have to wait: " + cause})
 	}
 	return true
@@ -140,7 +140,7 @@ const contended = "changes of the same objects wait for each other, as those of 
 func (a *Handler) shedsWrite() bool {
 	o := &a.s.overload
 	untouched := a.Call != nil && a.retries.total == 0 && !a.sent
-	return untouched && a.s.now < o.until && a.s.now-cmp.Or(o.oldest, a.s.now) >= shedAfter
+	return untouched && a.s.Now() < o.until && a.s.Now()-cmp.Or(o.oldest, a.s.Now()) >= shedAfter
 }
 
 // An Observer follows one run of a handler, for traces. It is called on the loop.
@@ -155,7 +155,7 @@ type Observer interface {
 
 // Observe gives the rest of the run of the handler with this context to an observer.
 func Observe(ctx context.Context, o Observer) {
-	if a, _ := ctx.Value(handlerKey{}).(*Handler); a != nil {
+	if a := handlerOf(ctx); a != nil {
 		a.endObserver(errStale) // an earlier one of the same run
 		a.observer = o
 	}
@@ -170,7 +170,7 @@ func (a *Handler) endObserver(err error) {
 
 // CallOf returns the call that the handler with this context answers, nil if it answers none.
 func CallOf(ctx context.Context) *Incoming {
-	if a, _ := ctx.Value(handlerKey{}).(*Handler); a != nil {
+	if a := handlerOf(ctx); a != nil {
 		return a.Call
 	}
 	return nil

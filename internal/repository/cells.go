@@ -10,6 +10,7 @@ import (
 	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/class/tracking"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/rules/offgrid"
 )
 
@@ -76,7 +77,7 @@ func (o *Object) followAtEntry() {
 	}
 
 	at := o.At
-	o.s.Scheduler.Enqueue(Runnable{Step: func() {
+	o.s.Scheduler.Enqueue(loop.Runnable{Step: func() {
 		if o.Gone || o.At != at {
 			return
 		}

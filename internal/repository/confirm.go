@@ -8,6 +8,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/class/persist"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -114,11 +115,11 @@ func (a *Handler) confirm(done func(error)) {
 	f.Objects = slices.Compact(f.Objects)
 
 	wait := &Handler{What: "confirmation of " + a.name()}
-	wait.parent = a.parent
+	wait.routine.Parent = a.routine.Parent
 	wait.Task = func(ctx context.Context) error { return s.port.(confirmer).AwaitStored(ctx, *f) }
 	wait.After = func(err error) { done(NotStored(err)) }
 	if s.Scheduler.Closed.Load() {
-		wait.After(ErrClosed)
+		wait.After(loop.ErrClosed)
 		return
 	}
 	s.Spawn(wait)
@@ -138,12 +139,12 @@ func NotStored(err error) error {
 	if refusal, ok := errors.AsType[*wire.Error](err); ok {
 		cause = errors.New(refusal.Error())
 	}
-	for _, ended := range []error{context.DeadlineExceeded, context.Canceled, ErrClosed} {
+	for _, ended := range []error{context.DeadlineExceeded, context.Canceled, loop.ErrClosed} {
 		if errors.Is(err, ended) {
 			cause = ended
 		}
 	}
-	return OutcomeUnknown(fmt.Errorf("%w: %w", ErrNotConfirmed, cause))
+	return loop.OutcomeUnknown(fmt.Errorf("%w: %w", ErrNotConfirmed, cause))
 }
 
 // confirmCall answers the call of a handler that has been applied.

@@ -10,7 +10,7 @@
 //	ai.Tick(now)                           client.Tick(now)
 //	ai.TakeOutput() []wire.Message         client.TakeOutput() Output
 //
-// Next returns when Tick is due at the latest. [Loop] calls all of these: it has Run, Poll, Do and DoWait of both packages.
+// Next returns when Tick is due at the latest. [loop.Loop] calls all of these: it has Run, Poll, Do and DoWait of both packages.
 //
 // # Glossary
 //
@@ -49,10 +49,7 @@
 //	run.go           what belongs to one run
 //	retry.go         the causes of a retry, their table, and the count of runs
 //	retrylog.go      the metric of retries, and their explanation in dev mode
-//	gate.go          the one way in which a handler waits until it may go on
 //	line.go          the order of the waiting handlers of an object
-//	coroutine.go     the scheduler, which runs handlers on coroutines
-//	thread.go        coroutines in a game that locks threads
 //	wait.go          waits for answers inside a run
 //	storedwait.go    which waits may follow a stored change
 //	confirm.go       answers that wait for the database
@@ -158,9 +155,9 @@
 //
 // The loop, and help for a game's author:
 //
-//	loop.go          Loop, which drives a State
-//	health.go        slow handlers, panics, and a loop that is stuck
-//	dev.go           the checks of dev mode
+//	host.go          the simulated world that drives loops in a test
+//	heard.go         what such a world and a timeline hear of objects
+//	health.go        slow handlers and panics
 //	advice.go        warnings about code that may be intended
 //	callsite.go      the line of the game that advice is about
 //	refunds.go       advice on a refund that an error undoes

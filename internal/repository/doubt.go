@@ -1,6 +1,7 @@
 package repository
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -19,7 +21,7 @@ const MaxDoubtful = 256
 // their order, since they would use old values and replace newer ones. So do handlers that were already waiting for
 // something else.
 type doubt struct {
-	gate // is open when no reason is left, or the object is gone
+	loop.Gate // is open when no reason is left, or the object is gone
 
 	o            *Object
 	Asked        uint32            // context of the GetAll that will answer LinkLost; 0: not sent
@@ -29,8 +31,8 @@ type doubt struct {
 	inherited    int               // open writes of the role's previous process, and requests for the values after them
 	writes       bool              // own writes with a number above after have no answer: see unanswered.go
 	after        uint64
-	requests     Waitlist // wait until LinkLost is over: see awaitReport
-	starts       int      // handlers in queue that have not begun, without OnGenerate, OnDisable and OnDelete
+	requests     loop.Waitlist // wait until LinkLost is over: see awaitReport
+	starts       int           // handlers in queue that have not begun, without OnGenerate, OnDisable and OnDelete
 }
 
 // OpenTransaction is the effect on one object of a transaction without an outcome.
@@ -124,17 +126,14 @@ func (a *Handler) objectInDoubt() *Object {
 }
 
 // HoldBack queues what must wait for an object in doubt. It returns false for what can run now.
-func (s *State) HoldBack(r Runnable) bool {
+func (s *State) HoldBack(r loop.Runnable) bool {
 	if s.holdsForTransit(r) {
 		return true
 	}
 	if s.Doubts == 0 {
 		return false
 	}
-	a := r.start
-	if r.resume != nil {
-		a = r.resume.Run
-	}
+	a := handlerAt(cmp.Or(r.Start, r.Resumes()))
 	if a == nil || a.AwaitsTransaction || a.tick != nil || a.turn != nil { // after its turn a handler awaits doubts by itself
 		return false
 	}
@@ -143,14 +142,14 @@ func (s *State) HoldBack(r Runnable) bool {
 		return false
 	}
 	d := o.Doubt
-	if r.start != nil && !a.ofLife() {
+	if r.Start != nil && !a.ofLife() {
 		if d.starts == MaxDoubtful {
 			a.reject(&wire.Error{Code: wire.CodeOverload, Text: fmt.Sprintf("too many handlers wait for an object in doubt: the limit is %d", MaxDoubtful)})
 			return true
 		}
 		d.starts++
 	}
-	d.add(r)
+	d.Add(r)
 	return true
 }
 
@@ -173,7 +172,7 @@ func (d *doubt) Told() {
 	if d != nil && d.LinkLost {
 		d.LinkLost, d.Asked, d.Brought = false, 0, false
 		d.o.s.LinksLost--
-		d.requests.Wake(d.o.s)
+		d.requests.Wake(&d.o.s.Scheduler)
 		d.Settle()
 	}
 }
@@ -188,7 +187,7 @@ type reloader interface {
 // State reports a page at a time, and would meanwhile answer that there is no such object, although this process still
 // runs it, and although it may be about to come back from the world file.
 func (s *State) awaitReport(ctx context.Context, what string, to do.Channel, deadline int64) error {
-	for s.LinksLost > 0 && to.Kind == do.KindObject && s.port.Delivery(to) == Sent {
+	for s.LinksLost > 0 && to.Kind == do.KindObject && s.port.Delivery(to) == loop.Sent {
 		o := s.Objects[to.ID]
 		if o == nil || o.Doubt == nil || !o.Doubt.LinkLost {
 			return nil
@@ -196,13 +195,13 @@ func (s *State) awaitReport(ctx context.Context, what string, to do.Channel, dea
 		s.port.(reloader).ReloadNow(o)
 
 		// As an open request, the wait ends if the link is lost again.
-		d, w := o.Doubt, &Waiter{what: what, To: to, ctx: ctx, delivery: NotSent}
+		d, w := o.Doubt, &loop.Waiter{What: what, Context: ctx, Delivery: loop.NotSent}
 		d.requests = append(d.requests, w)
-		request := s.Requests.Add(w)
-		_, err := s.Scheduler.await(w, deadline)
+		request := s.Requests.Add(&Asker{w, to})
+		_, err := s.Scheduler.Await(w, deadline)
 		s.Requests.Remove(request)
 		if err != nil {
-			d.requests = slices.DeleteFunc(d.requests, func(x *Waiter) bool { return x == w })
+			d.requests = slices.DeleteFunc(d.requests, func(x *loop.Waiter) bool { return x == w })
 			return err
 		}
 	}
@@ -218,7 +217,7 @@ func (d *doubt) Settle() {
 	o.Doubt = nil
 	o.s.Doubts--
 	o.checkHeld()
-	d.open(&o.s.Scheduler)
+	d.Open(&o.s.Scheduler)
 }
 
 // end is called when the object is gone. Handlers that wait in the middle continue and find that out, and so do those
@@ -234,30 +233,31 @@ func (d *doubt) end() {
 		o.s.LinksLost--
 	}
 	o.s.inherited -= d.inherited
-	d.requests.Wake(o.s)
+	d.requests.Wake(&o.s.Scheduler)
 
-	waiting := d.queue
-	d.queue = nil
+	waiting := d.Queue
+	d.Queue = nil
 	for _, r := range waiting {
-		switch a := r.start; {
+		switch a := handlerAt(r.Start); {
 		case a == nil || a.ofLife() || a.Object != o:
-			d.add(r)
+			d.Add(r)
 		case a.Call != nil || a.Refused != nil:
 			a.reject(&wire.Error{Code: wire.CodeGone})
 		case !a.passOn():
 			a.recycle()
 		}
 	}
-	d.open(&o.s.Scheduler)
+	d.Open(&o.s.Scheduler)
 }
 
 // AwaitDoubts waits until no object of the handler is in doubt.
 func (a *Handler) AwaitDoubts() error {
 	for o := a.objectInDoubt(); o != nil; o = a.objectInDoubt() {
-		o.Doubt.add(Runnable{resume: a.co})
-		if !a.s.Scheduler.suspend(a.co) {
-			return ErrClosed
+		a.suspending()
+		if resumed := o.Doubt.Park(&a.s.Scheduler); !resumed {
+			return loop.ErrClosed
 		}
+		a.resumed()
 	}
 	return nil
 }
@@ -279,7 +279,7 @@ func (o *Object) mustHold() bool {
 		return true
 	}
 	i := slices.IndexFunc(o.Unanswered, func(w *Write) bool { return w.tick != nil })
-	return i >= 0 && o.s.now-o.Unanswered[i].sentAt >= holdAfter
+	return i >= 0 && o.s.Now()-o.Unanswered[i].sentAt >= holdAfter
 }
 
 // sendOrHold sends a tick's write of one object, now or later.
@@ -366,7 +366,7 @@ func (o *Object) checkHeld() {
 	if o.held == nil {
 		return
 	}
-	o.s.Scheduler.Enqueue(Runnable{Step: func() {
+	o.s.Scheduler.Enqueue(loop.Runnable{Step: func() {
 		if !o.mustHold() {
 			o.sendHeld()
 		}

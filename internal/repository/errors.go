@@ -9,27 +9,20 @@ import (
 	"strings"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
 // Errors of the repository. What a server answers is a wire.Error, which errors.Is compares by its Code.
 var (
-	// ErrClosed means that the repository was closed or has lost its link for good.
-	ErrClosed = errors.New("repository is closed")
 	// ErrNoObject means that the object is not, or not any more, in this repository.
 	ErrNoObject = errors.New("object is not in the repository")
 	// ErrOtherPartition is not returned any more: a handler may change objects of any partitions.
 	ErrOtherPartition = errors.New("object is in another partition")
-	// ErrNoHandler means that a wait outside a handler would stop the loop. Use Do.
-	ErrNoHandler = errors.New("waiting outside of a handler would stop the loop: use Do")
 	// ErrDenied means that a client may not set the field, by its keywords.
 	ErrDenied = errors.New("field may not be set from here")
 	// ErrTooLarge means that a client's message is larger than agents accept. Sending it would end the session.
 	ErrTooLarge = errors.New("too large for a frame")
-	// ErrOffLoop means that an object was used on another goroutine than the loop's (dev mode only).
-	ErrOffLoop = errors.New("not on the repository's loop")
-	// ErrOnLoop means that DoWait was called on the loop, where it would wait for itself (dev mode only).
-	ErrOnLoop = errors.New("on the loop, and in its handlers, DoWait would wait for itself: call the function directly")
 	// ErrSchema means that there is no schema yet, or that it lacks a class.
 	ErrSchema = errors.New("class is not in the cluster's schema")
 	// ErrAnswered marks reported errors that the caller of the handler has received, such as a game's refusal.
@@ -38,9 +31,6 @@ var (
 	ErrConcealed = errors.New("the caller was not told the details")
 	// ErrPanic is wrapped by the error of a handler that panicked.
 	ErrPanic = errors.New("handler panicked")
-	// ErrUnanswered means that the deadline passed without an answer. The outcome of a call or set is then unknown, unless
-	// there was no connection to send it on.
-	ErrUnanswered = errors.New("no answer before the deadline")
 )
 
 // ErrTransaction is wrapped by errors about what is not possible in a transaction.
@@ -140,7 +130,7 @@ const maxFrames = 32
 
 // dispatcher matches the functions between the start of a goroutine and the game's code.
 var dispatcher = regexp.MustCompile(
-	`^(runtime|reflect|iter|github\.com/otpd/otpd/(do|internal/class/\w+|internal/repository(/\w+core|/courier)?))\.`,
+	`^(runtime|reflect|iter|github\.com/otpd/otpd/(do|internal/class/\w+|internal/repository(/\w+core|/courier|/loop)?))\.`,
 )
 
 // panicked makes an error of a recovered panic, with the stack from the panic down to the handler. It is one line, because logs escape
@@ -165,63 +155,20 @@ func panicked(p any) error {
 	return fmt.Errorf("%w: %v, in %s", ErrPanic, p, strings.Join(stack, ", called by "))
 }
 
-// A game may repeat a call or write that failed, unless its error matches wire.CodeUnknown. So every error of one that may have
-// been carried out matches that code, besides its cause, and no error of one that never left this process does.
-
-// Delivery says how far a call or write has got.
-type Delivery uint8
-
-const (
-	noRequest Delivery = iota // a wait for something else, such as an object or a time
-	NotSent                   // it never will be
-	Queued                    // it is sent if the client returns to its session
-	Sent
-)
-
-// abandoned returns the error for a request that is not waited for any longer.
-func (d Delivery) abandoned(err error) error {
-	if d == noRequest || d == NotSent {
-		return err
-	}
-	return OutcomeUnknown(err)
-}
-
-// lost returns the error for a request whose link is gone, with all that was queued on it.
-func (d Delivery) lost(err error) error {
-	if d != Sent {
-		return err
-	}
-	return OutcomeUnknown(err)
-}
-
 // SendQueued notes that the queued requests have left.
 func (r *requests) SendQueued() {
 	for _, request := range r.Open {
-		var d *Delivery
+		var d *loop.Delivery
 		switch w := request.(type) {
 		case *Write:
 			d = &w.Delivery
-		case *Waiter:
-			d = &w.delivery
+		case *Asker:
+			d = &w.Delivery
 		}
-		if d != nil && *d == Queued {
-			*d = Sent
+		if d != nil && *d == loop.Queued {
+			*d = loop.Sent
 		}
 	}
-}
-
-// unknownError is an error that also matches wire.CodeUnknown.
-type unknownError struct{ cause error }
-
-func (e unknownError) Error() string   { return e.cause.Error() + " (outcome unknown)" }
-func (e unknownError) Unwrap() []error { return []error{e.cause, wire.CodeUnknown} }
-
-// OutcomeUnknown makes an error match wire.CodeUnknown.
-func OutcomeUnknown(err error) error {
-	if errors.Is(err, wire.CodeUnknown) {
-		return err
-	}
-	return unknownError{err}
 }
 
 // notDoneError is the error of a request that has turned out not to be done. It matches all that its cause does, except
@@ -242,7 +189,7 @@ func (e notDoneError) Is(target error) bool {
 // RequestError returns the error for the cluster's answer to a request or write, nil for wire.CodeOK.
 func RequestError(code wire.Code, text string) error {
 	if code == wire.CodeLinkLost || code == wire.CodeAway && strings.HasSuffix(text, wire.MaybeStored) {
-		return OutcomeUnknown(code.Err(text))
+		return loop.OutcomeUnknown(code.Err(text))
 	}
 	return code.Err(text)
 }
@@ -250,7 +197,7 @@ func RequestError(code wire.Code, text string) error {
 // CallError is RequestError for a call. Its handler may have saved some changes before its object or its process went away.
 func CallError(code wire.Code, text string) error {
 	if code == wire.CodeGone || code == wire.CodeClosed {
-		return OutcomeUnknown(code.Err(text))
+		return loop.OutcomeUnknown(code.Err(text))
 	}
 	return RequestError(code, text)
 }

@@ -6,11 +6,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
 func TestUnknownOutcomeIsSaidOnce(t *testing.T) {
-	require.EqualError(t, OutcomeUnknown(OutcomeUnknown(errors.New("lost"))), "lost (outcome unknown)")
+	require.EqualError(t, loop.OutcomeUnknown(loop.OutcomeUnknown(errors.New("lost"))), "lost (outcome unknown)")
 }
 
 // causeless is a game's error whose cause is optional.

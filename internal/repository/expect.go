@@ -263,7 +263,7 @@ func (s *State) DeleteUsedChildren(parent do.ID) {
 }
 
 func (s *State) deleteUsed(parent do.ID, inZone func(do.Zone) bool) {
-	a, err := s.Scheduler.Handler()
+	a, err := s.CurrentHandler()
 	if err != nil || a.tick != nil || a.mayWait() != nil || s.InTransaction { // the request is refused
 		return
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/class/binding"
+	"github.com/otpd/otpd/internal/repository/loop"
 )
 
 // Cacheable is what a behaviour implements whose Go objects are kept for a while when they leave the view. When the object comes
@@ -86,12 +87,12 @@ func (o *Object) deferGenerate() bool {
 	if d, ok := o.Instance.Target().(Deferrable); !ok || !d.Deferrable() {
 		return false
 	}
-	if len(s.deferred) == 0 && s.now >= s.nextGenerate {
-		s.nextGenerate = s.now + int64(s.Config.GenerateEvery)
+	if len(s.deferred) == 0 && s.Now() >= s.nextGenerate {
+		s.nextGenerate = s.Now() + int64(s.Config.GenerateEvery)
 		return false
 	}
 	o.Deferred = true
-	o.generation = new(gate)
+	o.generation = new(loop.Gate)
 	s.deferred = append(s.deferred, o)
 	if len(s.deferred) == 1 {
 		s.Timers.Add(s.nextGenerate, 0, s.generateNext)
@@ -106,7 +107,7 @@ func (s *State) generateNext() {
 		s.deferred[0] = nil
 		s.deferred = s.deferred[1:]
 		if !o.Gone && o.Deferred {
-			s.nextGenerate = s.now + int64(s.Config.GenerateEvery)
+			s.nextGenerate = s.Now() + int64(s.Config.GenerateEvery)
 			o.GenerateNow()
 			break
 		}
@@ -123,7 +124,7 @@ func (o *Object) GenerateNow() {
 	}
 	o.Deferred = false
 	o.runGenerate()
-	o.generation.open(&o.s.Scheduler)
+	o.generation.Open(&o.s.Scheduler)
 }
 
 // runHandler runs a handler of the object, after OnGenerate if that is deferred.
@@ -133,8 +134,8 @@ func (o *Object) runHandler(a *Handler) {
 		return
 	}
 
-	o.generation.add(o.s.admit(a))
-	if len(o.generation.queue) > MaxDeferredHandlers {
+	o.generation.Add(o.s.admit(a))
+	if len(o.generation.Queue) > MaxDeferredHandlers {
 		o.GenerateNow()
 	}
 }
@@ -143,9 +144,9 @@ func (o *Object) runHandler(a *Handler) {
 // skipped, and nil in the result (rule 170). With an error, the result has the objects that are here, and nil for the others. It is
 // a save point.
 func (s *State) Related(ctx context.Context, ids ...do.ID) ([]any, error) {
-	err := s.SavePoint("wait for objects")
+	err := s.Scheduler.SavePoint("wait for objects")
 	// An object may have left while the handler waited for another one, so all must be here one after the other without a wait.
-	for i, here, end := 0, 0, s.Deadline(ctx); err == nil && here < len(ids); {
+	for i, here, end := 0, 0, s.Scheduler.Deadline(ctx); err == nil && here < len(ids); {
 		if ids[i].IsZero() || s.Find(ids[i]) != nil {
 			i, here = (i+1)%len(ids), here+1
 			continue
@@ -165,10 +166,10 @@ func (s *State) Related(ctx context.Context, ids ...do.ID) ([]any, error) {
 func (s *State) WaitFor(ctx context.Context, id do.ID, end int64) error {
 	list := s.Arrivals[id]
 	if list == nil {
-		list = new(Waitlist)
+		list = new(loop.Waitlist)
 		s.Arrivals[id] = list
 	}
-	err := list.wait(s, ctx, fmt.Sprint("wait for ", id), end)
+	err := list.Wait(&s.Scheduler, ctx, fmt.Sprint("wait for ", id), end)
 	if len(*list) == 0 && s.Arrivals[id] == list {
 		delete(s.Arrivals, id)
 	}
@@ -230,7 +231,7 @@ type BaseInterest struct {
 	Completed bool
 	Err       error
 	IsClosed  bool
-	waiting   Waitlist
+	waiting   loop.Waitlist
 }
 
 // Done reports whether the newest operation is complete.
@@ -247,7 +248,7 @@ func (i *BaseInterest) Wait(ctx context.Context) error {
 	if i.Completed {
 		return cmp.Or(i.State.checkWait(), i.Err)
 	}
-	if err := i.waiting.Until(i.State, ctx, "interest below "+i.Parent.String(), func() bool { return i.Completed }); err != nil {
+	if err := i.waiting.Until(&i.State.Scheduler, ctx, "interest below "+i.Parent.String(), func() bool { return i.Completed }); err != nil {
 		return err
 	}
 	return i.Err
@@ -256,5 +257,5 @@ func (i *BaseInterest) Wait(ctx context.Context) error {
 // Complete ends the newest operation.
 func (i *BaseInterest) Complete(err error) {
 	i.Completed, i.Err = true, err
-	i.waiting.Wake(i.State)
+	i.waiting.Wake(&i.State.Scheduler)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -66,7 +67,7 @@ func (p *parking) checkGoods() {
 	}
 
 	due := s.unheldPart(p.by.home, 2)
-	if s.now < due {
+	if s.Now() < due {
 		s.Timers.Stop(p.timer)
 		p.timer = s.Timers.Add(due, 0, p.check)
 		return
@@ -81,7 +82,7 @@ func (p *parking) checkGoods() {
 
 // keepHome keeps the zone awake from which goods come, if it would otherwise go to sleep before they arrive.
 func (s *State) keepHome(home do.Location) {
-	if due := s.unheldPart(home, 3); due != 0 && s.now >= due && !s.held(home) {
+	if due := s.unheldPart(home, 3); due != 0 && s.Now() >= due && !s.held(home) {
 		s.renew(home.Parent, []do.Zone{home.Zone}, wire.ForNeighbor)
 	}
 }
@@ -90,7 +91,7 @@ func (s *State) keepHome(home do.Location) {
 // object's timers wait, and its ticks are left out.
 type backlog struct {
 	count int
-	full  *gate // nil or open: there are fewer
+	full  *loop.Gate // nil or open: there are fewer
 }
 
 // joinBacklog counts a handler with goods, from its first wait for a zone until it ends. o may be nil.
@@ -105,7 +106,7 @@ func (a *Handler) joinBacklog(o *Object) {
 	a.backlog = o.backlog
 	a.backlog.count++
 	if a.backlog.count == maxParkedTasks {
-		a.backlog.full = new(gate)
+		a.backlog.full = new(loop.Gate)
 	}
 }
 
@@ -118,13 +119,13 @@ func (a *Handler) leaveBacklog() {
 	a.backlog = nil
 	b.count--
 	if b.count == maxParkedTasks-1 {
-		b.full.open(&a.s.Scheduler)
+		b.full.Open(&a.s.Scheduler)
 	}
 }
 
 // fullBacklog returns the gate at which the object's timers have to wait, or nil. o may be nil.
-func (o *Object) fullBacklog() *gate {
-	if o == nil || o.backlog == nil || !o.backlog.full.isClosed() {
+func (o *Object) fullBacklog() *loop.Gate {
+	if o == nil || o.backlog == nil || !o.backlog.full.IsClosed() {
 		return nil
 	}
 	return o.backlog.full
@@ -144,7 +145,7 @@ const warnAgain = 10 * time.Minute
 
 // warnSeldom passes on advice, also outside of dev mode. The text must not name an object.
 func (s *State) warnSeldom(text string) {
-	if s.Config.Advise != nil && s.warned.AllowAbout(text, time.Unix(0, s.now), warnAgain) {
+	if s.Config.Advise != nil && s.warned.AllowAbout(text, time.Unix(0, s.Now()), warnAgain) {
 		s.Config.Advise(Advice{Text: text})
 	}
 }

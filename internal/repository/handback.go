@@ -7,6 +7,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -25,7 +26,7 @@ const handBackPatience = 4 * time.Second
 type handBack struct {
 	returns []returned
 	answer  func()
-	timer   *Timer
+	timer   *loop.Timer
 }
 
 type returned struct {
@@ -44,7 +45,7 @@ func (a *Handler) noteUndecided() {
 
 	s := a.s
 	s.undecided = append(s.undecided, a)
-	a.received, a.listedAt = a.number, len(s.undecided)
+	a.received, a.listedAt = a.routine.Number, len(s.undecided)
 	a.Object.undecided++
 }
 
@@ -134,7 +135,7 @@ func (a *Handler) overheard() bool {
 
 // NoteCutOff is called when the process has lost the cluster. The events that it has by then are not returned any more,
 // since another process may have handled later ones.
-func (s *State) NoteCutOff() { s.cutOffAt = s.handlers }
+func (s *State) NoteCutOff() { s.cutOffAt = s.Scheduler.LastNumber() }
 
 func (a *Handler) returnEvent() {
 	if a.received != 0 && a.received <= a.s.cutOffAt {

@@ -13,13 +13,14 @@ import (
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/class/tracking"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
 // Handler is a piece of the game's code, from the moment when it is due until its outcome is known. It may take several
 // runs: run.go has what belongs to one of them, and retry.go says when there is another.
 //
-// Its life is Spawn, perform, finish and ended. The last of these either retries it, or tells its caller.
+// Its life is Spawn, Perform, finish and ended. The last of these either retries it, or tells its caller.
 type Handler struct {
 	s *State
 
@@ -33,7 +34,7 @@ type Handler struct {
 
 	// What has started it. Call, timer and zone exclude each other.
 	Call      *Incoming       // the call that it answers
-	timer     *timerOfGame    // the timer that has fired
+	timer     *Timer          // the timer that has fired
 	zone      *wire.ZoneState // the zone whose hook it is
 	tick      *ticker         // the game loop whose tick it is. A tick never waits, and has one run
 	tenure    *tenure         // with which its timers end; nil: it is neither OnRunHere nor one of its timers
@@ -59,10 +60,14 @@ type Handler struct {
 
 	waitedFor bool // After is that of DoWait: see confirm.go
 
-	lifetime
+	routine loop.Routine // its Number is new whenever it is spawned, and when it starts after a wait
+
+	// Only in the last handler of an object.
+	deadline int64     // unix nanoseconds; 0 for all other handlers
+	lastSets *lastSets // of its object, until it begins; nil: none
+	last     lastChanges
 
 	// Its place among the other handlers.
-	number   uint64       // is new whenever it is spawned, and when it starts after a wait. No two handlers share one
 	arrival  uint64       // its number when it was first about to start, by which its line is sorted
 	received uint64       // its first number, if it could be returned for the next AI; otherwise 0
 	listedAt int          // its place in State.undecided, from 1; 0: it is not there
@@ -135,9 +140,8 @@ type Incoming struct {
 	Acted    bool // its handler may have had an effect, so no other AI must run the call
 }
 
-// perform makes one run of the handler, on the current coroutine.
-func (a *Handler) perform() {
-	a.co = a.s.Scheduler.current
+// Perform makes one run of the handler, on the current coroutine.
+func (a *Handler) Perform() {
 	if !a.start() {
 		return
 	}
@@ -160,7 +164,7 @@ func (a *Handler) perform() {
 // start waits until the run can begin. If it reports false, the handler has ended instead, or waits for a later run.
 func (a *Handler) start() bool {
 	if a.retries.total == 0 {
-		a.arrival = a.number
+		a.arrival = a.routine.Number
 	}
 
 	full := a.Object.fullBacklog()
@@ -181,8 +185,7 @@ func (a *Handler) start() bool {
 
 	if (a.retries.total > 0 || waited) && !a.expired() {
 		_ = a.AwaitDoubts() // if the repository is closed, the next wait fails
-		a.s.handlers++
-		a.number = a.s.handlers
+		a.routine.Number = a.s.Scheduler.NewNumber()
 		a.usedBefore = nil
 		a.waited = false // the game's code has seen nothing yet
 	}
@@ -225,8 +228,8 @@ func (a *Handler) outcome(err error) error {
 		err = a.mayRetry
 	}
 
-	if a.s.Scheduler.Closed.Load() && !errors.Is(err, ErrClosed) {
-		err = errors.Join(err, ErrClosed)
+	if a.s.Scheduler.Closed.Load() && !errors.Is(err, loop.ErrClosed) {
+		err = errors.Join(err, loop.ErrClosed)
 	}
 	return err
 }
@@ -234,7 +237,7 @@ func (a *Handler) outcome(err error) error {
 // expired reports whether the handler answers a call that nobody waits for any more. To run it would keep a full
 // process full.
 func (a *Handler) expired() bool {
-	return a.Call != nil && a.Call.Deadline != 0 && a.Call.Deadline <= a.s.now
+	return a.Call != nil && a.Call.Deadline != 0 && a.Call.Deadline <= a.s.Now()
 }
 
 // invoke calls the game's code. If Config.Recover is set, a panic is the handler's error. Otherwise it ends the
@@ -250,7 +253,7 @@ func (a *Handler) invoke() (reply []byte, err error) {
 			a.s.health.panics++
 		}
 	}()
-	ctx := handlerContext{a}
+	ctx := a.routine.Context()
 	if a.Task != nil {
 		return nil, a.Task(ctx)
 	}
@@ -369,7 +372,7 @@ func (a *Handler) fail(err error) {
 
 // failsAtOnce reports whether an error holds whatever becomes of earlier writes, or cannot wait for their answers.
 func (a *Handler) failsAtOnce(err error) bool {
-	internal := a.parent == nil && (a.After != nil || a.Refused != nil) // the library acts on the error at once
+	internal := a.routine.Parent == nil && (a.After != nil || a.Refused != nil) // the library acts on the error at once
 	creating := a.Object != nil && a.Object.Creating != nil
 	return internal || creating || errors.Is(err, errStale) || errors.Is(err, ErrPanic) || isShed(err) ||
 		errors.Is(err, wire.CodeAsleep)
@@ -395,9 +398,9 @@ func (a *Handler) awaitDoomed() {
 	}
 	w := &Write{}
 	if a.s.Writes.follow(w, doomed); w.Queued() {
-		wait := &Waiter{what: a.name(), ctx: handlerContext{a}}
-		whenSettled([]*Write{a.s.Writes.post(w)}, func(error) { a.s.Scheduler.wake(wait, nil, nil) })
-		_, _ = a.s.Scheduler.await(wait, a.s.now+int64(LastTime)/5) // it runs in any case
+		wait := &loop.Waiter{What: a.name(), Context: a.routine.Context()}
+		whenSettled([]*Write{a.s.Writes.post(w)}, func(error) { a.s.Scheduler.Wake(wait, nil, nil) })
+		_, _ = a.s.Scheduler.Await(wait, a.s.Now()+int64(LastTime)/5) // it runs in any case
 	}
 
 	a.lastSets.dropRefusedValues()
@@ -430,7 +433,7 @@ func (a *Handler) ended(err error) {
 		if a.Call != nil && !errors.Is(err, ErrPanic) {
 			err = fmt.Errorf("%w: %w", ErrAnswered, err)
 		}
-		if a.After == nil && !errors.Is(err, ErrClosed) && !isTransit(err) && !errors.Is(err, errNotHeld) {
+		if a.After == nil && !errors.Is(err, loop.ErrClosed) && !isTransit(err) && !errors.Is(err, errNotHeld) {
 			a.s.Report(a.failed(err))
 		}
 	}
@@ -439,11 +442,12 @@ func (a *Handler) ended(err error) {
 	} else if a.After != nil {
 		a.s.callBack(a.After, err)
 	}
-	if l := a.limit.Load(); l != nil {
-		l.stop()
-	}
+	a.routine.EndContext()
 	a.recycle()
 }
+
+// Abandon implements loop.Handler.
+func (a *Handler) Abandon(err error) { a.ended(err) }
 
 // gatherAll appends what changed on the objects that the handler used.
 func (a *Handler) gatherAll() error {
@@ -649,7 +653,7 @@ func errorReply(in *Incoming, err error) wire.CallReply {
 		r.Text = "handler panicked"
 	case errors.As(err, &coded):
 		r.Code, r.Text = coded.Code, coded.Text
-	case errors.Is(err, ErrClosed):
+	case errors.Is(err, loop.ErrClosed):
 		r.Code, r.Text = wire.CodeClosed, ""
 	case errors.Is(err, wire.CodeUnknown):
 		r.Code, r.Text = wire.CodeUnknown, ""
@@ -711,22 +715,22 @@ func (a *Handler) savePoint(gather func() error, request bool, to do.Channel) er
 	if len(ops) == 0 && len(a.s.Writes.predecessorsOf(w)) == 0 {
 		return nil
 	}
-	return a.sendAndWait(ops, w, &Waiter{what: a.name(), ctx: handlerContext{a}})
+	return a.sendAndWait(ops, w, &loop.Waiter{What: a.name(), Context: a.routine.Context()})
 }
 
 // sendAndWait sends ops as the write w and waits until it is applied. If it is refused because of old values, the
 // handler may still run again.
-func (a *Handler) sendAndWait(ops []Op, w *Write, wait *Waiter) error {
+func (a *Handler) sendAndWait(ops []Op, w *Write, wait *loop.Waiter) error {
 	before, saved := a.sent, a.savedBy(ops)
 	changes, stores := len(ops) > 0 || w.Commit != nil, slices.ContainsFunc(ops, Op.stores)
 	records := a.AtStart && slices.ContainsFunc(ops, leavesRecord)
 	tentative := a.sendsTentatively()
 	a.sent, a.wrote = before || changes, a.wrote || len(ops) > 0
 	a.noteUnconfirmed(ops, w)
-	whenSettled(a.s.Writes.Emit(ops, w), func(err error) { a.s.Scheduler.wake(wait, nil, err) })
-	wait.delivery, wait.ownWrite = w.Delivery, changes
-	_, err := a.s.Scheduler.await(wait, a.s.Deadline(wait.ctx))
-	a.tentative = tentative
+	whenSettled(a.s.Writes.Emit(ops, w), func(err error) { a.s.Scheduler.Wake(wait, nil, err) })
+	wait.Delivery, a.awaitsOwnWrite = w.Delivery, changes
+	_, err := a.s.Scheduler.Await(wait, a.s.Scheduler.Deadline(wait.Context))
+	a.tentative, a.awaitsOwnWrite = tentative, false
 	w.restarts = false // if it is still queued, the handler goes on without it
 	if changes {
 		a.noteSettled(stores || w.Commit != nil, err)
@@ -800,7 +804,7 @@ func (a *Handler) undoUnsaved() {
 // Change names objects that the handler has kept from earlier, so that its changes there leave with the rest. Its own
 // object, and those that it finds or makes, need not be named.
 func (s *State) Change(objects ...*do.Object) error {
-	if _, err := s.Scheduler.Handler(); err != nil {
+	if _, err := s.CurrentHandler(); err != nil {
 		return fmt.Errorf("repository: change: %w", err)
 	}
 	for _, x := range objects {
@@ -819,7 +823,7 @@ func (s *State) Record(x *do.Object, verb string) (*Object, error) {
 		return nil, err
 	}
 	if s.Scheduler.Closed.Load() {
-		return nil, fmt.Errorf("repository: %s %s: %w", verb, x.ID(), ErrClosed)
+		return nil, fmt.Errorf("repository: %s %s: %w", verb, x.ID(), loop.ErrClosed)
 	}
 	if err := s.OnlyFields(); err != nil {
 		return nil, fmt.Errorf("repository: %s %s: %w", verb, x.ID(), err)
@@ -830,6 +834,14 @@ func (s *State) Record(x *do.Object, verb string) (*Object, error) {
 	}
 	o.checkNamed(false)
 	return o, nil
+}
+
+// CheckLoop fails, in dev mode, when the caller is not on the loop.
+func (s *State) CheckLoop(verb string, id do.ID) error {
+	if err := s.Scheduler.CheckLoop(); err != nil {
+		return fmt.Errorf("repository: %s %s: %w", verb, id, err)
+	}
+	return nil
 }
 
 // recordOf returns the record with the id of a Go object, or nil. Mostly that is the running handler's own.

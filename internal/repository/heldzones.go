@@ -68,7 +68,7 @@ func (s *State) notePhase(z *parentZones, at do.Location, phase wire.ZonePhase) 
 		z.forgetWalker(at.Zone)
 	} else {
 		if z.phases[at.Zone] == 0 {
-			z.unheldSince[at.Zone] = s.now
+			z.unheldSince[at.Zone] = s.Now()
 		}
 		z.phases[at.Zone] = phase
 	}
@@ -121,7 +121,7 @@ func (s *State) HeldChanged(b *wire.HeldZones) {
 		if !b.Held {
 			delete(z.held, zone)
 			if z.phases[zone] != 0 {
-				z.unheldSince[zone] = s.now
+				z.unheldSince[zone] = s.Now()
 			}
 			continue
 		}
@@ -205,7 +205,7 @@ func (s *State) admitWalker(need *asleepError) wire.WakeReasons {
 		return wire.ForWalker
 	}
 
-	if s.Config.Advise != nil && w.warned.Allow(time.Unix(0, s.now), warnOfWalkersEvery) {
+	if s.Config.Advise != nil && w.warned.Allow(time.Unix(0, s.Now()), warnOfWalkersEvery) {
 		text := fmt.Sprintf("persistent objects of the class %s walk where nobody is, and would keep more "+
 			"than %d zones of %s awake, so some stop at a border: give those that must arrive a field with the "+
 			"keyword awake, and let the others stand still unless repo.Awake is true",

@@ -259,4 +259,4 @@ func (a *Handler) causeOfDo() cause {
 }
 
 // OfHandler reports whether a context is that of a handler, or derived from one.
-func OfHandler(ctx context.Context) bool { return ctx.Value(handlerKey{}) != nil }
+func OfHandler(ctx context.Context) bool { return handlerOf(ctx) != nil }

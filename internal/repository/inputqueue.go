@@ -28,17 +28,17 @@ type toldQueue struct{ wait, at int64 }
 func (o *Object) tellQueue(number uint32) {
 	x := o.inputs
 	later, period := o.inputsAfter(number), o.inputPeriod()
-	wait := min(x.next+(later-1)*period-o.s.now, longestQueue)
+	wait := min(x.next+(later-1)*period-o.s.Now(), longestQueue)
 	if later == 0 || wait < period/2 {
 		return
 	}
-	if o.s.now-x.told.at < queueRepeat && wait < x.told.wait+queueGrowth {
+	if o.s.Now()-x.told.at < queueRepeat && wait < x.told.wait+queueGrowth {
 		return
 	}
 
 	session := cmp.Or(x.sender, o.Owner)
 	if port, ok := o.s.port.(timingPort); ok && session.Kind == do.KindSession {
-		x.told = toldQueue{wait: wait, at: o.s.now}
+		x.told = toldQueue{wait: wait, at: o.s.Now()}
 		port.TellInputsWait(session, &wire.InputsWait{DO: o.ID, Wait: uint16(wait / 1e6)})
 	}
 }

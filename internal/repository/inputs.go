@@ -11,6 +11,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -37,18 +38,18 @@ type inputs struct {
 	taken, settled uint32
 	overdue        uint32 // taken when a logout last stopped waiting for them
 
-	queued bool   // a handler is about to run
-	awaits *gate  // after which a handler that was undone runs again; may be nil, or over
-	timer  *Timer // for the next one
-	failed bool   // the handler of input number skip has failed
+	queued bool        // a handler is about to run
+	awaits *loop.Gate  // after which a handler that was undone runs again; may be nil, or over
+	timer  *loop.Timer // for the next one
+	failed bool        // the handler of input number skip has failed
 	skip   uint32
 
 	sender do.Channel // of the inputs; zero: they came in an entry, which names the owner
 	idle   *idling    // nil: it has made no steps without input
 
 	// What would otherwise be allocated for each input.
-	schedule Runnable // scheduleInput
-	handler  string   // the name of the On method
+	schedule loop.Runnable // scheduleInput
+	handler  string        // the name of the On method
 }
 
 // maxOwed limits inputs.owed.
@@ -59,9 +60,9 @@ func (o *Object) StartInputs() {
 	if period := o.inputPeriod(); period > 0 {
 		if o.inputs == nil {
 			f, _ := o.Class.Inputs()
-			o.inputs = &inputs{schedule: Runnable{Step: o.scheduleInput}, handler: "On" + f.Name}
+			o.inputs = &inputs{schedule: loop.Runnable{Step: o.scheduleInput}, handler: "On" + f.Name}
 		}
-		o.inputs.next, o.inputs.owed = max(o.inputs.next, o.s.now-period), 0
+		o.inputs.next, o.inputs.owed = max(o.inputs.next, o.s.Now()-period), 0
 		o.wake()
 		o.s.Scheduler.Enqueue(o.inputs.schedule)
 	}
@@ -102,7 +103,7 @@ func (o *Object) takeInput() (_ step, ok bool) {
 		return step{arg: arg, idle: true}, ok
 	}
 	at := x.dueAt(number)
-	if at > o.s.now {
+	if at > o.s.Now() {
 		return step{}, false
 	}
 	if o.wake(); x.idle != nil {
@@ -113,7 +114,7 @@ func (o *Object) takeInput() (_ step, ok bool) {
 		if number != x.paid+1 {
 			x.owed = 0
 		}
-		x.next, x.usedAt = max(x.next, o.s.now-x.burst())+o.inputPeriod(), o.s.now
+		x.next, x.usedAt = max(x.next, o.s.Now()-x.burst())+o.inputPeriod(), o.s.Now()
 		x.paid, x.owed = number, min(x.owed+1, maxOwed)
 		o.tellQueue(number)
 	}
@@ -138,7 +139,7 @@ func (s *State) TakeInput(x *do.Object) (arg []byte, ok bool) {
 		if !ok {
 			return nil, false
 		}
-		if a, err := s.Scheduler.Handler(); err == nil {
+		if a, err := s.CurrentHandler(); err == nil {
 			a.involve(o)
 		}
 		if taken.idle || o.admitsInput(taken.arg) {
@@ -170,7 +171,7 @@ func (o *Object) scheduleInput() {
 	if x.queued || x.timer != nil || !o.Runs || o.Behaviour == nil {
 		return
 	}
-	if x.awaits.isClosed() { // another handler would take the same input, and fail like that one
+	if x.awaits.IsClosed() { // another handler would take the same input, and fail like that one
 		return
 	}
 	if o.s.Scheduler.Closed.Load() { // the handler would be undone, and its input be due again
@@ -184,7 +185,7 @@ func (o *Object) scheduleInput() {
 	if !ok && !o.scheduleIdle() {
 		return
 	}
-	if at := x.dueAt(number); ok && at > o.s.now {
+	if at := x.dueAt(number); ok && at > o.s.Now() {
 		o.scheduleInputAt(at)
 		return
 	}
@@ -279,15 +280,15 @@ func (r *inputRun) ended(err error) {
 	}
 	f, _ := o.Class.Inputs()
 	kept := o.Behaviour.TakesContext(f.Number) // the game could keep a context
-	if err == nil && !kept && len(o.s.spareInputs) < maxIdle {
+	if err == nil && !kept && len(o.s.spareInputs) < maxFree {
 		o.s.spareInputs = append(o.s.spareInputs, r)
 	}
-	if err == nil || !o.Runs || errors.Is(err, ErrClosed) {
+	if err == nil || !o.Runs || errors.Is(err, loop.ErrClosed) {
 		return
 	}
 	if !r.took || errors.Is(err, errStale) || errors.Is(err, wire.CodeLinkLost) {
 		o.wake()
-		o.scheduleInputAt(o.s.now + o.inputPeriod()) // the predicted field will say whether it counted
+		o.scheduleInputAt(o.s.Now() + o.inputPeriod()) // the predicted field will say whether it counted
 		return
 	}
 	if !errors.Is(err, ErrOffGrid) || errors.Is(err, errNotFinite) { // the edge of the grid is a wall
@@ -298,7 +299,7 @@ func (r *inputRun) ended(err error) {
 		return
 	}
 	if x.failed && x.skip == r.number {
-		o.scheduleInputAt(o.s.now + o.inputPeriod()) // not even its number could be set
+		o.scheduleInputAt(o.s.Now() + o.inputPeriod()) // not even its number could be set
 		return
 	}
 	x.failed, x.skip = true, r.number
@@ -316,7 +317,7 @@ type idling struct {
 	on     bool   // no input has come since the last such step
 	before []byte // the predicted field before that step, while nothing is known to have changed since; else empty
 	rests  bool   // the step is known to have changed nothing
-	timer  *Timer
+	timer  *loop.Timer
 }
 
 // idleLag is how far steps without input stay behind the clock. It leaves room for the jitter of the inputs that follow.
@@ -369,7 +370,7 @@ func (o *Object) wake() {
 		return
 	}
 	if x.idle.rests {
-		x.next = max(x.next, o.s.now-idleLag)
+		x.next = max(x.next, o.s.Now()-idleLag)
 	}
 	x.idle.before, x.idle.rests = x.idle.before[:0], false
 }
@@ -388,14 +389,14 @@ func (o *Object) stir(f *do.Field) {
 // takeIdle returns the input for a step without one, if that is due.
 func (o *Object) takeIdle() (arg []byte, ok bool) {
 	x := o.inputs
-	if !o.idles() || x.idleAt() > o.s.now {
+	if !o.idles() || x.idleAt() > o.s.Now() {
 		return nil, false
 	}
 	o.recoverPosition()
 	if o.trail != nil {
-		o.timeStep(min(x.next+idleLag, o.s.now))
+		o.timeStep(min(x.next+idleLag, o.s.Now()))
 	}
-	x.next, x.idle.on = max(x.next, o.s.now-x.burst())+o.inputPeriod(), true
+	x.next, x.idle.on = max(x.next, o.s.Now()-x.burst())+o.inputPeriod(), true
 	o.rest()
 	return x.idle.input, true
 }
@@ -414,13 +415,13 @@ func (o *Object) scheduleIdle() (due bool) {
 		return false
 	}
 	at := x.idleAt()
-	if at > o.s.now && x.idle.timer == nil {
+	if at > o.s.Now() && x.idle.timer == nil {
 		x.idle.timer = o.s.Timers.Add(at, 0, func() {
 			x.idle.timer = nil
 			o.scheduleInput()
 		})
 	}
-	return at <= o.s.now
+	return at <= o.s.Now()
 }
 
 // isTime reports whether a member is a timestamp, which games set in each step.

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 	"time"
+
+	"github.com/otpd/otpd/internal/repository/loop"
 )
 
 // A durable message or a job that may have crashed the last process is a suspect. A suspect runs while no other message
@@ -17,10 +19,10 @@ const isolationPatience = 5 * time.Second
 type Isolation struct {
 	s       *State
 	waiting []*Admission
-	running int    // admissions of this epoch that have not ended
-	alone   bool   // the present or last turn is that of a suspect
-	epoch   uint64 // grows when the patience with the running admissions is over
-	timer   *Timer // of that patience; nil while nothing waits
+	running int         // admissions of this epoch that have not ended
+	alone   bool        // the present or last turn is that of a suspect
+	epoch   uint64      // grows when the patience with the running admissions is over
+	timer   *loop.Timer // of that patience; nil while nothing waits
 }
 
 // Admission lets one job, or one batch of messages, run.
@@ -29,7 +31,7 @@ type Admission struct {
 	alone    bool
 	admitted bool
 	epoch    uint64
-	granted  Waitlist
+	granted  loop.Waitlist
 }
 
 // Enter waits until a message or job may run. It does not wait unless a suspect is involved.
@@ -39,8 +41,8 @@ func (i *Isolation) Enter(ctx context.Context, alone bool) (*Admission, error) {
 	i.admit()
 
 	for !a.admitted {
-		err := a.granted.Until(i.s, ctx, "wait for a job or message that runs alone", func() bool { return a.admitted })
-		if err != nil && (!errors.Is(err, ErrUnanswered) || ctx.Err() != nil) {
+		err := a.granted.Until(&i.s.Scheduler, ctx, "wait for a job or message that runs alone", func() bool { return a.admitted })
+		if err != nil && (!errors.Is(err, loop.ErrUnanswered) || ctx.Err() != nil) {
 			a.End()
 			return nil, err
 		}
@@ -95,7 +97,7 @@ func (i *Isolation) grant(a *Admission) {
 	i.running++
 	i.alone = a.alone
 	a.admitted, a.epoch = true, i.epoch
-	a.granted.Wake(i.s)
+	a.granted.Wake(&i.s.Scheduler)
 }
 
 // losePatience goes on as if the running admissions had ended.

@@ -18,7 +18,7 @@ type JobRun struct {
 
 // Attach makes the handler with this context report to the run.
 func (j *JobRun) Attach(ctx context.Context) {
-	if a, ok := ctx.Value(handlerKey{}).(*Handler); ok {
+	if a := handlerOf(ctx); a != nil {
 		j.handler, a.job = a, j
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/class/fieldset"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -143,7 +144,7 @@ func (ws *writes) addToLane(set laneSet, p *Op) {
 	set.object = o
 	set.previous = o.inLane
 	set.number = ws.last
-	set.sentAt = ws.s.now
+	set.sentAt = ws.s.Now()
 	set.fields = l.keep(p.Fields)
 	set.old = l.keepOld(p.Old)
 
@@ -359,7 +360,7 @@ func (ws *writes) bookSet(set *laneSet) *Write {
 	w.Context = set.context
 	w.number = set.number
 	w.sentAt = set.sentAt
-	w.Delivery = Sent
+	w.Delivery = loop.Sent
 	set.close()
 
 	ws.s.Requests.Open[w.Context] = w
@@ -399,7 +400,7 @@ func (ws *writes) bookBelow(o *Object) {
 
 // bookOverdue books the sets whose State is behind. That bounds the lane, and has later ticks held back.
 func (ws *writes) bookOverdue() {
-	for l := &ws.lane; !l.empty() && ws.s.now-l.sets[l.head].sentAt >= holdAfter; {
+	for l := &ws.lane; !l.empty() && ws.s.Now()-l.sets[l.head].sentAt >= holdAfter; {
 		l.sets[l.head].object.book()
 	}
 }

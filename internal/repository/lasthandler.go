@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -142,7 +143,7 @@ func (a *Handler) startAfterLastWrite() {
 
 	s.LastWriter.WhenWritten(a.last.object, func(err error) {
 		if err != nil {
-			err = OutcomeUnknown(err) // so they may still clean up
+			err = loop.OutcomeUnknown(err) // so they may still clean up
 		}
 		held.end(s, err)
 	})
@@ -224,7 +225,7 @@ func (a *Handler) CommitLast() error {
 		if !o.Gone || a.s.LastWriter == nil {
 			continue
 		}
-		if err := a.s.LastWriter.Commit(handlerContext{a}, o); err != nil && !errors.Is(err, wire.CodeNoObject) {
+		if err := a.s.LastWriter.Commit(a.routine.Context(), o); err != nil && !errors.Is(err, wire.CodeNoObject) {
 			return err
 		}
 	}

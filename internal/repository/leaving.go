@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/class/binding"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -98,7 +99,7 @@ func (o *Object) runsLeaveHooks(to do.Location) bool {
 
 // moveWithHooks runs the hooks and moves the object: both or neither, also in a tick.
 func (s *State) moveWithHooks(o *Object, to do.Location) error {
-	a, err := s.Scheduler.Handler()
+	a, err := s.CurrentHandler()
 	if err != nil {
 		return fmt.Errorf("repository: move %s: %s has to run first: %w", o.ID, leaveHookName, err)
 	}
@@ -171,7 +172,7 @@ func (a *Handler) runLeaveHook(o *Object, to do.Location) error {
 
 	err := s.guarded(func() error {
 		return a.allOrNothing(
-			func() error { return o.Behaviour.BeforeLeave(handlerContext{a}, o.Instance, to) },
+			func() error { return o.Behaviour.BeforeLeave(a.routine.Context(), o.Instance, to) },
 			func() error { return nil },
 		)
 	})
@@ -284,7 +285,7 @@ func (o *Object) departureFailed(err error, withHooks, changes bool) {
 	is := func(code wire.Code) bool { return errors.Is(err, code) }
 
 	switch {
-	case !withHooks || errors.Is(err, ErrClosed) || is(wire.CodeLinkLost) || is(wire.CodeUnknown):
+	case !withHooks || errors.Is(err, loop.ErrClosed) || is(wire.CodeLinkLost) || is(wire.CodeUnknown):
 	case o.Gone:
 		if changes {
 			o.reportLeaveHook(fmt.Errorf("it came too late: %w", err))

@@ -49,14 +49,14 @@ func (a *Handler) AsCause() wire.Cause {
 	if a.Object != nil && !strings.Contains(name, ".") {
 		name = a.Object.Class.Name() + "." + name
 	}
-	if a.What == taskName && a.parent != nil {
-		credited, _ := a.parent.Value(creditKey{}).(string)
+	if a.What == taskName && a.routine.Parent != nil {
+		credited, _ := a.routine.Parent.Value(creditKey{}).(string)
 		name = cmp.Or(credited, name)
 	}
 
 	caller := a.From
-	if caller == (Caller{}) && a.parent != nil {
-		caller = CallerOf(a.parent)
+	if caller == (Caller{}) && a.routine.Parent != nil {
+		caller = CallerOf(a.routine.Parent)
 	}
 	return wire.Cause{Handler: name, Caller: caller.Channel, Account: caller.Account}
 }

@@ -102,11 +102,11 @@ func (o *Object) Admit(n fields.Number, value []byte, from do.Channel) *wire.Err
 	}
 	if x.value {
 		if err := o.checkOwn(x.field, value); err != nil {
-			return l.refuse(x, wire.ValueCode(err), err, o.s.now)
+			return l.refuse(x, wire.ValueCode(err), err, o.s.Now())
 		}
 	}
-	if x.rate && !l.take(bucketKey{from.ID, o.ID, n}, x.field.Rate, o.s.now) {
-		return l.refuse(x, wire.CodeRate, fmt.Errorf("more than %g a second", x.field.Rate), o.s.now)
+	if x.rate && !l.take(bucketKey{from.ID, o.ID, n}, x.field.Rate, o.s.Now()) {
+		return l.refuse(x, wire.CodeRate, fmt.Errorf("more than %g a second", x.field.Rate), o.s.Now())
 	}
 	return nil
 }
@@ -130,7 +130,7 @@ func (o *Object) admitsInput(arg []byte) bool {
 	}
 	err := x.input.Check(arg)
 	if err != nil {
-		_ = l.refuse(x, wire.CodeConstraint, err, o.s.now)
+		_ = l.refuse(x, wire.CodeConstraint, err, o.s.Now())
 	}
 	return err == nil
 }
@@ -144,7 +144,7 @@ func (o *Object) admitAnswer(f *do.Field, result []byte) error {
 	// By the declaring class, because an object from Remote has none.
 	if x := l.tighter[limitKey{f.Class.Name(), f.Class.FieldByName(f.Name).Number}]; x != nil && x.reply {
 		if err := x.field.Reply.Check(result); err != nil {
-			return l.refuse(x, wire.ValueCode(err), fmt.Errorf("the answer: %w", err), o.s.now)
+			return l.refuse(x, wire.ValueCode(err), fmt.Errorf("the answer: %w", err), o.s.Now())
 		}
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -29,8 +30,8 @@ type line struct {
 // turn is the place of one handler in its line. The handler starts when it is the first, and its gate is open.
 type turn struct {
 	line   line
-	gate   *gate   // nil: it only waits for the handlers before it
-	waiter *Waiter // is woken when it becomes the first; nil: it has not waited for that
+	gate   *loop.Gate   // nil: it only waits for the handlers before it
+	waiter *loop.Waiter // is woken when it becomes the first; nil: it has not waited for that
 }
 
 // line returns the line of the handler.
@@ -52,7 +53,7 @@ func (a *Handler) handlesInput() bool {
 }
 
 // waitAt lets the handler's next run, and the handlers behind it, wait until a gate opens.
-func (a *Handler) waitAt(g *gate) {
+func (a *Handler) waitAt(g *loop.Gate) {
 	a.joinLine()
 	a.turn.gate = g
 }
@@ -99,7 +100,7 @@ func (a *Handler) leaveLine() {
 	ts.lines[l] = rest
 
 	if w := rest[0].turn.waiter; w != nil {
-		a.s.Scheduler.wake(w, nil, nil)
+		a.s.Scheduler.Wake(w, nil, nil)
 	}
 }
 
@@ -121,7 +122,7 @@ func (a *Handler) awaitTurn() (waited bool, err error) {
 	a.timer = timer
 
 	switch {
-	case errors.Is(err, ErrUnanswered): // which would say that the outcome is unknown
+	case errors.Is(err, loop.ErrUnanswered): // which would say that the outcome is unknown
 		err = fmt.Errorf("%w: %w", NotDone(err), &wire.Error{Code: wire.CodeTimeout})
 	case err == nil && !a.wanted():
 		err = retryable(clusterError{&wire.Error{Code: wire.CodeGone}})
@@ -132,16 +133,16 @@ func (a *Handler) awaitTurn() (waited bool, err error) {
 // standInLine waits until the handler's gate is open and it is the first. If it follows its object to another AI, it
 // also waits until that is not in transit.
 func (a *Handler) standInLine(follows bool) (err error) {
-	s, t, ctx := a.s, a.turn, handlerContext{a}
+	s, t, ctx := a.s, a.turn, a.routine.Context()
 	for err == nil {
 		switch transit := a.Object.inTransit(); {
-		case t.gate.isClosed():
-			err = t.gate.await(ctx, &s.Scheduler, a.name(), s.deadlineOrNever(ctx))
+		case t.gate.IsClosed():
+			err = t.gate.Await(ctx, &s.Scheduler, a.name(), s.Scheduler.DeadlineOrNever(ctx))
 		case t.line.object != nil && s.Writes.turns.lines[t.line][0] != a:
-			t.waiter = &Waiter{what: a.name(), ctx: ctx}
-			_, err = s.Scheduler.await(t.waiter, s.deadlineOrNever(ctx))
+			t.waiter = &loop.Waiter{What: a.name(), Context: ctx}
+			_, err = s.Scheduler.Await(t.waiter, s.Scheduler.DeadlineOrNever(ctx))
 		case transit != nil && follows:
-			t.gate = &transit.gate
+			t.gate = &transit.Gate
 		default:
 			return nil
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/class/binding"
+	"github.com/otpd/otpd/internal/repository/loop"
 )
 
 // A State is the binding.Link of its objects.
@@ -32,7 +33,7 @@ func (s *State) AddOps(o *Object, ops ...Op) {
 	if s.Scheduler.Closed.Load() {
 		return
 	}
-	a, err := s.Scheduler.Handler()
+	a, err := s.CurrentHandler()
 	if err != nil {
 		s.Writes.Emit(ops, &Write{})
 		return
@@ -49,7 +50,7 @@ func (s *State) Commit(ctx context.Context, x *do.Object) error {
 	if err != nil {
 		return err
 	}
-	a, err := s.Scheduler.Handler()
+	a, err := s.CurrentHandler()
 	if err != nil {
 		return fmt.Errorf("repository: commit %s: %w", o.ID, err)
 	}
@@ -73,7 +74,7 @@ func (s *State) Commit(ctx context.Context, x *do.Object) error {
 	w := a.newWrite(true)
 	w.Commit = o
 	defer a.observeCommit(o.ID)
-	return a.sendAndWait(a.take(), w, &Waiter{what: "commit", of: o, ctx: ctx})
+	return a.sendAndWait(a.take(), w, &loop.Waiter{What: "commit", Of: o, Context: ctx})
 }
 
 // Delete deletes an object. Find does not return it any more, unless the deletion is refused.
@@ -256,9 +257,9 @@ func callName(o *Object, f *do.Field) string { return "call " + f.String() + " o
 
 // callRequest returns the request of a call that is made now.
 func (s *State) callRequest(ctx context.Context, o *Object, f *do.Field, arg []byte) request {
-	deadline := s.Deadline(ctx)
-	if _, given := ctx.Deadline(); f.Timeout > 0 && (!given || deadline > s.now+int64(f.Timeout)) {
-		deadline = s.now + int64(f.Timeout)
+	deadline := s.Scheduler.Deadline(ctx)
+	if _, given := ctx.Deadline(); f.Timeout > 0 && (!given || deadline > s.Now()+int64(f.Timeout)) {
+		deadline = s.Now() + int64(f.Timeout)
 	}
 	ask := func(context uint32) (bool, error) {
 		return false, s.port.SendCall(context, o, f, bytes.Clone(arg), deadline)

@@ -68,7 +68,7 @@ func (s *State) hearingOf(o *Object, event *do.Field) *hearing {
 	if a := s.running(); a != nil {
 		h.findUnsaved(a)
 	}
-	s.reveals.age(s.now)
+	s.reveals.age(s.Now())
 	h.findListeners(&s.reveals)
 	h.findGrants(s)
 

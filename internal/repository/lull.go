@@ -3,6 +3,8 @@ package repository
 import (
 	"maps"
 	"time"
+
+	"github.com/otpd/otpd/internal/repository/loop"
 )
 
 // Work leaves a process in the same steps, whether it is a whole role or one instance:
@@ -27,7 +29,7 @@ func (a *Handler) isMidway() bool { return a.begun && a.parking == nil && !a.Dur
 // midway returns the handlers that are midway, and that concern the work.
 func (s *State) midway(concerns func(*Handler) bool) map[*Handler]bool {
 	all := map[*Handler]bool{}
-	s.Scheduler.Waits(func(a *Handler) bool {
+	s.IsSuspended(func(a *Handler) bool {
 		if a.isMidway() && concerns(a) {
 			all[a] = true
 		}
@@ -38,10 +40,10 @@ func (s *State) midway(concerns func(*Handler) bool) map[*Handler]bool {
 
 // pollUntil calls then as soon as is reports true, or with false after LeaveTime.
 func (s *State) pollUntil(is func() bool, then func(ok bool)) {
-	until := later(s.now, LeaveTime)
+	until := loop.Later(s.Now(), LeaveTime)
 	var look func()
 	look = func() {
-		if ok := is(); ok || s.now >= until {
+		if ok := is(); ok || s.Now() >= until {
 			then(ok)
 		} else {
 			s.Timers.After(leaveLook, look)
@@ -64,7 +66,7 @@ func (s *State) AwaitLull(concerns func(*Handler) bool, then func(ok bool)) {
 // AwaitMidway calls then when those handlers of some work that are waiting now have ended, or after LeaveTime.
 func (s *State) AwaitMidway(concerns func(*Handler) bool, then func(ok bool)) {
 	first := s.midway(concerns)
-	s.pollUntil(func() bool { return !s.Scheduler.Waits(func(a *Handler) bool { return first[a] }) }, then)
+	s.pollUntil(func() bool { return !s.IsSuspended(func(a *Handler) bool { return first[a] }) }, then)
 }
 
 // windDown is the second step of a whole process. The zero value is that of one that is not leaving.
@@ -75,7 +77,7 @@ type windDown struct {
 
 // WindDown is called when the States begin to keep new calls and events. Timers whose runs wait start no more of them.
 func (s *State) WindDown() {
-	s.windDown = windDown{began: s.now, last: s.handlers}
+	s.windDown = windDown{began: s.Now(), last: s.Scheduler.LastNumber()}
 	s.Timers.After(settleTime, func() {}) // so that the loop asks WoundDown again
 }
 
@@ -84,7 +86,7 @@ func (s *State) WoundDown() bool {
 	if s.HandlersWait() || len(s.undecided) > 0 {
 		return false
 	}
-	if s.now < later(s.windDown.began, settleTime) {
+	if s.Now() < loop.Later(s.windDown.began, settleTime) {
 		return s.Doubts == 0 && s.Writes.AllAnswered()
 	}
 
@@ -98,9 +100,8 @@ func (s *State) WoundDown() bool {
 
 // HandlersWait reports whether a process that winds down has a waiting handler that can and should finish.
 func (s *State) HandlersWait() bool {
-	return s.Scheduler.Waits(func(a *Handler) bool {
-		w := a.co.waiter
-		return a.mustFinish() && (w == nil || w.notBefore <= later(s.windDown.began, LeaveTime))
+	return s.IsSuspended(func(a *Handler) bool {
+		return a.mustFinish() && a.routine.SleepsUntil() <= loop.Later(s.windDown.began, LeaveTime)
 	})
 }
 
@@ -110,5 +111,5 @@ func (a *Handler) mustFinish() bool {
 	if a.received != 0 || a.Call != nil || (a.Object != nil && a.Object.UberDOG && a.Field != nil) {
 		return true
 	}
-	return a.isMidway() && (a.number <= a.s.windDown.last || a.wrote)
+	return a.isMidway() && (a.routine.Number <= a.s.windDown.last || a.wrote)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/class/binding"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/rules/serials"
 	"github.com/otpd/otpd/wire"
 )
@@ -84,7 +85,7 @@ type Object struct {
 	Unconfirmed     bool                // it went while its State had not answered after a lost link
 	RowVersion      uint32              // of its row, if it ended because it is only in the database any more
 	Generated       bool                // OnGenerate has run, or is queued
-	generation      *gate               // opens when a Deferred OnGenerate is queued; nil: it has never been Deferred
+	generation      *loop.Gate          // opens when a Deferred OnGenerate is queued; nil: it has never been Deferred
 	held            *Write              // what ticks have changed and not sent yet; nil: nothing
 	timers          map[*Timer]struct{} // that end with it
 	backlog         *backlog            // nil: no handler with its goods has ever waited for a zone
@@ -371,7 +372,7 @@ func (s *State) Sorted() []*Object {
 
 // Creation is a Create without an answer.
 type Creation struct {
-	Waiting Waitlist
+	Waiting loop.Waitlist
 	Err     error
 }
 

@@ -407,7 +407,7 @@ func (ws *writes) letGo(f *follower) bool {
 	case w.outlived():
 		ws.Refuse(w, Refusal{Err: errOtherLife})
 	case !ws.dropExpired(w):
-		w.Delivery, w.releasedAt = ws.s.port.Delivery(w.Lead().Channel()), ws.s.now
+		w.Delivery, w.releasedAt = ws.s.port.Delivery(w.Lead().Channel()), ws.s.Now()
 		w.Send()
 		return true
 	}

@@ -6,10 +6,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
 // The caller of a handler learns that the handler does not know what became of its changes.
 func TestHandlerPassesAnUnknownOutcomeOn(t *testing.T) {
-	require.Equal(t, wire.CodeUnknown, errorReply(&Incoming{}, OutcomeUnknown(context.Canceled)).Code)
+	require.Equal(t, wire.CodeUnknown, errorReply(&Incoming{}, loop.OutcomeUnknown(context.Canceled)).Code)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/class/binding"
+	"github.com/otpd/otpd/internal/repository/loop"
 )
 
 // ErrOwnerView is wrapped by errors about what an owner view cannot do: fields are set on the object itself.
@@ -42,7 +43,7 @@ func (o *Object) EnterOwnerView(e Entry) {
 	}
 	v.generated = true
 	v.runLifeHandler(Generate)
-	o.s.Scheduler.Enqueue(Runnable{Step: func() {
+	o.s.Scheduler.Enqueue(loop.Runnable{Step: func() {
 		if o.OwnerView == v {
 			v.applyFields(e, false)
 		}

@@ -41,7 +41,7 @@ func (o *Object) paceInputs(f *do.Field, value []byte) {
 	}
 
 	if newest, n := inputWindow(value); n > 0 {
-		o.inputs.pace.arrive(o.s.now, o.inputPeriod(), newest, n)
+		o.inputs.pace.arrive(o.s.Now(), o.inputPeriod(), newest, n)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -25,14 +26,14 @@ import (
 
 // parking is the wait of one handler.
 type parking struct {
-	gate // is open when the handler goes on
+	loop.Gate // is open when the handler goes on
 
 	a      *Handler
 	by     cause
 	need   *asleepError
-	keys   []any  // under which parkedHandlers has it; nil once the wait has ended
-	inCall bool   // the handler is suspended inside a call. Otherwise it is undone, and has a turn
-	timer  *Timer // for the next check of a handler with goods; nil: none
+	keys   []any       // under which parkedHandlers has it; nil once the wait has ended
+	inCall bool        // the handler is suspended inside a call. Otherwise it is undone, and has a turn
+	timer  *loop.Timer // for the next check of a handler with goods; nil: none
 }
 
 // parkedHandlers has the parked handlers by what may end their wait: the news of a do.Location, the move or end of an
@@ -60,7 +61,7 @@ func (a *Handler) newParking(need *asleepError) *parking {
 
 	a.parking = p
 	p.list()
-	s.Scheduler.Enqueue(Runnable{Step: p.check}) // the zone of a refused call may be awake by now
+	s.Scheduler.Enqueue(loop.Runnable{Step: p.check}) // the zone of a refused call may be awake by now
 	return p
 }
 
@@ -72,7 +73,7 @@ func (a *Handler) park(need *asleepError) bool {
 	}
 
 	a.retries.wakeUntil = 0
-	a.waitAt(&a.parking.gate)
+	a.waitAt(&a.parking.Gate)
 	a.s.Writes.turns.waiting--
 	if a.isOnGenerate() || a.isOnRunHere() {
 		a.Object.ungenerated = true
@@ -90,12 +91,12 @@ func (a *Handler) parkInCall(ctx context.Context, need *asleepError) error {
 	timer := a.timer
 	a.timer = nil // the run stays busy, so that its timer starts no others
 	p.inCall = true
-	err := p.await(ctx, &a.s.Scheduler, a.name(), a.s.deadlineOrNever(ctx))
+	err := p.Await(ctx, &a.s.Scheduler, a.name(), a.s.Scheduler.DeadlineOrNever(ctx))
 	a.timer = timer
 	p.end()
 
 	switch {
-	case errors.Is(err, ErrClosed):
+	case errors.Is(err, loop.ErrClosed):
 		return err
 	case err != nil || p.abandoned(): // the outcome is known, also after a timeout
 		return errNotHeld
@@ -173,7 +174,7 @@ func inOrder(set map[*parking]struct{}) []*parking {
 func (s *State) recheckParked(key any) {
 	if set := s.parked[key]; set != nil {
 		for _, p := range inOrder(set) {
-			s.Scheduler.Enqueue(Runnable{Step: p.check})
+			s.Scheduler.Enqueue(loop.Runnable{Step: p.check})
 		}
 	}
 }
@@ -217,7 +218,7 @@ func (p *parking) end() {
 // resume lets the handler go on.
 func (p *parking) resume() {
 	p.end()
-	p.open(&p.a.s.Scheduler)
+	p.Open(&p.a.s.Scheduler)
 }
 
 // urgedBy reports whether another handler of the same object is for somebody who may wake zones.
@@ -270,7 +271,7 @@ func (s *State) closeParked() {
 	for _, p := range inOrder(all) {
 		p.end()
 		if p.a.After != nil {
-			p.a.After(ErrClosed)
+			p.a.After(loop.ErrClosed)
 		}
 	}
 }

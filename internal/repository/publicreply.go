@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/rules/errortext"
 	"github.com/otpd/otpd/wire"
 )
@@ -27,7 +28,7 @@ var ownPrefixes = []string{"repository: ", "do: ", "fields: "}
 
 // ownErrors are sometimes returned without a prefix.
 var ownErrors = []error{
-	ErrNoObject, ErrNoHandler, ErrDenied, ErrOffLoop, ErrOnLoop, ErrSchema, ErrUnanswered, errStale,
+	ErrNoObject, loop.ErrNoHandler, ErrDenied, loop.ErrOffLoop, loop.ErrOnLoop, ErrSchema, loop.ErrUnanswered, errStale,
 }
 
 // isOwn reports whether otpd has made an error.

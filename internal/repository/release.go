@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -14,7 +15,7 @@ type release struct {
 	s    *State
 	tops []do.ID
 
-	hold     *gate      // of new calls, events and timers; nil: they still run
+	hold     *loop.Gate // of new calls, events and timers; nil: they still run
 	transits []*transit // of the last step
 }
 
@@ -33,7 +34,7 @@ func (s *State) Release(tops []do.ID, released func(*wire.ReleaseTrees)) {
 	}
 
 	s.AwaitLull(r.concerns, r.next(func() {
-		r.hold = new(gate)
+		r.hold = new(loop.Gate)
 		s.pollUntil(r.isQuiet, r.next(func() { r.letGo(released) }))
 	}))
 }
@@ -53,7 +54,7 @@ func (r *release) letGo(released func(*wire.ReleaseTrees)) {
 	for _, id := range r.tops {
 		r.freeze(r.s.Objects[id])
 	}
-	r.hold.open(&r.s.Scheduler) // the transits hold them now
+	r.hold.Open(&r.s.Scheduler) // the transits hold them now
 
 	r.s.pollUntil(r.isSettled, func(ok bool) {
 		if !ok || !r.isQuiet() {
@@ -123,7 +124,7 @@ func (r *release) isSettled() bool {
 func (r *release) trees() *wire.ReleaseTrees {
 	tops, shardOf := slices.Clone(r.tops), r.s.Shards.Of
 	for _, t := range r.transits {
-		if t.isClosed() && r.s.releases[t.o.ID] != r && shardOf(t.o.ID) != shardOf(t.parent) {
+		if t.IsClosed() && r.s.releases[t.o.ID] != r && shardOf(t.o.ID) != shardOf(t.parent) {
 			tops = append(tops, t.o.ID)
 		}
 	}
@@ -140,7 +141,7 @@ func (r *release) thawMoved() {
 	thawed := map[do.ID]bool{}
 	for _, t := range r.transits { // parents come first
 		moved := t.o.At.Parent != t.parent || thawed[t.parent]
-		if t.isClosed() && moved && t.o.release() != r {
+		if t.IsClosed() && moved && t.o.release() != r {
 			thawed[t.o.ID] = true
 			t.thaw()
 		}
@@ -153,7 +154,7 @@ func (t *transit) thaw() {
 }
 
 func (r *release) hasLeft() bool {
-	return !slices.ContainsFunc(r.transits, func(t *transit) bool { return t.isClosed() })
+	return !slices.ContainsFunc(r.transits, func(t *transit) bool { return t.IsClosed() })
 }
 
 // end lets the process go on with whatever it still has of the instance.
@@ -161,12 +162,12 @@ func (r *release) end() {
 	for _, id := range r.tops {
 		delete(r.s.releases, id)
 	}
-	if r.hold.isClosed() {
-		r.hold.open(&r.s.Scheduler)
+	if r.hold.IsClosed() {
+		r.hold.Open(&r.s.Scheduler)
 	}
 
 	for _, t := range r.transits {
-		if t.isClosed() {
+		if t.IsClosed() {
 			t.thaw()
 		}
 	}
@@ -189,11 +190,11 @@ func (o *Object) release() *release {
 
 // holdOfRelease returns the gate that keeps a new handler from starting while the waiting ones of its instance finish,
 // or nil. Ticks and inputs go on.
-func (a *Handler) holdOfRelease() *gate {
+func (a *Handler) holdOfRelease() *loop.Gate {
 	if len(a.s.releases) == 0 || a.turn != nil || a.tick != nil || !a.followsObject() || a.handlesInput() {
 		return nil
 	}
-	if r := a.Object.release(); r != nil && r.hold.isClosed() {
+	if r := a.Object.release(); r != nil && r.hold.IsClosed() {
 		return r.hold
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/rules/bypass"
 )
 
@@ -40,8 +41,8 @@ type visit struct {
 // visitOf returns the record of a tick's present visit.
 func (ls *loans) visitOf(a *Handler) *visit {
 	v := &ls.visit
-	if v.handler != a.number {
-		*v = visit{handler: a.number, stepped: slices.Delete(v.stepped, 0, len(v.stepped))}
+	if v.handler != a.routine.Number {
+		*v = visit{handler: a.routine.Number, stepped: slices.Delete(v.stepped, 0, len(v.stepped))}
 	}
 	return v
 }
@@ -102,9 +103,9 @@ func (ls *loans) sendStep(a *Handler, p *Op, l *loan) bool {
 
 	if !l.owes() {
 		l.replaced = append(l.replaced[:0], p.Old[0].Value...)
-		ls.due.Add(s.now+reportAfter, l)
+		ls.due.Add(s.Now()+reportAfter, l)
 	}
-	if at := l.putOff(p, s.now); at > ls.due.At(l) {
+	if at := l.putOff(p, s.Now()); at > ls.due.At(l) {
 		ls.due.Remove(l)
 		ls.due.Add(at, l)
 	}
@@ -115,7 +116,7 @@ func (ls *loans) sendStep(a *Handler, p *Op, l *loan) bool {
 	l.owed = append(l.owed[:0], p.Fields...)
 	l.serial = serial
 	l.shown = serial
-	l.usedAt = s.now
+	l.usedAt = s.Now()
 
 	s.StepCounts.Bypassed.Add(1)
 	ls.port.SendStep(p.Object, serial, p.Fields, a.tick != nil)
@@ -132,7 +133,7 @@ func (o *Object) report() {
 	p := &ws.loans.op
 	*p = Op{Kind: OpSet, Object: o, Fields: l.owed, Old: append(p.Old[:0], OldValue{l.field, l.replaced})}
 	l.owed = l.owed[:0]
-	l.pace.reportedAt = ws.s.now
+	l.pace.reportedAt = ws.s.Now()
 	ws.loans.due.Remove(l)
 
 	context := ws.s.Requests.next(0)
@@ -146,13 +147,13 @@ func (o *Object) report() {
 // steps, but not after one that has only received the inputs for the next step.
 func (ws *writes) ReportDue(stepped bool) {
 	ls := &ws.loans
-	if stepped || ls.due.Due(ws.s.now) {
-		ls.reportUntil(ws.s.now + reportEarly)
+	if stepped || ls.due.Due(ws.s.Now()) {
+		ls.reportUntil(ws.s.Now() + reportEarly)
 	}
 	ls.reportLater()
 }
 
-func (ls *loans) reportAll() { ls.reportUntil(endOfTime) }
+func (ls *loans) reportAll() { ls.reportUntil(loop.EndOfTime) }
 
 func (ls *loans) reportUntil(until int64) {
 	for ls.due.Due(until) {
@@ -201,7 +202,7 @@ func (ls *loans) refused(w *Write) {
 	}
 
 	if w.tick == &ls.reporter {
-		ls.s.Scheduler.Enqueue(Runnable{Step: w.Lead().Recall})
+		ls.s.Scheduler.Enqueue(loop.Runnable{Step: w.Lead().Recall})
 	}
 }
 

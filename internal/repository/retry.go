@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -191,9 +192,7 @@ func (a *Handler) retry(err error) bool {
 	a.retries.add(cause)
 	a.noteRetry(cause, e)
 	a.endObserver(err)
-	if l := a.limit.Swap(nil); l != nil {
-		l.stop()
-	}
+	a.routine.RenewContext()
 
 	a.usedBefore = a.used
 	a.run = run{starts: a.restartStarts()}
@@ -207,7 +206,7 @@ func (a *Handler) causeOfRetry(e *retryError) retryCause {
 	switch {
 	case e.cause == retryEarlierRefused && a.turn != nil: // only giveWay puts a handler in its line during a run
 		return retryGaveWay
-	case e.cause == retryTransit && e.until != nil && e.until.isOpen:
+	case e.cause == retryTransit && e.until != nil && e.until.IsOpen():
 		// A transit that the run has begun itself has ended with its rollback, and the next run would begin it again.
 		// So that run counts, or the handler would be repeated for ever.
 		return retryConflict
@@ -221,12 +220,12 @@ func (a *Handler) causeOfRetry(e *retryError) retryCause {
 
 // Claimed is called when this AI has got the object because it takes its zone. Unlike a transit, that does not wait for
 // the writes of the previous AI, and each of them can undo one run of a handler here.
-func (o *Object) Claimed() { o.residence.contestedUntil = o.s.now + previousAITime }
+func (o *Object) Claimed() { o.residence.contestedUntil = o.s.Now() + previousAITime }
 
 // racesPreviousAI reports whether the handler is that of an event whose object was just claimed. A call is left out,
 // since its caller hears of a failure.
 func (a *Handler) racesPreviousAI() bool {
-	return a.forAI && a.s.now < a.Object.residence.contestedUntil && a.retries.total < maxPreviousAIRetries
+	return a.forAI && a.s.Now() < a.Object.residence.contestedUntil && a.retries.total < maxPreviousAIRetries
 }
 
 // goneObject returns an object of the run that is gone or about to go, or nil.
@@ -250,35 +249,36 @@ func (a *Handler) waitBeforeRetry(wait retryWait, e *retryError) bool {
 		if e.until == nil {
 			return false
 		}
-		a.waitAt(&e.until.gate)
+		a.waitAt(&e.until.Gate)
 	}
 	return true
 }
 
 // reschedule queues the next run, ahead of the handlers that came later.
 func (a *Handler) reschedule() {
-	behind, c := a.objectInDoubt(), a.s.Scheduler.current
+	behind := a.objectInDoubt()
 	if behind != nil && behind != a.Object && behind.Doubt.inherited > 0 && a.received != 0 && a.turn == nil {
-		a.waitAt(&behind.Doubt.gate) // or the later calls and events of its own object would overtake it
+		a.waitAt(&behind.Doubt.Gate) // or the later calls and events of its own object would overtake it
 	}
 
 	switch {
 	case a.parking != nil: // it may wait for hours, so it gets no coroutine
-		a.parking.add(Runnable{start: a})
+		a.parking.Add(loop.Runnable{Start: &a.routine})
 	case behind != nil && a.turn == nil:
-		queue := behind.Doubt.queue
-		i := slices.IndexFunc(queue, func(r Runnable) bool {
-			return r.start != nil && r.start.retries.total == 0 && r.start.number > a.number
+		queue := behind.Doubt.Queue
+		i := slices.IndexFunc(queue, func(r loop.Runnable) bool {
+			b := handlerAt(r.Start)
+			return b != nil && b.retries.total == 0 && b.routine.Number > a.routine.Number
 		})
 		if i < 0 {
 			i = len(queue)
 		}
-		behind.Doubt.queue = slices.Insert(queue, i, Runnable{start: a})
+		behind.Doubt.Queue = slices.Insert(queue, i, loop.Runnable{Start: &a.routine})
 		if a.steps {
-			a.Object.inputs.awaits = &behind.Doubt.gate
+			a.Object.inputs.awaits = &behind.Doubt.Gate
 		}
-	case c != nil && c.Run == a: // later handlers that failed with it may be ready already
-		c.again = true
+	case a.s.running() == a: // later handlers that failed with it may be ready already
+		a.s.Scheduler.PerformAgain()
 	default:
 		if a.line().object != nil { // an earlier handler of its object may be refused, too, before it starts
 			a.joinLine()
@@ -298,7 +298,7 @@ func (a *Handler) wanted() bool {
 	if (a.Object != nil && a.Object.Gone) || a.isReplaced() {
 		return false
 	}
-	return a.s.port.Bundles() && !a.s.Scheduler.Closed.Load() && (a.parent == nil || a.parent.Err() == nil)
+	return a.s.port.Bundles() && !a.s.Scheduler.Closed.Load() && (a.routine.Parent == nil || a.routine.Parent.Err() == nil)
 }
 
 // hasRunsLeft reports whether a conflict would make the handler run again.

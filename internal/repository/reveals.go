@@ -65,7 +65,7 @@ func (o *Object) noteReveal(f *do.Field, value []byte) {
 	}
 
 	r, old := &o.s.reveals, o.Values[f.Slot]
-	r.age(o.s.now)
+	r.age(o.s.Now())
 
 	switch {
 	case bytes.Equal(old, value):

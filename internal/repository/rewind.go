@@ -25,8 +25,8 @@ func (o *Object) noteCrossing() {
 	o.trail.saved.in = o.At // a move follows the set of its position
 
 	c := &o.s.crossings
-	if c.recent == nil || o.s.now-c.since > crossingAge {
-		*c = crossings{recent: places{}, older: c.recent, since: o.s.now}
+	if c.recent == nil || o.s.Now()-c.since > crossingAge {
+		*c = crossings{recent: places{}, older: c.recent, since: o.s.Now()}
 	}
 	c.recent.add(o)
 }
@@ -80,7 +80,7 @@ func (s *State) rewindTo(seen time.Time) int64 {
 	if seen.IsZero() {
 		return math.MaxInt64
 	}
-	return s.now - int64(max(0, min(time.Unix(0, s.now).Sub(seen), MaxRewind)))
+	return s.Now() - int64(max(0, min(time.Unix(0, s.Now()).Sub(seen), MaxRewind)))
 }
 
 // eachAround calls fn with the objects of each zone in or next to the circle. Between two samples, an object may have

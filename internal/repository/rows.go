@@ -8,6 +8,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -84,7 +85,7 @@ func (s *State) WriteRow(id do.ID, class *do.Class, p Op) error {
 	if err := s.CheckLoop("change row", id); err != nil {
 		return err
 	}
-	a, err := s.Scheduler.Handler()
+	a, err := s.CurrentHandler()
 	if err == nil {
 		err = s.NotInTick("insert and remove rows")
 	}
@@ -177,7 +178,7 @@ type Reading struct {
 // AwaitRows waits until earlier handlers' insertions and removals of some rows are answered, so that a query finds what they did. If there
 // are any, it is a save point.
 func (s *State) AwaitRows(ctx context.Context, what string, r Reading) error {
-	a, err := s.Scheduler.Handler()
+	a, err := s.CurrentHandler()
 	if err != nil || a.tick != nil { // the request says that it cannot wait
 		return nil
 	}
@@ -188,7 +189,7 @@ func (s *State) AwaitRows(ctx context.Context, what string, r Reading) error {
 	if err := a.SavePoint(); err != nil {
 		return err
 	}
-	return a.sendAndWait(nil, w, &Waiter{what: what, ctx: ctx})
+	return a.sendAndWait(nil, w, &loop.Waiter{What: what, Context: ctx})
 }
 
 // rowWrites adds the writes that a request must not overtake.

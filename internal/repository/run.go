@@ -16,8 +16,7 @@ import (
 // Then all of that leaves as one write. An error drops the ops and undoes the changes. A wait is a save point: what
 // the run did before is sent, and an error undoes only what came after. storedwait.go says when that is allowed.
 type run struct {
-	co    *coroutine // on which it runs, or has run; nil: it has not been scheduled
-	begun bool       // the game's code was called
+	begun bool // the game's code was called
 
 	// What it has read.
 	used    []*Object // the objects besides the handler's own that it has found, named or made, each once
@@ -69,6 +68,7 @@ type run struct {
 
 	// What has happened around it.
 	waited            bool   // other handlers have run since it started
+	awaitsOwnWrite    bool   // it waits for the answer to a write of its present transaction
 	AwaitsTransaction bool   // it waits for its own transaction, which is why its objects are in doubt
 	failures          uint64 // strays.failures when its objects were last checked for untracked changes
 	skimmed           uint64 // strays.skimmed at the same moment
@@ -129,7 +129,7 @@ func (a *Handler) involve(o *Object) {
 		return
 	}
 
-	o.usedBy = a.number
+	o.usedBy = a.routine.Number
 	if a.used == nil {
 		a.used = make([]*Object, 0, usualOps)
 	}
@@ -143,7 +143,7 @@ func (a *Handler) involve(o *Object) {
 // uses reports whether an object is among those of the handler. Once it has waited, other handlers may have replaced
 // its mark.
 func (a *Handler) uses(o *Object) bool {
-	if o == a.Object || o.usedBy == a.number {
+	if o == a.Object || o.usedBy == a.routine.Number {
 		return true
 	}
 	if !a.waited {

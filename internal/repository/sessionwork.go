@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository/loop"
 )
 
 // What a player has sent is handled before the player leaves. So a process counts the handlers that run for each
@@ -16,10 +17,10 @@ type sessionWork struct {
 	s       *State
 	session do.Channel
 
-	open    int      // the handlers that have not ended, and 1 for an earlier sessionWork that is not over
-	waiting []func() // are called when it is over
-	timeout *Timer   // nil while nothing waits
-	isOver  bool     // all its handlers have ended, or have taken too long
+	open    int         // the handlers that have not ended, and 1 for an earlier sessionWork that is not over
+	waiting []func()    // are called when it is over
+	timeout *loop.Timer // nil while nothing waits
+	isOver  bool        // all its handlers have ended, or have taken too long
 }
 
 // sessionsWork has the newest sessionWork of each session, unless that is over.
@@ -91,14 +92,14 @@ func (w *sessionWork) finish() {
 		s.Timers.Stop(w.timeout)
 	}
 	for _, then := range w.waiting {
-		s.Scheduler.Enqueue(Runnable{Step: then})
+		s.Scheduler.Enqueue(loop.Runnable{Step: then})
 	}
 }
 
 // AfterRequests calls then when this process has handled all that a session has sent so far, or after LeaveTime. That
 // includes the session's inputs for o, which may be nil.
 func (s *State) AfterRequests(session do.Channel, o *Object, then func()) {
-	wait := &requestsWait{s: s, session: session, until: later(s.now, LeaveTime), then: then}
+	wait := &requestsWait{s: s, session: session, until: loop.Later(s.Now(), LeaveTime), then: then}
 	wait.noteInputs(o)
 	wait.forHandlers()
 }
@@ -131,8 +132,8 @@ func (w *requestsWait) noteInputs(o *Object) {
 // it then waits, too.
 func (w *requestsWait) forHandlers() {
 	work := w.s.sessions.bySession[w.session]
-	if work == nil || w.s.now >= w.until {
-		w.forInputs(w.s.now)
+	if work == nil || w.s.Now() >= w.until {
+		w.forInputs(w.s.Now())
 		return
 	}
 
@@ -152,13 +153,13 @@ func (w *requestsWait) forInputs(since int64) {
 		w.then()
 		return
 	}
-	if s.now >= w.until {
+	if s.Now() >= w.until {
 		o.inputs.overdue = o.inputs.taken
 		w.then()
 		return
 	}
 
-	s.Timers.Add(min(s.now+o.inputPeriod(), w.until), 0, func() { w.forInputs(since) })
+	s.Timers.Add(min(s.Now()+o.inputPeriod(), w.until), 0, func() { w.forInputs(since) })
 }
 
 func (w *requestsWait) inputsRemain(since int64) bool {
@@ -166,7 +167,7 @@ func (w *requestsWait) inputsRemain(since int64) bool {
 	next, _, ok := w.o.Instance.NextInput()
 	if ok && w.lastInput != 0 && int32(w.lastInput-next) >= 0 {
 		w.allTaken = false // a conflict may have given some back
-		if w.s.now < max(since, x.dueAt(next), x.usedAt)+int64(inputPatience) {
+		if w.s.Now() < max(since, x.dueAt(next), x.usedAt)+int64(inputPatience) {
 			return true
 		}
 	}

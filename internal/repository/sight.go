@@ -350,7 +350,7 @@ func (g objectGroups) joinTreeChanges(writes []*Write) {
 // SaveAfter is a save point for a handler that is about to withdraw a right by a request. If the handler has changes,
 // withdraw runs first, as a handler of its own, and they leave when it has returned. ran says whether it has run.
 func (s *State) SaveAfter(what string, withdraw func(context.Context) error) (ran bool, err error) {
-	a, err := s.Scheduler.Handler()
+	a, err := s.CurrentHandler()
 	if err != nil {
 		return false, nil // the request says what is wrong
 	}

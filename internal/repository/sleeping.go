@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -113,10 +114,10 @@ func (s *State) ForgetZones(parent do.ID) {
 // letWaitingGo ends the waits for zones that are awake now.
 func (s *State) letWaitingGo(z *parentZones) {
 	z.waiting = slices.DeleteFunc(z.waiting, func(w *zoneWait) bool {
-		if w.isClosed() && s.allAwake(w.need) {
-			w.open(&s.Scheduler)
+		if w.IsClosed() && s.allAwake(w.need) {
+			w.Open(&s.Scheduler)
 		}
-		return w.isOpen
+		return w.IsOpen()
 	})
 }
 
@@ -181,7 +182,7 @@ func (s *State) zoneHook(parent *Object, z *parentZones, b wire.ZoneState, refus
 		if z.hooks[b.At.Zone] == b.Turn {
 			delete(z.hooks, b.At.Zone)
 		}
-		if err == nil || errors.Is(err, ErrClosed) || errors.Is(err, wire.CodeGone) || parent.Gone {
+		if err == nil || errors.Is(err, loop.ErrClosed) || errors.Is(err, wire.CodeGone) || parent.Gone {
 			return
 		}
 		if b.Phase == wire.ZoneGenerating {
@@ -384,7 +385,7 @@ func (s *State) Put(o *Object, at do.Location) error {
 
 // zoneWait is the wait for some zones that a handler has woken.
 type zoneWait struct {
-	gate // is open when they are awake, or the time is over
+	loop.Gate // is open when they are awake, or the time is over
 
 	need     *asleepError
 	home     do.Location // of a handler with goods, which is kept awake meanwhile; zero for all others
@@ -400,26 +401,26 @@ func (s *State) awaitZones(need *asleepError, why wire.WakeReasons, until int64)
 	hold = func() {
 		s.letWaitingGo(z)
 		switch {
-		case w.isOpen:
-		case s.now >= until:
+		case w.IsOpen():
+		case s.Now() >= until:
 			w.timedOut = true
-			w.open(&s.Scheduler)
+			w.Open(&s.Scheduler)
 		default:
 			s.keepHome(w.home)
 			s.port.(zoneHolder).HoldZonesFor(need.parent, need.zones, why)
-			s.Timers.Add(min(until, s.now+wire.HoldEvery), 0, hold)
+			s.Timers.Add(min(until, s.Now()+wire.HoldEvery), 0, hold)
 		}
 	}
-	s.Timers.Add(s.now, 0, hold)
+	s.Timers.Add(s.Now(), 0, hold)
 	s.port.(zoneHolder).HoldZonesFor(need.parent, need.zones, why)
 	return w
 }
 
 // waitsForZones lets the next run of a handler wait for the zones that it needs. It reports false if there is to be none.
 func (a *Handler) waitsForZones(e *asleepError) bool {
-	a.retries.wakeUntil = cmp.Or(a.retries.wakeUntil, a.s.now+int64(wakePatience))
+	a.retries.wakeUntil = cmp.Or(a.retries.wakeUntil, a.s.Now()+int64(wakePatience))
 	if a.carriesGoods() {
-		a.retries.wakeUntil = endOfTime
+		a.retries.wakeUntil = loop.EndOfTime
 		a.joinBacklog(a.causeOf(e).object)
 	}
 	if e.unknown {
@@ -433,7 +434,7 @@ func (a *Handler) waitsForZones(e *asleepError) bool {
 	if why == 0 {
 		return a.park(e)
 	}
-	if a.s.now >= a.retries.wakeUntil {
+	if a.s.Now() >= a.retries.wakeUntil {
 		return false
 	}
 
@@ -441,13 +442,13 @@ func (a *Handler) waitsForZones(e *asleepError) bool {
 	if a.carriesGoods() {
 		w.home = a.causeOf(e).zone()
 	}
-	a.waitAt(&w.gate)
+	a.waitAt(&w.Gate)
 	return true
 }
 
 // WakeZones waits until some zones are awake. It is a save point.
 func (s *State) WakeZones(ctx context.Context, parent do.ID, zones []do.Zone) error {
-	a, err := s.Scheduler.Handler()
+	a, err := s.CurrentHandler()
 	if err == nil {
 		err = a.SavePoint()
 	}
@@ -464,8 +465,8 @@ func (s *State) WakeZones(ctx context.Context, parent do.ID, zones []do.Zone) er
 	case len(zones) > MostZonesAtOnce:
 		err = fmt.Errorf("%w: the limit is %d zones", &wire.Error{Code: wire.CodeOverload}, MostZonesAtOnce)
 	case e != nil:
-		w := s.awaitZones(e, wire.ForGame, s.Deadline(ctx))
-		err = w.await(ctx, &s.Scheduler, "wake zones of "+parent.String(), endOfTime)
+		w := s.awaitZones(e, wire.ForGame, s.Scheduler.Deadline(ctx))
+		err = w.Await(ctx, &s.Scheduler, "wake zones of "+parent.String(), loop.EndOfTime)
 		if err == nil && w.timedOut {
 			err = e.Unwrap()
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/class/binding"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/repository/motion"
 	"github.com/otpd/otpd/internal/rules/interval"
 )
@@ -50,8 +51,8 @@ type stamping struct {
 	movedAt int64 // when this process last changed X or Y; 0: somebody else has set the position since
 	movedBy mover
 
-	restamp  *Timer // nil: no value from elsewhere waits for its check
-	replaced int64  // with restamp: the latest stamp that such a value has replaced
+	restamp  *loop.Timer // nil: no value from elsewhere waits for its check
+	replaced int64       // with restamp: the latest stamp that such a value has replaced
 }
 
 // timeInput finds out when an input was due. Clients make inputs at an even rate, so that is a period after the one
@@ -64,11 +65,11 @@ func (o *Object) timeInput(number uint32, repeated bool) {
 	}
 
 	t.cadence += period
-	late := o.s.now - o.inputsAfter(number)*period - t.cadence
+	late := o.s.Now() - o.inputsAfter(number)*period - t.cadence
 	if late <= maxJitter {
 		late = max(-period/20, min(late/8, period/30))
 	}
-	t.cadence = min(t.cadence+late, o.s.now+maxStampLead)
+	t.cadence = min(t.cadence+late, o.s.Now()+maxStampLead)
 	o.timeStep(t.cadence)
 }
 
@@ -83,28 +84,28 @@ func (o *Object) inputsAfter(number uint32) int64 {
 func (o *Object) timeStep(due int64) {
 	if a := o.s.running(); a != nil {
 		o.trail.stepAt = due
-		o.trail.stepBy = a.number
+		o.trail.stepBy = a.routine.Number
 	}
 }
 
 // dueTime returns the time for a change by the running handler. t is nil for a new object.
 func (s *State) dueTime(t *trail) int64 {
-	due := s.now
+	due := s.Now()
 	switch a := s.running(); {
 	case a == nil:
-	case t != nil && t.stepBy == a.number:
+	case t != nil && t.stepBy == a.routine.Number:
 		due = t.stepAt
 	case a.tick != nil:
 		due = a.tick.due
 	}
-	return max(due, s.now-maxStampLag)
+	return max(due, s.Now()-maxStampLag)
 }
 
 // stamp marks the Go value as a change.
 func (o *Object) stamp() {
 	t := o.trail
 	at := o.s.dueTime(t)
-	if t.saved.at <= o.s.now+maxClockSkew {
+	if t.saved.at <= o.s.Now()+maxClockSkew {
 		at = max(at, t.saved.at)
 	}
 	t.write(at)
@@ -133,7 +134,7 @@ func (o *Object) stampIfMoved() bool {
 	}
 
 	o.stamp()
-	t.movedAt, t.movedBy = o.s.now, o.mover()
+	t.movedAt, t.movedBy = o.s.Now(), o.mover()
 	return true
 }
 
@@ -148,7 +149,7 @@ func (o *Object) mover() mover {
 	switch a := o.s.running(); {
 	case a == nil:
 		return mover{}
-	case o.trail.stepBy == a.number:
+	case o.trail.stepBy == a.routine.Number:
 		return mover{name: "an input"}
 	case a.tick != nil:
 		return mover{name: a.tick.name}
@@ -161,9 +162,9 @@ func (o *Object) mover() mover {
 // stamp then. With a new one, it would say that the object has stood still since the last step.
 func (o *Object) betweenSteps() bool {
 	t := o.trail
-	walks := o.s.now-t.movedAt <= int64(motion.Pause)
+	walks := o.s.Now()-t.movedAt <= int64(motion.Pause)
 	if o.slow == slowlyWalks {
-		walks = o.s.now-t.movedAt <= int64(interval.Longest)
+		walks = o.s.Now()-t.movedAt <= int64(interval.Longest)
 	}
 	return walks && t.jump == 0 && t.movedBy != o.mover()
 }
@@ -262,7 +263,7 @@ func (o *Object) stampAgain(context.Context) error {
 		return nil
 	}
 
-	if t.saved.at <= t.replaced || t.saved.at > o.s.now+maxClockSkew {
+	if t.saved.at <= t.replaced || t.saved.at > o.s.Now()+maxClockSkew {
 		o.Instance.Touch(t.field.Number)
 	}
 	return nil

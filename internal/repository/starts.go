@@ -8,6 +8,7 @@ import (
 	"slices"
 	"unsafe"
 
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -89,11 +90,11 @@ func (a *Handler) addStart(x start) {
 // beginTimer is called for each timer that the game starts. at is when it is due.
 func (s *State) beginTimer(t *Timer, at int64) {
 	s.Writes.loans.beforeEffect(s.running())
-	x, g := start{timer: t, at: at}, t.game
+	x := start{timer: t, at: at}
 
 	a := s.starting()
 	if running := s.running(); running != nil {
-		g.startedBy = running.arrival
+		t.startedBy = running.arrival
 		running.tenure.adopt(t)
 	}
 	if a == nil {
@@ -102,11 +103,11 @@ func (s *State) beginTimer(t *Timer, at int64) {
 		return
 	}
 
-	startsItself := a.What == taskName && codeOf(a.Task) == g.code
+	startsItself := a.What == taskName && codeOf(a.Task) == t.code
 	if a.isOnGenerate() || a.isOnRunHere() || startsItself {
 		x.ifUndone = runsAnyway
 	}
-	g.suspended++
+	t.suspended++
 	a.addStart(x)
 }
 
@@ -116,16 +117,16 @@ func codeOf(fn any) uintptr { return reflect.ValueOf(fn).Pointer() }
 // Stop cancels a timer of the game, as a part of the running handler's transaction.
 func (s *State) Stop(t *Timer) {
 	a := s.starting()
-	if a == nil || t == nil || t.game == nil || t.game.stopped || t.game.startedBy == a.arrival {
+	if a == nil || t == nil || t.s == nil || t.stopped || t.startedBy == a.arrival {
 		s.StopTimer(t)
 		return
 	}
 
 	x := start{timer: t, stops: true}
-	if a.timer == t.game {
+	if a.timer == t {
 		x.ifUndone = runsAnyway
 	}
-	t.game.suspended++
+	t.suspended++
 	a.addStart(x)
 }
 
@@ -136,7 +137,7 @@ func (s *State) StartTask(
 	parent context.Context, fn func(context.Context) error, done func(error), inherits bool, post func(func()) bool,
 ) error {
 	var a *Handler
-	if handler := s.Scheduler.running.Load(); handler != 0 && goroutineID() == handler {
+	if s.Scheduler.InHandler() {
 		a = s.running()
 	}
 
@@ -150,14 +151,14 @@ func (s *State) StartTask(
 
 	if a == nil || s.starting() == nil {
 		if posted := send(a.asStarter()); !posted {
-			return ErrClosed
+			return loop.ErrClosed
 		}
 		return nil
 	}
 
 	a.addStart(start{cancel: done, post: func(by *starter) {
 		if posted := send(by); !posted && done != nil {
-			done(ErrClosed)
+			done(loop.ErrClosed)
 		}
 	}})
 	return nil
@@ -174,11 +175,11 @@ func (x *start) begin(s *State) {
 		x.post(x.by)
 	case x.stops:
 		s.StopTimer(t)
-	case !t.game.stopped:
-		t.game.starter = x.by
-		t.game.suspended = max(0, t.game.suspended-1)
-		if t.fire != nil { // otherwise it only stands for a loop of TickEach
-			s.Timers.list.Add(max(x.at, s.now), t)
+	case !t.stopped:
+		t.starter = x.by
+		t.suspended = max(0, t.suspended-1)
+		if t.due.Fire != nil { // otherwise it only stands for a loop of TickEach
+			s.Timers.Start(max(x.at, s.Now()), &t.due)
 		}
 	}
 }
@@ -337,7 +338,7 @@ func (st *starts) replacedTimers() map[*Timer]*Timer {
 		}
 
 		replaced[x.timer] = nil
-		if i > 0 && st.list[i-1].stops && st.list[i-1].timer.game.code == x.timer.game.code {
+		if i > 0 && st.list[i-1].stops && st.list[i-1].timer.code == x.timer.code {
 			replaced[x.timer] = st.list[i-1].timer
 		}
 	}
@@ -425,7 +426,7 @@ func (st *starts) end(s *State, err error) {
 func (a *Handler) restartStarts() (next starts) {
 	for _, x := range a.starts.list {
 		if x.stops {
-			x.timer.game.suspended++
+			x.timer.suspended++
 			next.list = append(next.list, start{timer: x.timer, stops: true})
 		}
 	}

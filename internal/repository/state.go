@@ -13,6 +13,7 @@ import (
 	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/class/tracking"
 	"github.com/otpd/otpd/internal/messagekind"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/sys/throttle"
 	"github.com/otpd/otpd/wire"
 )
@@ -67,8 +68,7 @@ type Config struct {
 // and starts no goroutine that runs beside it. Its owner is the loop. AI and Client embed it and connect it to the outside:
 // an AI exchanges messages with a director, a Client frames with an agent.
 type State struct {
-	Timers
-	loopOwner
+	loop.Timers
 	Config        Config
 	port          port
 	ClusterSchema *do.Schema
@@ -105,13 +105,13 @@ type State struct {
 	zoneClasses zoneClasses
 
 	// Handlers.
-	Scheduler     scheduler
+	Scheduler     loop.Scheduler
 	middleware    Middleware  // nil: there is none
 	Spare         []*Handler  // to be used again
 	spareInputs   []*inputRun // the same
 	handlers      uint64      // number of handlers that began
 	attached      uint64      // number of Go objects so far
-	Arrivals      map[do.ID]*Waitlist
+	Arrivals      map[do.ID]*loop.Waitlist
 	Doubts        int  // objects in doubt
 	LinksLost     int  // of these, objects whose link was lost
 	inherited     int  // the sum of doubt.inherited
@@ -165,7 +165,7 @@ type port interface {
 	// SendCall sends a call of a field of o. Its answer goes to State.answer.
 	SendCall(context uint32, o *Object, f *do.Field, arg []byte, deadline int64) error
 	// Delivery says how far a message to a channel gets if it is sent now.
-	Delivery(to do.Channel) Delivery
+	Delivery(to do.Channel) loop.Delivery
 	// MaySet reports whether this side may set or send the field.
 	MaySet(o *Object, f *do.Field) bool
 	// Bundles reports whether changes of several objects can leave as one message. AIs can do that, clients cannot.
@@ -200,12 +200,14 @@ func (s *State) Setup(cfg Config, p port) {
 	s.transits = make(index[do.ID])
 	s.strays.classes, s.strays.changedByTicks = make(map[string]bool), make(map[string]bool)
 	s.Requests.Open = make(map[uint32]any)
-	s.Arrivals = make(map[do.ID]*Waitlist)
-	s.health.s, s.Scheduler.health = s, &s.health
+	s.Arrivals = make(map[do.ID]*loop.Waitlist)
+	s.health.s = s
 	s.Isolation.s = s
-	s.Scheduler.timers, s.strays.s, s.Writes.s = &s.Timers, s, s
+	s.strays.s, s.Writes.s = s, s
 	s.Writes.lanePort, _ = p.(laneSender)
-	s.loopOwner.dev, s.loopOwner.sched = cfg.Dev, &s.Scheduler
+	s.Scheduler.Init(&s.Timers, loop.Config{
+		Timeout: cfg.Timeout, Dev: cfg.Dev, Now: cfg.Now, OnMachine: cfg.OnMachine, Around: s.health.run,
+	})
 }
 
 // Schema returns the cluster's schema, nil before it is known.
@@ -217,23 +219,8 @@ func (s *State) Report(err error) {
 	s.callBack(s.Config.Report, err)
 }
 
-// RunDue fires timers, and runs what they caused.
-func (s *State) RunDue() {
-	s.Timers.run()
-	s.Scheduler.checkCancelled()
-	s.Scheduler.Drain()
-}
-
 // Next returns when Tick has to be called at the latest, unix nanoseconds, or 0.
-func (s *State) Next() int64 {
-	next := s.Timers.next()
-	if s.Scheduler.cancels.Len() > 0 {
-		if soon := s.now + cancelsEvery; next == 0 || soon < next {
-			next = soon
-		}
-	}
-	return next
-}
+func (s *State) Next() int64 { return s.Scheduler.Next() }
 
 // Do runs fn as a handler whose context is derived from parent, unless that has ended. done, if not nil, is called with the
 // handler's error at its end.
@@ -245,7 +232,7 @@ func (s *State) Do(parent context.Context, fn func(ctx context.Context) error, d
 func (s *State) do(parent context.Context, a *Handler) {
 	err := parent.Err() // the caller has given up
 	if s.Scheduler.Closed.Load() {
-		err = ErrClosed
+		err = loop.ErrClosed
 	}
 	if err != nil {
 		if a.After != nil {
@@ -255,7 +242,7 @@ func (s *State) do(parent context.Context, a *Handler) {
 	}
 
 	s.Writes.loans.reportAll() // a step may have started it, and must not be made again after a crash
-	a.What, a.parent = taskName, parent
+	a.What, a.routine.Parent = taskName, parent
 	a.AtStart = parent.Value(atStartKey{}) != nil
 	s.Spawn(a)
 	s.Scheduler.Drain()
@@ -270,43 +257,43 @@ func AtStart() context.Context { return context.WithValue(context.Background(), 
 func (s *State) Spawn(a *Handler) { s.Scheduler.Enqueue(s.admit(a)) }
 
 // admit gives a handler its number, and returns its start.
-func (s *State) admit(a *Handler) Runnable {
-	s.handlers++
-	a.s, a.number = s, s.handlers
+func (s *State) admit(a *Handler) loop.Runnable {
+	a.s = s
+	a.routine.Unhurried = a.Unhurried
+	start := s.Scheduler.Admit(&a.routine, a)
 	a.noteUndecided()
 	a.joinSessionWork()
-	return Runnable{start: a}
+	return start
 }
 
 // errLeft is the error of handlers whose last write has left when the repository is closed: its outcome stays unknown.
-var errLeft = fmt.Errorf("%w: %w", ErrClosed, &wire.Error{Code: wire.CodeUnknown})
+var errLeft = fmt.Errorf("%w: %w", loop.ErrClosed, &wire.Error{Code: wire.CodeUnknown})
 
 // Close ends all waits with ErrClosed, and their handlers with that. Handlers that have not begun do not run.
 func (s *State) Close() {
-	s.Scheduler.Release()
-	left := s.Scheduler.ready
+	var doubted []loop.Runnable
 	for _, o := range s.Sorted() {
 		if o.Doubt != nil {
-			left = append(left, o.Doubt.queue...)
-			o.Doubt.queue = nil
+			doubted = append(doubted, o.Doubt.Queue...)
+			o.Doubt.Queue = nil
 		}
 	}
-	s.Scheduler.close()
+	left := append(s.Scheduler.Close(), doubted...)
 	s.closeParked()
 	for _, r := range left {
-		if r.start != nil && r.start.After != nil {
-			r.start.After(ErrClosed)
+		if a := handlerAt(r.Start); a != nil && a.After != nil {
+			a.After(loop.ErrClosed)
 		}
 	}
 	s.Writes.ReturnLoans()
-	s.Timers = Timers{}
+	s.Timers = loop.Timers{}
 	s.Writes.BookAll()
 	for _, w := range RequestsOf[*Write](&s.Requests) {
 		run, done := w.Run, w.Done
 		w.Run, w.Done = nil, nil // a settled write has none
 		err := errLeft
-		if w.Delivery != Sent {
-			err = ErrClosed
+		if w.Delivery != loop.Sent {
+			err = loop.ErrClosed
 		}
 		for _, f := range done {
 			f(err)
@@ -403,7 +390,7 @@ func (s *State) Len() int { return len(s.Objects) }
 
 // Quiet reports whether no write is open, no object is in doubt, and no handler waits.
 func (s *State) Quiet() bool {
-	return s.Writes.AllAnswered() && s.Doubts == 0 && !s.Scheduler.Waits(func(*Handler) bool { return true })
+	return s.Writes.AllAnswered() && s.Doubts == 0 && !s.IsSuspended(func(*Handler) bool { return true })
 }
 
 // Runs reports whether this side is the AI of an object. For a tick it is not while the object is in transit.

@@ -113,7 +113,7 @@ func (s *State) checkWait() error {
 // SendTransaction is the save point of a wait that is meant to send the running handler's transaction, whatever that
 // has changed. what names the wait.
 func (s *State) SendTransaction(what string) error {
-	a, err := s.Scheduler.Handler()
+	a, err := s.CurrentHandler()
 	if err != nil {
 		return fmt.Errorf("repository: %s: %w", what, err)
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -27,7 +28,7 @@ type strays struct {
 	failures       uint64          // number of handlers that have failed
 	skimmed        uint64          // number of ticks that have skimmed objects
 	credit         int             // what the lazy queue may still cost; negative after a large object
-	timer          *Timer
+	timer          *loop.Timer
 }
 
 // strayQueue has objects in the order in which they are compared.
@@ -213,7 +214,7 @@ func (o *Object) checkNamed(found bool) {
 		return
 	}
 
-	a, err := o.s.Scheduler.Handler()
+	a, err := o.s.CurrentHandler()
 	switch {
 	case err == nil && !a.waited && a.hasRunsLeft():
 		if o.UndoSuspect() {
@@ -301,4 +302,10 @@ func (o *Object) changedField() (changed *do.Field) {
 		return o.Instance.Object().Class().Field(removed[0])
 	}
 	return changed
+}
+
+// strayError describes the change of an object that the handler did not use.
+func (a *Handler) strayError(o *Object, changed *do.Field) error {
+	return fmt.Errorf("repository: %s has set %s of %s, through a pointer from outside the handler: Find it in the handler, or pass it to Change, so that it is saved with the rest",
+		a.name(), changed.Name, o)
 }

@@ -160,8 +160,8 @@ type halfSeen struct {
 // sawHalf notes the look of a tick.
 func (a *Handler) sawHalf(need *asleepError) {
 	h := &a.s.halfSeen
-	if h.number != a.number {
-		*h = halfSeen{number: a.number}
+	if h.number != a.routine.Number {
+		*h = halfSeen{number: a.routine.Number}
 	}
 
 	if a.atomics > 0 {
@@ -181,7 +181,7 @@ func (a *Handler) sawHalf(need *asleepError) {
 // before the Atomic counts if it was for the tick's own object, or around one that the Atomic changes.
 func (a *Handler) checkSeen() error {
 	h := &a.s.halfSeen
-	if h.number != a.number {
+	if h.number != a.routine.Number {
 		return nil
 	}
 

@@ -39,7 +39,7 @@ func (t *tenure) adopt(timer *Timer) {
 		t.o.s.StopTimer(timer)
 	default:
 		t.timers[timer] = struct{}{}
-		timer.game.tenure = t
+		timer.tenure = t
 		timer.For(t.o.Instance.Object())
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/class/tracking"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/sys/throttle"
 	"github.com/otpd/otpd/wire"
 )
@@ -33,6 +34,7 @@ var (
 var errTickWaits = fmt.Errorf("%w: a tick cannot wait; start work that waits with repo.Do(func(ctx context.Context) error { ... })", ErrTick)
 
 const (
+	maxYield    = 2                       // for so many periods at most, a tick waits for the output of the one before
 	lateFor     = int64(3 * time.Second)  // lateness is reported when it has lasted so long
 	lateEnds    = int64(time.Second)      // it has ended when ticks were on time for so long
 	lateAgain   = time.Minute             // the least time between two reports of it
@@ -102,7 +104,7 @@ func (s *State) StartTicks(period time.Duration, fn func(ctx context.Context, dt
 		return nil
 	}
 	x := s.gameTimer(t.period, t.period, fn, func() *Handler { return t.newHandler(task) })
-	x.keepsPhase, x.yields, x.patience = true, s.Config.Writing, maxYield*t.period
+	x.due.KeepsPhase, x.due.Yields, x.due.Patience = true, s.Config.Writing, maxYield*t.period
 	return x
 }
 
@@ -122,14 +124,14 @@ func (s *State) announceDue(due, step int64) {
 
 func (s *State) newTicker(name string, period time.Duration) *ticker {
 	return &ticker{
-		s: s, name: name, period: int64(max(period, time.Millisecond)), last: s.now,
+		s: s, name: name, period: int64(max(period, time.Millisecond)), last: s.Now(),
 		reported: make(map[refusalKind]*Repeats), kinds: visitKinds{other: make(map[visitKind]int)},
 	}
 }
 
 // begin counts a tick and returns its dt. That is 0 if the tick before began so late that it has covered this period, too.
 func (t *ticker) begin() time.Duration {
-	now := t.s.now
+	now := t.s.Now()
 	periods := (now - t.last) / t.period
 	t.last += periods * t.period
 	t.due = t.last
@@ -147,7 +149,7 @@ func (t *ticker) begin() time.Duration {
 }
 
 func (t *ticker) late(dt time.Duration) {
-	now := t.s.now
+	now := t.s.Now()
 	t.s.TickCounts.Late.Add(1)
 	if t.lateLast = now; t.lateSince == 0 {
 		t.lateSince = now
@@ -171,7 +173,7 @@ func (t *ticker) report(o *Object, f *do.Field, err error) {
 		r = new(Repeats)
 		t.reported[kind] = r
 	}
-	e.Err = r.Admit(err, t.s.now)
+	e.Err = r.Admit(err, t.s.Now())
 	if e.Err != nil {
 		t.s.Report(e)
 	}
@@ -205,14 +207,6 @@ func (a *Handler) inPlainTick() bool { return a != nil && a.tick != nil && a.ato
 // inTick reports whether the handler is a tick, and in no transaction. a may be nil.
 func (a *Handler) inTick() bool { return a.inPlainTick() && !a.visit }
 
-// running returns the running handler, or nil.
-func (s *State) running() *Handler {
-	if c := s.Scheduler.current; c != nil {
-		return c.Run
-	}
-	return nil
-}
-
 // NotInTick refuses a tick for something that it may only do inside Atomic, such as "insert a row".
 func (s *State) NotInTick(what string) error {
 	a := s.running()
@@ -226,7 +220,7 @@ func (s *State) NotInTick(what string) error {
 
 // MayWait returns why the caller cannot wait: it is no handler, or a tick.
 func (s *State) MayWait() error {
-	a, err := s.Scheduler.Handler()
+	a, err := s.CurrentHandler()
 	if err == nil && a.tick != nil {
 		return errTickWaits
 	}
@@ -455,16 +449,14 @@ func (p *Op) joinsLastWrite() bool {
 	return !p.behindEvent && (p.Kind == OpSet || p.Kind == OpUnset || step)
 }
 
-type stateKey struct{}
-
 // Atomic runs fn in the running handler of the repository that ctx is from. If fn fails, what it did is undone. In a tick, what it did
 // leaves at once, as one write. In another handler that leaves with the rest.
 func Atomic(ctx context.Context, fn func(ctx context.Context) error) error {
-	s, _ := ctx.Value(stateKey{}).(*State)
-	if s == nil {
-		return fmt.Errorf("repository: atomic: %w", ErrNoHandler)
+	of := handlerOf(ctx)
+	if of == nil {
+		return fmt.Errorf("repository: atomic: %w", loop.ErrNoHandler)
 	}
-	a, err := s.Scheduler.Handler()
+	a, err := of.s.CurrentHandler()
 	if err != nil {
 		return fmt.Errorf("repository: atomic: %w", err)
 	}

@@ -69,7 +69,7 @@ func (t *trail) isIn(m fields.Map) bool {
 func (o *Object) addOwnSample() {
 	o.addSample()
 	if a := o.s.running(); a != nil && a.steps && a.Object == o {
-		o.trail.burstEnds = o.s.now + burstTime
+		o.trail.burstEnds = o.s.Now() + burstTime
 	}
 }
 
@@ -81,8 +81,8 @@ func (o *Object) addSample() {
 		at = t.at.UnixNano()
 	}
 
-	if t.known && at > t.saved.at && o.s.now >= t.burstEnds {
-		t.makeRoom(o.s.now)
+	if t.known && at > t.saved.at && o.s.Now() >= t.burstEnds {
+		t.makeRoom(o.s.Now())
 		t.older = append(t.older, t.saved)
 	} else {
 		t.older = t.older[:t.countUntil(at-1)]

@@ -8,6 +8,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -47,11 +48,11 @@ type residence struct {
 
 // transit is the time until it is known which AI runs an object.
 type transit struct {
-	gate // is open when the transit is over
+	loop.Gate // is open when the transit is over
 
 	o        *Object
 	parent   do.ID // the key in State.transits
-	timer    *Timer
+	timer    *loop.Timer
 	requests []uint32 // the contexts of its open questions
 	rounds   int      // of questions, since the object has had no open move
 	released bool     // it is part of a release, which ends it if the object stays
@@ -131,7 +132,7 @@ func (t *transit) end() {
 	s.transits.remove(t.parent, t.o)
 	s.Timers.Stop(t.timer)
 	t.forgetQuestions()
-	t.open(&s.Scheduler)
+	t.Open(&s.Scheduler)
 }
 
 func (t *transit) forgetQuestions() {
@@ -316,18 +317,18 @@ func (a *Handler) awaitStart() (waited bool, err error) {
 // holdsForTransit keeps a handler that has waited for something else from continuing while its object is in transit,
 // and reports whether it does. The handler that has moved the object goes on, and so does one whose transaction may be
 // what the move waits for.
-func (s *State) holdsForTransit(r Runnable) bool {
-	if len(s.transits) == 0 || r.resume == nil {
+func (s *State) holdsForTransit(r loop.Runnable) bool {
+	if len(s.transits) == 0 || r.Resumes() == nil {
 		return false
 	}
-	a := r.resume.Run
+	a := handlerAt(r.Resumes())
 	if a == nil || a.movedAway || a.AwaitsTransaction || a.turn != nil {
 		return false
 	}
 
 	t := a.Object.inTransit()
 	if t != nil {
-		t.add(r)
+		t.Add(r)
 	}
 	return t != nil
 }

@@ -22,8 +22,8 @@ import (
 // beginVisit makes the handler of a spread tick that of one visit.
 func (a *Handler) beginVisit(o *Object) {
 	s := a.s
-	s.handlers++
-	a.number, a.arrival = s.handlers, s.handlers
+	a.routine.Number = s.Scheduler.NewNumber()
+	a.arrival = a.routine.Number
 	a.Object, a.visit = o, true
 
 	if o.Suspect() || !a.skims(o) {
@@ -85,7 +85,7 @@ func (a *Handler) endPlainVisit(o *Object) bool {
 	return true
 }
 
-func (a *Handler) resetVisit() { a.run = run{co: a.co, begun: true, sent: true, used: a.used[:0]} }
+func (a *Handler) resetVisit() { a.run = run{begun: true, sent: true, used: a.used[:0]} }
 
 // isBlank reports whether the run has neither used another object, nor called anything that has an effect.
 func (a *Handler) isBlank() bool {

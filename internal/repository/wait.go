@@ -5,177 +5,129 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/sys/ordered"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
-// Waiter is a handler that waits for an answer.
-type Waiter struct {
-	what string
-	of   *Object    // completes what; nil: nothing does
-	To   do.Channel // the recipient of the request
-	co   *coroutine
-	ctx  context.Context
-	done bool
-	body any // a wire.Body, or the result of a call
-	err  error
-
-	delivery  Delivery // of the request or write that it waits for
-	ownWrite  bool     // it waits for the handler's transaction
-	notBefore int64    // when a Sleep ends; 0: it is none
+// Asker is a handler that waits for the answer to a request.
+type Asker struct {
+	*loop.Waiter
+	To do.Channel // the recipient of the request
 }
 
-// name says what the handler waits for. Most waits are never asked.
-func (w *Waiter) name() string {
-	if w.of == nil {
-		return w.what
-	}
-	return w.what + " " + w.of.String()
+// handlerAt returns the handler that r belongs to, or nil if r is nil.
+func handlerAt(r *loop.Routine) *Handler {
+	a, _ := r.Handler().(*Handler)
+	return a
 }
 
-// interrupted returns the error of a wait that ends before its answer.
-func (w *Waiter) interrupted(why error) error {
-	return fmt.Errorf("repository: %s: %w", w.name(), w.delivery.abandoned(why))
+// running returns the running handler, or nil.
+func (s *State) running() *Handler {
+	a, _ := s.Scheduler.Running().(*Handler)
+	return a
 }
 
-// unanswered returns the error of a wait whose deadline has passed.
-func (w *Waiter) unanswered() error {
-	var outcome error = &wire.Error{Code: wire.CodeUnknown}
-	if w.delivery == NotSent {
-		outcome = &wire.Error{Code: wire.CodeTimeout, Text: "there was no connection"}
-	}
-	return fmt.Errorf("repository: %s: %w: %w", w.name(), ErrUnanswered, errors.Join(context.DeadlineExceeded, outcome))
+// CurrentHandler returns the running handler, if that may wait. Otherwise the error is ErrNoHandler or ErrClosed.
+func (s *State) CurrentHandler() (*Handler, error) {
+	h, err := s.Scheduler.Handler()
+	a, _ := h.(*Handler)
+	return a, err
 }
 
-// Deadline returns when a wait under ctx ends, by the repository's clock.
-func (s *State) Deadline(ctx context.Context) int64 {
-	if at, ok := s.due(ctx); ok {
-		return at
-	}
-	return later(s.now, s.Config.Timeout)
+// IsSuspended reports whether a handler is suspended of which is reports true.
+func (s *State) IsSuspended(is func(*Handler) bool) bool {
+	return s.Scheduler.Waits(func(h loop.Handler) bool { return is(h.(*Handler)) })
 }
 
-// deadlineOrNever is Deadline for a wait that has no time limit of its own.
-func (s *State) deadlineOrNever(ctx context.Context) int64 {
-	if at, ok := s.due(ctx); ok {
-		return at
-	}
-	return endOfTime
-}
-
-// due returns the deadline of ctx by the repository's clock. A deadline made by context.WithTimeout is by the wall clock,
-// which may have been changed since. Its monotonic reading tells how far away it is.
-func (s *State) due(ctx context.Context) (at int64, ok bool) {
-	var t time.Time
-	if h, own := ctx.(handlerContext); own {
-		t, ok = h.loopDeadline()
-	} else {
-		t, ok = ctx.Deadline()
-	}
-
-	if monotonic := t != t.Round(0); monotonic && s.Config.Now != nil {
-		at = later(s.Config.Now(), time.Until(t))
-		if a, _ := ctx.Value(handlerKey{}).(*Handler); a != nil && a.s == s {
-			at = a.bound(ctx, t, at)
-		}
-		return at, ok
-	}
-	return later(s.now, t.Sub(time.Unix(0, s.now))), ok
-}
-
-// handlerKey finds the handler from whose context another is derived.
-type handlerKey struct{}
-
-// timeout is the deadline of a context that a handler has derived, by the wall clock and by the repository's.
-type timeout struct {
-	wall time.Time
-	at   int64
-}
-
-// maxTimeouts is how many of them a handler remembers.
-const maxTimeouts = 8
-
-// bound corrects the deadline at of a context that the handler has derived, for a Host, whose clock is not the wall clock. There package
-// context takes any timeout for earlier than the handler's own deadline, and the wall clock hardly moves between two waits.
-func (a *Handler) bound(ctx context.Context, wall time.Time, at int64) int64 {
-	if i := slices.IndexFunc(a.timeouts, func(t timeout) bool { return t.wall == wall }); i >= 0 {
-		return a.timeouts[i].at
-	}
-	if own, ok := (handlerContext{a}).loopDeadline(); ok && own == own.Round(0) && own.Before(time.Unix(0, at)) {
-		// Only its name tells that a context has given up the deadline of its parent.
-		if !strings.Contains(fmt.Sprint(ctx), ".WithoutCancel") {
-			at = own.UnixNano()
-		}
-	}
-	a.timeouts = append(a.timeouts[max(0, len(a.timeouts)+1-maxTimeouts):], timeout{wall, at})
-	return at
-}
-
-// Handler returns the running handler, or ErrNoHandler.
-func (d *scheduler) Handler() (*Handler, error) {
-	c := d.current
-	if c == nil || c.Run == nil {
-		return nil, ErrNoHandler
-	}
-	if d.Closed.Load() || c.dead {
-		return nil, ErrClosed
-	}
-	return c.Run, nil
-}
-
-// SavePoint sends what the running handler has done so far, before it waits for something.
-func (s *State) SavePoint(what string) error {
-	a, err := s.Scheduler.Handler()
-	if err != nil {
-		return fmt.Errorf("repository: %s: %w", what, err)
-	}
-	return a.SavePoint()
-}
-
-// await suspends the running handler until the waiter is woken, the deadline passes, or the waiter's context ends.
-func (d *scheduler) await(w *Waiter, deadline int64) (_ any, err error) {
-	a, err := d.Handler()
-	if err != nil {
-		return nil, err
-	}
-	if !a.mayRunAgain() && !w.ownWrite { // the transaction is over, and the handler may wait for what it has started
+// Wait implements loop.Handler.
+func (a *Handler) Wait(w *loop.Waiter, deadline int64) (body any, err error) {
+	d := &a.s.Scheduler
+	if !a.mayRunAgain() && !a.awaitsOwnWrite { // the transaction is over, and the handler may wait for what it has started
 		a.endStarts(nil)
 	}
 	defer func() { a.waitFailed = err != nil && a.begun }()
 
-	if w.done {
-		return w.body, w.err
-	}
-	if err := w.ctx.Err(); err != nil {
-		return nil, w.interrupted(err)
+	if w.IsOver() {
+		return d.Suspend(w, deadline)
 	}
 	if a.observer != nil {
-		over := a.observer.Waits(w.ctx, w.name())
+		over := a.observer.Waits(w.Context, w.Name())
 		defer func() { over(err) }()
 	}
-	w.co, a.co.waiter = a.co, w
-	d.timers.list.Add(deadline, &w.co.timeout)
-	if cancelled(w.ctx) {
-		d.cancels.Add(w)
-	}
+
 	a.setBusy(false)
 	a.noteWait()
 	pins := a.pinAssigned()
-	ok := d.suspend(w.co)
+	a.suspending()
+
+	body, err = d.Suspend(w, deadline)
+
+	if !d.Closed.Load() {
+		a.resumed()
+	}
 	pins.Release()
 	a.setBusy(true)
-	d.timers.Stop(&w.co.timeout)
-	w.co.waiter = nil
-	d.cancels.Remove(w)
-	if !ok {
-		return nil, w.interrupted(ErrClosed)
+	return body, err
+}
+
+// suspending is called just before other handlers get their turn.
+func (a *Handler) suspending() {
+	if a.begun {
+		a.keepVariables()
 	}
-	return w.body, w.err
+}
+
+// resumed is called when the handler continues after other handlers have run.
+func (a *Handler) resumed() {
+	a.waited = true
+	a.undoSuspects()
+	a.watchVariables()
+}
+
+// Sleep lets a handler wait for d while others run. It fails if ctx ends first or the repository closes. It is a save point.
+func (s *State) Sleep(ctx context.Context, d time.Duration) error {
+	a, err := s.CurrentHandler()
+	if err != nil {
+		return err
+	}
+	if err := a.SavePoint(); err != nil {
+		return err
+	}
+	if a.job != nil {
+		a.job.Pause(ctx)
+		defer a.job.Resume(ctx)
+	}
+	a.sent = true // another run would sleep again
+	return s.Scheduler.Sleep(ctx, d)
+}
+
+// Elsewhere is that of the scheduler, and a save point.
+func (s *State) Elsewhere(ctx context.Context, what string, start func(done func(err error))) error {
+	a, err := s.CurrentHandler()
+	if err != nil {
+		return err
+	}
+	if err := a.SavePoint(); err != nil {
+		return err
+	}
+	if a.job != nil {
+		a.job.Pause(ctx)
+		defer a.job.Resume(ctx)
+	}
+	a.sent = true // what start does cannot be undone
+	a.acted = true
+	return s.Scheduler.Elsewhere(ctx, what, start)
+}
+
+// Offload runs fn on a goroutine of its own while the handler waits. fn must not use objects. If ctx ends first, fn
+// continues and its error is lost. A panic of fn is handled like one of the handler. It is a save point.
+func (s *State) Offload(ctx context.Context, l *loop.Loop, what string, fn func() error) error {
+	return s.Elsewhere(ctx, what, func(done func(error)) {
+		l.Offload(func() error { return s.guarded(fn) }, done)
+	})
 }
 
 // noteWait is called before the handler is suspended. Waiting for its turn does not count.
@@ -187,40 +139,6 @@ func (a *Handler) noteWait() {
 	a.decided()
 	if a.timer != nil {
 		a.timer.waits = true
-	}
-}
-
-// wake gives a waiter its answer. Later answers are ignored.
-func (d *scheduler) wake(w *Waiter, body any, err error) {
-	if w.done {
-		return
-	}
-	w.done, w.body, w.err = true, body, err
-	if w.co != nil {
-		d.Enqueue(Runnable{resume: w.co})
-	}
-}
-
-const (
-	// cancelsEvery is how long an idle loop takes to notice that the context of a wait has ended, nanoseconds.
-	cancelsEvery = int64(20 * time.Millisecond)
-	// fewCancels is how many such contexts a busy loop checks in each round. It checks more of them twice in
-	// cancelsEvery, or each answer would cost as much as there are handlers that wait.
-	fewCancels = 64
-)
-
-// checkCancelled wakes waiters whose context has ended.
-func (d *scheduler) checkCancelled() {
-	now := d.timers.now
-	if d.cancels.Len() > fewCancels && now-d.cancelsChecked < cancelsEvery/2 {
-		return
-	}
-
-	d.cancelsChecked = now
-	for w := range d.cancels.All {
-		if err := w.ctx.Err(); err != nil {
-			d.wake(w, nil, w.interrupted(err))
-		}
 	}
 }
 
@@ -243,7 +161,7 @@ type request struct {
 
 func (s *State) send(ctx context.Context, r request) (any, error) {
 	what, to, deadline := r.what, r.to, r.deadline
-	a, err := s.Scheduler.Handler()
+	a, err := s.CurrentHandler()
 	if err != nil {
 		return nil, fmt.Errorf("repository: %s: %w", what, err)
 	}
@@ -253,20 +171,20 @@ func (s *State) send(ctx context.Context, r request) (any, error) {
 	if err := s.awaitReport(ctx, what, to, deadline); err != nil {
 		return nil, err
 	}
-	w := &Waiter{what: what, To: to, ctx: ctx, delivery: s.port.Delivery(to)}
+	w := &loop.Waiter{What: what, Context: ctx, Delivery: s.port.Delivery(to)}
 
 	var mark uint32
 	if r.mark != nil {
 		mark = r.mark()
 	}
-	context := s.Requests.AddMarked(w, mark)
+	context := s.Requests.AddMarked(&Asker{w, to}, mark)
 	defer s.Requests.Remove(context)
 	query, err := r.ask(context)
 	a.sent, a.queried = a.sent || !query, a.queried || query
 	if err != nil {
 		return nil, err
 	}
-	answer, err := s.Scheduler.await(w, deadline)
+	answer, err := s.Scheduler.Await(w, deadline)
 	if !query && to == do.Control(do.RoleDatabase) && (err == nil || isUnknown(err)) { // it has written a row
 		a.afterWait = runsAnyway
 	}
@@ -278,7 +196,7 @@ func (s *State) send(ctx context.Context, r request) (any, error) {
 func (s *State) SendQueries(
 	ctx context.Context, what string, to []do.Channel, ask func(to do.Channel, context uint32),
 ) ([]error, error) {
-	a, err := s.Scheduler.Handler()
+	a, err := s.CurrentHandler()
 	if err != nil {
 		return nil, fmt.Errorf("repository: %s: %w", what, err)
 	}
@@ -286,19 +204,19 @@ func (s *State) SendQueries(
 		return nil, err
 	}
 	a.queried = true
-	waiters, contexts := make([]Waiter, len(to)), make([]uint32, len(to))
+	waiters, contexts := make([]loop.Waiter, len(to)), make([]uint32, len(to))
 	for i, c := range to {
-		waiters[i] = Waiter{what: what, To: c, ctx: ctx, delivery: s.port.Delivery(c)}
-		contexts[i] = s.Requests.Add(&waiters[i])
+		waiters[i] = loop.Waiter{What: what, Context: ctx, Delivery: s.port.Delivery(c)}
+		contexts[i] = s.Requests.Add(&Asker{&waiters[i], c})
 		ask(c, contexts[i])
 	}
-	errs, deadline := make([]error, len(to)), s.Deadline(ctx)
+	errs, deadline := make([]error, len(to)), s.Scheduler.Deadline(ctx)
 	var failed error // of a wait that has ended without an answer; the others would end in the same way
 	for i := range waiters {
 		if errs[i] = failed; failed == nil {
-			_, errs[i] = s.Scheduler.await(&waiters[i], deadline)
+			_, errs[i] = s.Scheduler.Await(&waiters[i], deadline)
 		}
-		if errors.Is(errs[i], ErrUnanswered) {
+		if errors.Is(errs[i], loop.ErrUnanswered) {
 			failed = errs[i]
 		}
 		s.Requests.Remove(contexts[i])
@@ -306,62 +224,27 @@ func (s *State) SendQueries(
 	return errs, nil
 }
 
-// Waitlist is a list of handlers that wait for the same thing.
-type Waitlist []*Waiter
-
-// Until waits until done returns true, which it checks each time the list is woken. It is a save point.
-func (l *Waitlist) Until(s *State, ctx context.Context, what string, done func() bool) error {
-	if err := s.SavePoint(what); err != nil {
-		return err
-	}
-	for end := s.Deadline(ctx); !done(); {
-		if err := l.wait(s, ctx, what, end); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // RunAll runs each task as a handler of its own, waits for all of them, and returns the first error. It is a save point.
 func (s *State) RunAll(ctx context.Context, what string, tasks []func(context.Context) error) error {
-	if err := s.SavePoint(what); err != nil {
+	if err := s.Scheduler.SavePoint(what); err != nil {
 		return err
 	}
-	var waiting Waitlist
+	var waiting loop.Waitlist
 	var failed error
 	open := len(tasks)
 	for _, task := range tasks {
 		s.Spawn(&Handler{What: what, Task: task, After: func(err error) {
 			if failed, open = cmp.Or(failed, err), open-1; open == 0 {
-				waiting.Wake(s)
+				waiting.Wake(&s.Scheduler)
 			}
 		}})
 	}
-	return cmp.Or(waiting.Until(s, ctx, what, func() bool { return open == 0 }), failed)
-}
-
-// wait waits until the list is woken, but no longer than until end.
-func (l *Waitlist) wait(s *State, ctx context.Context, what string, end int64) error {
-	w := &Waiter{what: what, ctx: ctx}
-	*l = append(*l, w)
-	_, err := s.Scheduler.await(w, end)
-	if err != nil { // otherwise Wake has removed it
-		*l = ordered.Without(*l, w)
-	}
-	return err
-}
-
-// Wake makes the handlers of the list check again.
-func (l *Waitlist) Wake(s *State) {
-	for _, w := range *l {
-		s.Scheduler.wake(w, nil, nil)
-	}
-	*l = nil
+	return cmp.Or(waiting.Until(&s.Scheduler, ctx, what, func() bool { return open == 0 }), failed)
 }
 
 // Answer gives a handler the answer to its request. Late and repeated answers are ignored.
 func (s *State) Answer(context uint32, body any, err error) {
-	if w, ok := s.Requests.Open[context].(*Waiter); ok {
-		s.Scheduler.wake(w, body, err)
+	if w, ok := s.Requests.Open[context].(*Asker); ok {
+		s.Scheduler.Wake(w.Waiter, body, err)
 	}
 }

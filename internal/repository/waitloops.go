@@ -38,7 +38,7 @@ func (a *Handler) noteSavePoint() {
 // Visits returns how many objects the waits of the handler with this context have gone through in its present run. An
 // object counts once for each save point. Tests measure a handler's cost by it.
 func Visits(ctx context.Context) int {
-	if a, ok := ctx.Value(handlerKey{}).(*Handler); ok {
+	if a := handlerOf(ctx); a != nil {
 		return a.visits
 	}
 	return 0

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/sys/throttle"
 	"github.com/otpd/otpd/wire"
 )
@@ -32,7 +33,7 @@ const (
 
 // sweeper is the state of the sweeps of the queue.
 type sweeper struct {
-	timer    *Timer // of the next one; nil: the queue was empty
+	timer    *loop.Timer // of the next one; nil: the queue was empty
 	warned   throttle.Limiter
 	nextDrop int64
 
@@ -44,10 +45,10 @@ type sweeper struct {
 // sweepLater is called while writes are queued.
 func (ws *writes) sweepLater() {
 	if ws.sweeper.timer == nil {
-		latest := ws.s.now + 2*int64(sweepEvery)
+		latest := ws.s.Now() + 2*int64(sweepEvery)
 		ws.sweeper.timer = ws.s.Timers.After(sweepEvery, func() {
 			ws.sweeper.timer = nil
-			if ws.sweep(max(0, ws.s.now-latest)); ws.queued+ws.turns.waiting > 0 {
+			if ws.sweep(max(0, ws.s.Now()-latest)); ws.queued+ws.turns.waiting > 0 {
 				ws.sweepLater()
 			}
 		})
@@ -57,7 +58,7 @@ func (ws *writes) sweepLater() {
 // left returns when a write that is not queued was sent.
 func (w *Write) left() int64 { return max(w.sentAt, w.releasedAt) }
 
-func (ws *writes) age(w *Write) int64 { return ws.s.now - w.left() - w.excused }
+func (ws *writes) age(w *Write) int64 { return ws.s.Now() - w.left() - w.excused }
 
 // noteAnswer is told of each write that was applied: its lead, which may be nil, and when it has left.
 func (sw *sweeper) noteAnswer(lead *Object, left int64) {
@@ -95,16 +96,14 @@ func (ws *writes) sweep(late int64) {
 		if !w.Queued() {
 			w.excused += min(late, ws.age(w))
 		} else if w.expires != 0 {
-			*oldest = min(cmp.Or(*oldest, ws.s.now), w.by.queuedAt)
+			*oldest = min(cmp.Or(*oldest, ws.s.Now()), w.by.queuedAt)
 		}
 		return w.Settled || w.Queued() || ws.age(w) < maxHeld || !w.awaited() && !w.putsOff
 	})
 	if len(stuck) == 0 {
 		return
 	}
-	d := &ws.s.Scheduler
-	defer func(was bool) { d.draining = was }(d.draining)
-	d.draining = true
+	defer ws.s.Scheduler.PostponeDrain()()
 
 	behind := waitingFor(stuck)
 	bound := boundTo(stuck, behind)
@@ -190,7 +189,7 @@ func (w *Write) expired(now int64) bool { return w.expires != 0 && w.expires <= 
 
 // costly reports whether a refusal of the queued write makes a handler fail that somebody still waits for.
 func (ws *writes) costly(w *Write) bool {
-	return !w.probes && !w.wouldRestart() && !w.expired(ws.s.now)
+	return !w.probes && !w.wouldRestart() && !w.expired(ws.s.Now())
 }
 
 // withdraw takes a bound write out of the way, if its time has come.
@@ -213,7 +212,7 @@ func (ws *writes) withdraw(w *Write, bound map[*Write]*Write) {
 
 // giveWay lets the handler's next run wait until a stuck write is answered.
 func (a *Handler) giveWay(stuck *Write) {
-	answered := new(gate)
+	answered := new(loop.Gate)
 	a.waitAt(answered)
 
 	t, d := a.turn, &a.s.Scheduler // the handler may have ended and been recycled before the answer
@@ -222,7 +221,7 @@ func (a *Handler) giveWay(stuck *Write) {
 		if a.turn == t && err == nil {
 			a.retries.gaveWay++
 		}
-		answered.open(d)
+		answered.Open(d)
 	})
 }
 
@@ -248,7 +247,7 @@ func (ws *writes) warnOfStuck(w *Write) {
 	if ws.age(w) < maxStuck || ws.s.Config.Advise == nil {
 		return
 	}
-	if !ws.sweeper.warned.Allow(time.Unix(0, ws.s.now), warnStuckEvery) {
+	if !ws.sweeper.warned.Allow(time.Unix(0, ws.s.Now()), warnStuckEvery) {
 		return
 	}
 
@@ -266,14 +265,14 @@ func (ws *writes) warnOfStuck(w *Write) {
 
 // dropExpired refuses a write whose turn has come after its call has expired, so that a long queue clears quickly.
 func (ws *writes) dropExpired(w *Write) bool {
-	if !w.expired(ws.s.now) {
+	if !w.expired(ws.s.Now()) {
 		return false
 	}
-	if ws.s.sheds(ws.s.now-w.by.queuedAt, true, contended); len(w.followers) > 0 && ws.s.now < ws.sweeper.nextDrop {
+	if ws.s.sheds(ws.s.Now()-w.by.queuedAt, true, contended); len(w.followers) > 0 && ws.s.Now() < ws.sweeper.nextDrop {
 		return false
 	}
 	if len(w.followers) > 0 {
-		ws.sweeper.nextDrop = ws.s.now + dropEvery
+		ws.sweeper.nextDrop = ws.s.Now() + dropEvery
 	}
 	if slices.ContainsFunc(w.withDependents(), ws.costly) {
 		return false

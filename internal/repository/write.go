@@ -8,6 +8,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -55,7 +56,7 @@ type Write struct {
 	Waited   bool   // a handler waits for it and learns why it was refused
 	Release  func() // called when it is settled
 	Settled  bool
-	Delivery Delivery
+	Delivery loop.Delivery
 	Slow     bool    // it was not answered when askAgain last looked
 	err      error   // why it was refused
 	tick     *ticker // the game loop that has made it; nil: none
@@ -136,7 +137,7 @@ func (ws *writes) transmit(w *Write) *Write {
 // register gives a write its context and its number.
 func (ws *writes) register(w *Write) {
 	ws.last++
-	w.sentAt, w.Context, w.number = ws.s.now, ws.s.Requests.Add(w), ws.last
+	w.sentAt, w.Context, w.number = ws.s.Now(), ws.s.Requests.Add(w), ws.last
 }
 
 // post is transmit for a write that has its place behind earlier ones.
@@ -149,10 +150,10 @@ func (ws *writes) post(w *Write) *Write {
 	if !w.Queued() {
 		w.Delivery = ws.s.port.Delivery(w.Lead().Channel())
 	} else {
-		ws.queued, w.Delivery = ws.queued+1, Queued
+		ws.queued, w.Delivery = ws.queued+1, loop.Queued
 		if ws.sweepLater(); w.by != nil {
 			w.by.setBusy(true)
-			w.by.queuedAt = cmp.Or(w.by.queuedAt, ws.s.now)
+			w.by.queuedAt = cmp.Or(w.by.queuedAt, ws.s.Now())
 		}
 	}
 	if w.Lead() != nil {
@@ -295,9 +296,7 @@ func (o *Object) confirmFields(p *Op, number uint64, v do.Version, now uint16) {
 // Refuse settles a write that was not applied. Fields without other open writes get the value that the refusal has, or the
 // confirmed one. The writes that depend on it are refused, too. No handler runs before all of them are undone.
 func (ws *writes) Refuse(w *Write, r Refusal) {
-	d := &ws.s.Scheduler
-	defer func(was bool) { d.draining = was }(d.draining)
-	d.draining = true
+	defer ws.s.Scheduler.PostponeDrain()()
 	dependents := w.dependents(!r.lost && w.notApplied(r.Err))
 	ws.blameRefusal(w, r, dependents)
 	ws.refuse(w, r)
@@ -446,9 +445,12 @@ func (ws *writes) tell(w *Write) {
 // usualOps is the room that a handler gets for its ops: a payment or a trade changes two objects.
 const usualOps = 2
 
+// maxFree limits the memory that is kept for reuse, such as writes.free. Writes are answered in bursts of thousands.
+const maxFree = 4096
+
 // keepOps takes the memory of the ops from a commit that was applied, for another handler.
 func (ws *writes) keepOps(w *Write) {
-	if w.Commit != nil && w.Settled && w.err == nil && cap(w.Ops) == usualOps && len(ws.free) < maxIdle {
+	if w.Commit != nil && w.Settled && w.err == nil && cap(w.Ops) == usualOps && len(ws.free) < maxFree {
 		clear(w.Ops[:usualOps])
 		ws.free, w.Ops = append(ws.free, w.Ops[:0]), nil
 	}
@@ -524,7 +526,7 @@ func (o *Object) SetLocation(to do.Location) {
 
 // Lose settles writes and waits whose answer was lost. Lost writes are remembered for a while, since their answer may still
 // come.
-func (ws *writes) Lose(err error, lostWrite func(*Write) bool, lostWait func(*Waiter) bool) {
+func (ws *writes) Lose(err error, lostWrite func(*Write) bool, lostWait func(*Asker) bool) {
 	ws.BookAll()
 
 	var before []*Write // writes that were lost earlier
@@ -533,29 +535,29 @@ func (ws *writes) Lose(err error, lostWrite func(*Write) bool, lostWait func(*Wa
 		case w.Settled:
 			before = append(before, w)
 		case lostWrite(w):
-			ws.Refuse(w, Refusal{Err: w.Delivery.lost(err), lost: true})
+			ws.Refuse(w, Refusal{Err: w.Delivery.Lost(err), lost: true})
 		}
 	}
 	for _, w := range before[:max(0, len(before)-maxLost)] {
 		ws.s.Requests.Remove(w.Context)
 	}
-	for _, w := range RequestsOf[*Waiter](&ws.s.Requests) {
+	for _, w := range RequestsOf[*Asker](&ws.s.Requests) {
 		if lostWait(w) {
-			ws.s.Scheduler.wake(w, nil, w.delivery.lost(err))
+			ws.s.Scheduler.Wake(w.Waiter, nil, w.Delivery.Lost(err))
 		}
 	}
 }
 
 // Awaited reports whether a handler waits for an answer, or for an object that it creates.
 func (ws *writes) Awaited() bool {
-	return len(RequestsOf[*Waiter](&ws.s.Requests)) > 0 || slices.ContainsFunc(RequestsOf[*Write](&ws.s.Requests), func(w *Write) bool {
+	return len(RequestsOf[*Asker](&ws.s.Requests)) > 0 || slices.ContainsFunc(RequestsOf[*Write](&ws.s.Requests), func(w *Write) bool {
 		return !w.Settled && slices.ContainsFunc(w.Ops, func(p Op) bool { return p.Kind == OpCreate })
 	})
 }
 
 // LoseAll is lose after the link is gone for good.
 func (ws *writes) LoseAll(err error) {
-	ws.Lose(err, func(*Write) bool { return true }, func(*Waiter) bool { return true })
+	ws.Lose(err, func(*Write) bool { return true }, func(*Asker) bool { return true })
 }
 
 // maxLost is how many writes are remembered whose answer was lost.

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/otpdtest/internal/control"
 	"github.com/otpd/otpd/wire"
 )
@@ -18,7 +19,7 @@ import (
 var transientErrors = []error{
 	wire.CodeUnknown, wire.CodeAway, wire.CodeNotReady, wire.CodeTimeout, wire.CodeLinkLost, wire.CodeOverload,
 	wire.CodeGone, wire.CodeNoAI, wire.CodeNoOwner,
-	repository.ErrClosed, repository.ErrRestarted, repository.ErrUnanswered,
+	loop.ErrClosed, repository.ErrRestarted, loop.ErrUnanswered,
 	context.Canceled, context.DeadlineExceeded,
 }
 

@@ -227,7 +227,7 @@ func (a *AI) settled() {
 // Tick advances the clock and runs what is due.
 func (a *AI) Tick(now int64) {
 	a.Advance(now)
-	a.RunDue()
+	a.Scheduler.RunDue()
 	a.settleLocal()
 	a.restorer.begin(a)
 }
@@ -293,7 +293,7 @@ func (a *AI) handle(m wire.Message) {
 	switch b := m.Body.(type) {
 	case *wire.Tick:
 		a.Advance(b.Unix)
-		a.RunDue()
+		a.Scheduler.RunDue()
 	case *wire.SchemaRecord:
 		if slices.Contains(m.To, wire.SchemaChannel()) {
 			a.schemas.changed(b)

@@ -12,6 +12,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
 )
@@ -292,7 +293,7 @@ func TestChangeInAnotherPartition(t *testing.T) {
 	require.Len(t, x.accept(second[0]).(*wire.Bundle).Ops, 3)
 	require.IsType(t, &wire.SetFields{}, writes()[0], "in the order of the handlers")
 	require.EqualValues(t, -2, a.Gold)
-	require.ErrorIs(t, x.a.Change(&a.Object), repository.ErrNoHandler)
+	require.ErrorIs(t, x.a.Change(&a.Object), loop.ErrNoHandler)
 	require.Empty(t, x.Errs)
 }
 
@@ -666,22 +667,22 @@ func TestCloseEndsWaits(t *testing.T) {
 	err := x.do(func(ctx context.Context) error {
 		_, err := a.Buy.Call(ctx, coretest.Order{})
 		_, again := a.Buy.Call(ctx, coretest.Order{})
-		require.ErrorIs(t, again, repository.ErrClosed)
+		require.ErrorIs(t, again, loop.ErrClosed)
 		a.HP = 1
 		return err
 	})
 	x.sent()
 	x.a.Close()
-	require.ErrorIs(t, *err, repository.ErrClosed)
+	require.ErrorIs(t, *err, loop.ErrClosed)
 	require.Empty(t, x.sent())
 	err = x.do(func(context.Context) error { return nil })
-	require.ErrorIs(t, *err, repository.ErrClosed)
+	require.ErrorIs(t, *err, loop.ErrClosed)
 }
 
 // In dev mode an object that is touched off the loop fails with both stacks.
 func TestOffLoopFailsWithBothStacks(t *testing.T) {
 	x := newAITest(t, func(c *repository.Config) { c.Dev = true })
-	x.a.OwnLoop()
+	x.a.Scheduler.OwnLoop()
 	a := x.made("Flippy", Place{})
 	a.HP = 3
 	require.NoError(t, a.Save())
@@ -691,7 +692,7 @@ func TestOffLoopFailsWithBothStacks(t *testing.T) {
 	result := make(chan error)
 	go func() { result <- a.Save() }()
 	err := <-result
-	require.ErrorIs(t, err, repository.ErrOffLoop)
+	require.ErrorIs(t, err, loop.ErrOffLoop)
 	require.Contains(t, err.Error(), "the caller:\ngoroutine ")
 	require.Contains(t, err.Error(), "the loop:\ngoroutine ")
 	require.Contains(t, err.Error(), "TestOffLoopFailsWithBothStacks")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
 )
@@ -147,7 +148,7 @@ func TestClosingEndsWhatWaitsToBeRepeated(t *testing.T) {
 	require.Empty(t, x.sent())
 	require.ErrorIs(t, *waits, coretest.ErrPending)
 	x.a.Close()
-	require.ErrorIs(t, *waits, repository.ErrClosed)
+	require.ErrorIs(t, *waits, loop.ErrClosed)
 }
 
 // What a handler changes on objects that it has from before is sent, too: in dev mode with the rest, and the handler is named.
@@ -155,7 +156,7 @@ func TestNothingThatIsSetIsLostInSilence(t *testing.T) {
 	for name, dev := range map[string]bool{"dev": true, "production": false} {
 		t.Run(name, func(t *testing.T) {
 			x := newAITest(t, func(c *repository.Config) { c.Dev = dev })
-			x.a.OwnLoop()
+			x.a.Scheduler.OwnLoop()
 			a, kept := x.made("Flippy", Place{Partition: 1}), x.made("Goofy", Place{Partition: 1})
 			x.Buy = func(ctx context.Context, a *coretest.AvatarAI, o coretest.Order) (coretest.Receipt, error) {
 				a.Gold--

@@ -66,7 +66,7 @@ func TestBackgroundComparisonHasAFixedCost(t *testing.T) {
 		first := x.compared()
 		x.pass(n/first + 1)
 		require.Equal(t, n, x.compared(), "each has its turn")
-		require.Zero(t, x.a.NextTimer(), "and then the process is idle")
+		require.Zero(t, x.a.Next(), "and then the process is idle")
 		return first
 	}
 	require.Equal(t, perSecond(2000), perSecond(20_000))

@@ -13,6 +13,7 @@ import (
 	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -209,7 +210,7 @@ func (cs *creations) answered(o *repository.Object, err error) {
 		o.EndIfUnreferenced()
 	}
 	c.Err = err
-	c.Waiting.Wake(&a.State)
+	c.Waiting.Wake(&a.Scheduler)
 }
 
 // Created waits until the State has answered the Create of an object. It is a save point.
@@ -226,8 +227,8 @@ func (cs *creations) Created(ctx context.Context, x *do.Object) error {
 	if c == nil {
 		return nil
 	}
-	if err := c.Waiting.Until(&a.State, ctx, "create "+o.String(), func() bool { return o.Creating != c }); err != nil {
-		return repository.OutcomeUnknown(err)
+	if err := c.Waiting.Until(&a.Scheduler, ctx, "create "+o.String(), func() bool { return o.Creating != c }); err != nil {
+		return loop.OutcomeUnknown(err)
 	}
 	return c.Err
 }

@@ -14,7 +14,7 @@ import (
 // RunForCommit runs fn in the present handler, and returns all objects that it has used. A durable write would not do:
 // it needs an object with a row, and leaves out what the handler has read, or sent before a wait.
 func (a *AI) RunForCommit(ctx context.Context, fn func(context.Context) error) (repository.Footprint, error) {
-	h, err := a.Scheduler.Handler()
+	h, err := a.CurrentHandler()
 	if err != nil {
 		return repository.Footprint{}, err
 	}
@@ -34,7 +34,7 @@ func (a *AI) RunForCommit(ctx context.Context, fn func(context.Context) error) (
 
 // CommitTransaction sends the running handler's transaction, and waits until the database has it.
 func (a *AI) CommitTransaction(ctx context.Context) error {
-	h, err := a.Scheduler.Handler()
+	h, err := a.CurrentHandler()
 	if err != nil {
 		return fmt.Errorf("repository: commit: %w", err)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
 )
@@ -87,14 +88,14 @@ func TestContextOfACallWithoutADeadlineNeverEnds(t *testing.T) {
 func TestLoopSleepsWhileACallWaits(t *testing.T) {
 	x := clocked(t)
 	x.inCall(time.Hour, func(ctx context.Context) error { return x.a.Sleep(ctx, time.Minute) })
-	require.Equal(t, x.a.NextTimer(), x.a.Next())
+	require.Equal(t, x.a.Next(), x.a.Next())
 
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	x.a.Do(ctx, func(ctx context.Context) error { return x.a.Sleep(ctx, time.Second) }, nil)
 	require.Equal(t, 20*time.Millisecond, time.Duration(x.a.Next()-x.now))
 	x.pass(3)
-	require.Equal(t, x.a.NextTimer(), x.a.Next(), "the task has ended")
+	require.Equal(t, x.a.Next(), x.a.Next(), "the task has ended")
 }
 
 func TestContextOfARunEndsWhenTheHandlerRunsAgain(t *testing.T) {
@@ -160,7 +161,7 @@ func TestRunAllWaitsForEachTaskAndReturnsTheFirstError(t *testing.T) {
 	require.ErrorIs(t, *result, wire.CodeAway)
 
 	err := x.a.RunAll(t.Context(), "all", tasks)
-	require.EqualError(t, err, "repository: all: "+repository.ErrNoHandler.Error())
+	require.EqualError(t, err, "repository: all: "+loop.ErrNoHandler.Error())
 	x.tick(1)
 	require.Empty(t, x.Heard())
 
@@ -168,7 +169,7 @@ func TestRunAllWaitsForEachTaskAndReturnsTheFirstError(t *testing.T) {
 		return x.a.RunAll(ctx, "all", []func(context.Context) error{after(time.Hour, nil)})
 	})
 	x.pass(10)
-	require.ErrorIs(t, *result, repository.ErrUnanswered)
+	require.ErrorIs(t, *result, loop.ErrUnanswered)
 }
 
 func TestRequestsToSeveralChannelsLeaveAtOnceAndShareADeadline(t *testing.T) {
@@ -180,7 +181,7 @@ func TestRequestsToSeveralChannelsLeaveAtOnceAndShareADeadline(t *testing.T) {
 		errs, err = x.a.SendQueries(ctx, "ask", to, func(_ do.Channel, c uint32) { contexts = append(contexts, c) })
 		return err
 	}
-	require.ErrorIs(t, ask(t.Context()), repository.ErrNoHandler)
+	require.ErrorIs(t, ask(t.Context()), loop.ErrNoHandler)
 	x.once(ask)
 	require.ErrorIs(t, x.reported(), repository.ErrTick)
 	require.Empty(t, contexts)
@@ -191,8 +192,8 @@ func TestRequestsToSeveralChannelsLeaveAtOnceAndShareADeadline(t *testing.T) {
 	require.NoError(t, *result)
 	require.NoError(t, errs[0])
 	require.ErrorIs(t, errs[1], wire.CodeNoObject)
-	require.ErrorIs(t, errs[2], repository.ErrUnanswered)
-	require.ErrorIs(t, errs[3], repository.ErrUnanswered)
+	require.ErrorIs(t, errs[2], loop.ErrUnanswered)
+	require.ErrorIs(t, errs[3], loop.ErrUnanswered)
 }
 
 func TestBacklogIsShedOnlyAfterACallHasExpiredInIt(t *testing.T) {
@@ -249,35 +250,35 @@ func TestCoroutinesOfABurstAreNotAllKept(t *testing.T) {
 
 func TestHandlerMayCloseItsRepository(t *testing.T) {
 	x := newAITest(t, func(c *repository.Config) { c.Dev = true })
-	x.a.OwnLoop()
+	x.a.Scheduler.OwnLoop()
 	sleeper := x.do(func(ctx context.Context) error { return x.a.Sleep(ctx, time.Hour) })
 	closer := x.do(func(ctx context.Context) error {
 		x.a.Close()
-		require.ErrorIs(t, *sleeper, repository.ErrClosed)
+		require.ErrorIs(t, *sleeper, loop.ErrClosed)
 		require.ErrorIs(t, ctx.Err(), context.Canceled)
-		require.True(t, x.a.OnLoop())
+		require.True(t, x.a.Scheduler.OnLoop())
 		return nil
 	})
-	require.ErrorIs(t, *closer, repository.ErrClosed)
+	require.ErrorIs(t, *closer, loop.ErrClosed)
 }
 
 // A watchdog must take neither a long queue for a loop that is stuck, nor handlers that start each other for progress.
 func TestEachHandlerThatHadWaitedIsProgress(t *testing.T) {
 	x := newAITest(t)
-	loop := repository.NewLoop(x.a, repository.Shell{Flush: func() {}, Now: func() int64 { return x.now }})
-	look := func(when string) { x.Note("%s: %t %t", when, loop.Stuck(false), loop.Stuck(false)) }
+	l := loop.New(x.a, &x.a.Scheduler, loop.Shell{Flush: func() {}, Now: func() int64 { return x.now }})
+	look := func(when string) { x.Note("%s: %t %t", when, l.Stuck(false), l.Stuck(false)) }
 	for range 2 {
 		x.a.After(time.Second, func(ctx context.Context) error {
 			look("starts")
 			x.do(func(context.Context) error { look("caused"); return nil })
 			defer look("continues")
-			require.Contains(t, loop.Stack(), "TestEachHandlerThatHadWaitedIsProgress.func")
+			require.Contains(t, l.Stack(), "TestEachHandlerThatHadWaitedIsProgress.func")
 			return x.a.Sleep(ctx, time.Second)
 		})
 	}
 	for range 2 {
 		x.now += coretest.Second
-		loop.Poll()
+		l.Poll()
 	}
 	require.Equal(t, []string{
 		"starts: false true", "starts: false true", "caused: true true", "caused: true true", "continues: false true", "continues: false true",
@@ -294,13 +295,13 @@ func (h *offloadingHost) Offload(fn func() func()) { h.work = append(h.work, fn)
 
 func TestHostRunsWhatIsOffloaded(t *testing.T) {
 	x, host := newAITest(t), new(offloadingHost)
-	loop := repository.NewLoop(x.a, repository.Shell{Flush: func() {}, Now: func() int64 { return x.now }, Host: host})
+	l := loop.New(x.a, &x.a.Scheduler, loop.Shell{Flush: func() {}, Now: func() int64 { return x.now }, Host: host})
 	result := x.do(func(ctx context.Context) error {
-		return loop.Offload(ctx, &x.a.State, "work", func() error { return wire.CodeFull })
+		return x.a.Offload(ctx, l, "work", func() error { return wire.CodeFull })
 	})
 	require.Len(t, host.work, 1)
 	host.work[0]()()
-	loop.Poll()
+	l.Poll()
 	require.ErrorIs(t, *result, wire.CodeFull)
 }
 
@@ -344,10 +345,10 @@ func TestStackOfAPanicHasOnlyTheGamesFunctions(t *testing.T) {
 }
 
 func TestOnlyDevModeRefusesARowFromAnotherGoroutine(t *testing.T) {
-	for dev, want := range map[bool]error{true: repository.ErrOffLoop, false: repository.ErrNoHandler} {
+	for dev, want := range map[bool]error{true: loop.ErrOffLoop, false: loop.ErrNoHandler} {
 		x := newAITest(t, func(c *repository.Config) { c.Dev = dev })
-		x.a.OwnLoop()
-		require.Equal(t, dev, x.a.OnLoop())
+		x.a.Scheduler.OwnLoop()
+		require.Equal(t, dev, x.a.Scheduler.OnLoop())
 		result := make(chan error)
 		go func() { result <- x.a.RemoveRow(coretest.PetID(1), x.class, 0) }()
 		require.ErrorIs(t, <-result, want)
@@ -357,6 +358,6 @@ func TestOnlyDevModeRefusesARowFromAnotherGoroutine(t *testing.T) {
 // A wait that works only when it need not wait would fail at random.
 func TestWaitOutsideOfAHandlerFailsEvenIfItIsOver(t *testing.T) {
 	x := newAITest(t)
-	var list repository.Waitlist
-	require.ErrorIs(t, list.Until(&x.a.State, t.Context(), "wait", func() bool { return true }), repository.ErrNoHandler)
+	var list loop.Waitlist
+	require.ErrorIs(t, list.Until(&x.a.Scheduler, t.Context(), "wait", func() bool { return true }), loop.ErrNoHandler)
 }

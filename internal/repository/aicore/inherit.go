@@ -6,6 +6,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -21,7 +22,7 @@ const inheritPatience = 3 * time.Second
 type inheritance struct {
 	a       *AI
 	open    map[uint32]*inheritedRequest // by context
-	timer   *repository.Timer            // of inheritPatience; nil: nothing has been inherited
+	timer   *loop.Timer                  // of inheritPatience; nil: nothing has been inherited
 	expired bool                         // that time is over
 }
 

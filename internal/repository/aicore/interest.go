@@ -9,6 +9,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/sys/ordered"
 	"github.com/otpd/otpd/wire"
 )
@@ -465,7 +466,7 @@ func (v *zoneView) receiveMoving(m wire.Message, b *wire.ChangingLocation) {
 // Alter changes parent and zones. What is in both the old and the new zones stays in view (rule 118).
 func (w *Watch) Alter(parent do.ID, zones ...do.Zone) error {
 	if w.IsClosed {
-		return fmt.Errorf("repository: alter interest: %w", repository.ErrClosed)
+		return fmt.Errorf("repository: alter interest: %w", loop.ErrClosed)
 	}
 	w.cover(parent, zones)
 	return nil
@@ -474,7 +475,7 @@ func (w *Watch) Alter(parent do.ID, zones ...do.Zone) error {
 // Remove closes the interest at once.
 func (w *Watch) Remove() error {
 	if w.IsClosed {
-		return fmt.Errorf("repository: remove interest: %w", repository.ErrClosed)
+		return fmt.Errorf("repository: remove interest: %w", loop.ErrClosed)
 	}
 	w.a.view.closeWatches([]*Watch{w}, nil)
 	w.a.view.checkOpenings()

@@ -11,6 +11,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
 )
@@ -151,7 +152,7 @@ func TestClosedRepositoryHandlesNoInput(t *testing.T) {
 	x, _, round := carts(t, 1)
 	x.a.Close()
 
-	x.a.Scheduler.HoldBack = func(r repository.Runnable) bool {
+	x.a.Scheduler.HoldBack = func(r loop.Runnable) bool {
 		require.NotNil(t, r.Step, "a handler is about to start")
 		return false
 	}

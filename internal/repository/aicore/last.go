@@ -13,6 +13,7 @@ import (
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/sys/backoff"
 	"github.com/otpd/otpd/wire"
 )
@@ -30,7 +31,7 @@ func (x *lastWrites) Begin(o *repository.Object) {
 		w.row, w.unconfirmed = o.RowVersion, o.Unconfirmed && o.RowVersion == 0
 	}
 	o.Instance.Attach(o.ID, nil, lastLink{x, o})
-	x.a.Scheduler.Enqueue(repository.Runnable{Step: func() { x.Take(o)() }})
+	x.a.Scheduler.Enqueue(loop.Runnable{Step: func() { x.Take(o)() }})
 	if len(o.Pending) > 0 {
 		x.awaitSaved(w, o)
 	}
@@ -135,7 +136,7 @@ func (l lastLink) Save(*do.Object) error {
 	if bad != nil {
 		return bad
 	}
-	if a, err := l.x.a.Scheduler.Handler(); err != nil || a.Object != l.o {
+	if a, err := l.x.a.CurrentHandler(); err != nil || a.Object != l.o {
 		l.x.Take(l.o)()
 	}
 	return nil
@@ -148,7 +149,7 @@ func (l lastLink) Commit(ctx context.Context, x *do.Object) error {
 	}
 
 	a := l.x.a
-	h, err := a.Scheduler.Handler()
+	h, err := a.CurrentHandler()
 	if err != nil {
 		return fmt.Errorf("repository: commit %s: %w", l.o.ID, err)
 	}
@@ -204,12 +205,12 @@ type objectWrites struct {
 	context     uint32        // of the request for the first of the queue; 0: none is open
 	pause       time.Duration // before the first is repeated
 	kept        bool          // the last answer says that the State keeps the first
-	timer       *repository.Timer
-	row         uint32              // version that the row must have; 0: any
-	unconfirmed bool                // the AI was cut off since: the row is loaded before anything else is written
-	written     fields.Map          // what was written since the life ended
-	waiting     repository.Waitlist // handlers that commit, or that activate the object
-	afterwards  []func()            // see WhenWritten
+	timer       *loop.Timer
+	row         uint32        // version that the row must have; 0: any
+	unconfirmed bool          // the AI was cut off since: the row is loaded before anything else is written
+	written     fields.Map    // what was written since the life ended
+	waiting     loop.Waitlist // handlers that commit, or that activate the object
+	afterwards  []func()      // see WhenWritten
 	failures    int
 	err         error // of the last failure
 }
@@ -316,7 +317,7 @@ func (x *lastWrites) sendNext(w *objectWrites) {
 			delete(x.byID, w.id)
 			x.sendLastWord(w.id)
 		}
-		w.waiting.Wake(&x.a.State)
+		w.waiting.Wake(&x.a.Scheduler)
 	}
 }
 
@@ -347,7 +348,7 @@ func (x *lastWrites) answered(w *objectWrites, row uint32, err error) {
 func (x *lastWrites) failed(w *objectWrites, err error) {
 	w.failures++
 	w.err = err
-	w.waiting.Wake(&x.a.State)
+	w.waiting.Wake(&x.a.Scheduler)
 	if !errors.Is(err, wire.CodeNoObject) { // it has no row
 		x.a.Report(fmt.Errorf("repository: last write of %s: %w", w.id, err))
 	}
@@ -385,9 +386,9 @@ func (x *lastWrites) Commit(ctx context.Context, o *repository.Object) error {
 		return nil
 	}
 	failures := w.failures
-	err := w.waiting.Until(&x.a.State, ctx, "last write of "+o.String(), func() bool { return len(w.queue) == 0 || w.failures > failures })
+	err := w.waiting.Until(&x.a.Scheduler, ctx, "last write of "+o.String(), func() bool { return len(w.queue) == 0 || w.failures > failures })
 	if err != nil {
-		err = repository.OutcomeUnknown(err) // the writes stay queued
+		err = loop.OutcomeUnknown(err) // the writes stay queued
 	} else if w.failures > failures {
 		err = w.err
 	}
@@ -421,7 +422,7 @@ func (x *lastWrites) wait(ctx context.Context, id do.ID) error {
 	if w == nil {
 		return nil
 	}
-	return w.waiting.Until(&x.a.State, ctx, "last writes of "+id.String(), func() bool { return x.byID[id] != w })
+	return w.waiting.Until(&x.a.Scheduler, ctx, "last writes of "+id.String(), func() bool { return x.byID[id] != w })
 }
 
 // askLastWord is a State's request to be told when all was written of an object that went. If the object is still here, the AI has

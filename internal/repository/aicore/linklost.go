@@ -73,7 +73,7 @@ func (a *AI) ownerChanged(b *wire.LinkLost) {
 	a.reloads.doubtOtherStates(b, lost)
 	a.inherited.linkLost(b)
 	a.reloads.withdraw(lost)
-	a.Writes.Lose(errLinkLost, lost, func(w *repository.Waiter) bool { return b.Ends(w.To) })
+	a.Writes.Lose(errLinkLost, lost, func(w *repository.Asker) bool { return b.Ends(w.To) })
 	if len(b.Hosts) == 0 {
 		return
 	}

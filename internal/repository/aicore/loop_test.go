@@ -9,45 +9,46 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/test/coretest"
 )
 
 // If the caller has given up waiting, it was told that the work was not done. So it must not begin later.
 func TestWhatWasGivenUpDoesNotBegin(t *testing.T) {
 	x := newAITest(t)
-	loop := repository.NewLoop(x.a, repository.Shell{Flush: func() {}})
+	l := loop.New(x.a, &x.a.Scheduler, loop.Shell{Flush: func() {}})
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	began := false
 	begin := func(context.Context) error { began = true; return nil }
-	require.ErrorIs(t, loop.DoWait(ctx, begin), context.Canceled)
-	loop.Poll()
+	require.ErrorIs(t, l.DoWait(ctx, begin), context.Canceled)
+	l.Poll()
 	require.False(t, began)
-	require.NoError(t, loop.Do(begin))
-	loop.Poll()
+	require.NoError(t, l.Do(begin))
+	l.Poll()
 	require.True(t, began)
 }
 
 // In dev mode a wait for the loop on the loop itself, which would never end, says what to do instead.
 func TestDoWaitOnTheLoop(t *testing.T) {
 	x := newAITest(t, func(c *repository.Config) { c.Dev = true })
-	loop := repository.NewLoop(x.a, repository.Shell{Flush: func() {}})
+	l := loop.New(x.a, &x.a.Scheduler, loop.Shell{Flush: func() {}})
 	nothing := func(context.Context) error { return nil }
-	loop.Poll()
-	require.ErrorIs(t, loop.DoWait(t.Context(), nothing), repository.ErrOnLoop)
+	l.Poll()
+	require.ErrorIs(t, l.DoWait(t.Context(), nothing), loop.ErrOnLoop)
 	err := coretest.ErrPending
-	require.NoError(t, loop.Do(func(ctx context.Context) error {
-		err = loop.DoWait(ctx, nothing)
+	require.NoError(t, l.Do(func(ctx context.Context) error {
+		err = l.DoWait(ctx, nothing)
 		return nil
 	}))
-	loop.Poll()
-	require.ErrorIs(t, err, repository.ErrOnLoop)
+	l.Poll()
+	require.ErrorIs(t, err, loop.ErrOnLoop)
 	others := make(chan error)
-	go func() { others <- loop.DoWait(t.Context(), nothing) }()
+	go func() { others <- l.DoWait(t.Context(), nothing) }()
 	for waits := true; waits; {
 		select {
 		default:
-			loop.Poll()
+			l.Poll()
 		case err = <-others:
 			waits = false
 		}
@@ -59,12 +60,12 @@ func TestDoWaitOnTheLoop(t *testing.T) {
 // hanging.
 func TestGoexitInAHandlerEndsTheWait(t *testing.T) {
 	x := newAITest(t)
-	loop := repository.NewLoop(x.a, repository.Shell{Flush: func() {}})
+	l := loop.New(x.a, &x.a.Scheduler, loop.Shell{Flush: func() {}})
 	done := make(chan struct{})
-	go func() { defer close(done); loop.Run(t.Context()) }()
+	go func() { defer close(done); l.Run(t.Context()) }()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
-	require.ErrorIs(t, loop.DoWait(ctx, func(context.Context) error { runtime.Goexit(); return nil }), repository.ErrClosed)
+	require.ErrorIs(t, l.DoWait(ctx, func(context.Context) error { runtime.Goexit(); return nil }), loop.ErrClosed)
 	<-done
-	require.ErrorIs(t, loop.DoWait(ctx, func(context.Context) error { return nil }), repository.ErrClosed)
+	require.ErrorIs(t, l.DoWait(ctx, func(context.Context) error { return nil }), loop.ErrClosed)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
 )
@@ -40,7 +41,7 @@ func TestSleepEndsWithItsContext(t *testing.T) {
 	cancel()
 	x.tick(coretest.Second)
 	require.ErrorIs(t, got, context.Canceled)
-	require.ErrorIs(t, x.a.Sleep(context.Background(), 0), repository.ErrNoHandler)
+	require.ErrorIs(t, x.a.Sleep(context.Background(), 0), loop.ErrNoHandler)
 }
 
 func TestElsewhereWaitsForDoneOnce(t *testing.T) {
@@ -64,35 +65,35 @@ func TestElsewhereGivesUpAtTheDeadline(t *testing.T) {
 		return x.a.Elsewhere(ctx, "work", func(d func(error)) { done = d })
 	})
 	x.tick(11 * coretest.Second)
-	require.ErrorIs(t, *got, repository.ErrUnanswered)
+	require.ErrorIs(t, *got, loop.ErrUnanswered)
 	done(nil)
-	require.ErrorIs(t, *got, repository.ErrUnanswered)
+	require.ErrorIs(t, *got, loop.ErrUnanswered)
 }
 
 func TestOffloadRunsBesideTheLoop(t *testing.T) {
 	x := newAITest(t)
-	loop := repository.NewLoop(x.a, repository.Shell{Flush: func() {}})
+	l := loop.New(x.a, &x.a.Scheduler, loop.Shell{Flush: func() {}})
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan struct{})
 	go func() {
-		loop.Run(ctx)
+		l.Run(ctx)
 		close(ended)
 	}()
 	release, slow := make(chan struct{}), make(chan error, 1)
-	require.NoError(t, loop.Do(func(ctx context.Context) error {
-		slow <- loop.Offload(ctx, &x.a.State, "slow", func() error {
+	require.NoError(t, l.Do(func(ctx context.Context) error {
+		slow <- x.a.Offload(ctx, l, "slow", func() error {
 			<-release
 			return nil
 		})
 		return nil
 	}))
-	require.NoError(t, loop.DoWait(context.Background(), func(context.Context) error { return nil }), "the loop goes on meanwhile")
+	require.NoError(t, l.DoWait(context.Background(), func(context.Context) error { return nil }), "the loop goes on meanwhile")
 	require.Empty(t, slow)
 	close(release)
 	require.NoError(t, <-slow)
 	stop()
 	<-ended
-	loop.Close()
+	l.Close()
 }
 
 // A deadline that context.WithTimeout made is by the wall clock, which may have been set since the repository began. It is
@@ -113,8 +114,8 @@ func TestDeadlineIsByTheRepositorysClock(t *testing.T) {
 			require.ErrorIs(t, waits, coretest.ErrPending)
 			require.ErrorIs(t, sleeps, coretest.ErrPending)
 			x.tick(10*60*coretest.Second + 1)
-			require.ErrorIs(t, waits, repository.ErrUnanswered)
-			require.ErrorIs(t, sleeps, repository.ErrUnanswered)
+			require.ErrorIs(t, waits, loop.ErrUnanswered)
+			require.ErrorIs(t, sleeps, loop.ErrUnanswered)
 		})
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
 )
@@ -172,7 +172,7 @@ func TestRule123ParentDeleted(t *testing.T) {
 	_, err := w.Done()
 	require.ErrorIs(t, err, wire.CodeGone)
 	require.Equal(t, []string{`generate A mood=""`, "disable A"}, x.Heard())
-	require.ErrorIs(t, w.Alter(coretest.Street, 1), repository.ErrClosed)
+	require.ErrorIs(t, w.Alter(coretest.Street, 1), loop.ErrClosed)
 }
 
 // What the parent listed and its children's State does not tell is asked for before the time-out, and once more at it: the

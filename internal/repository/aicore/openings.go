@@ -4,7 +4,7 @@ import (
 	"maps"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 )
 
 // opening is a request to a parent for the objects in some of its zones.
@@ -18,7 +18,7 @@ type opening struct {
 	listed  map[do.ID]bool
 	missing map[do.ID]bool // listed, and not accounted for
 	claims  map[do.ID]bool // of objects in taken zones, without an answer
-	timer   *repository.Timer
+	timer   *loop.Timer
 }
 
 func (p *opening) complete() bool { return p.last && len(p.claims)+len(p.missing) == 0 }

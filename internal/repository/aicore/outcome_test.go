@@ -8,6 +8,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
 )
@@ -28,7 +29,7 @@ func TestRequestsOfAnAIAreUnknownOnlyIfSent(t *testing.T) {
 
 	late := x.do(unload)
 	x.tick(11 * coretest.Second)
-	require.ErrorIs(t, *late, repository.ErrUnanswered)
+	require.ErrorIs(t, *late, loop.ErrUnanswered)
 	dropped := x.do(unload)
 	x.a.Rejoin(x.now)
 	require.ErrorIs(t, *dropped, wire.CodeLinkLost)

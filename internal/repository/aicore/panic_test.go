@@ -10,6 +10,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
 )
@@ -54,14 +55,14 @@ func TestTransactionThatPanicsIsUndone(t *testing.T) {
 // What a handler has done beside the loop is its own: so is a panic there.
 func TestPanicBesideTheLoopIsTheHandlers(t *testing.T) {
 	x := newAITest(t)
-	loop := repository.NewLoop(x.a, repository.Shell{Flush: func() {}})
+	l := loop.New(x.a, &x.a.Scheduler, loop.Shell{Flush: func() {}})
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan struct{})
-	go func() { defer close(done); loop.Run(ctx) }()
-	err := loop.DoWait(ctx, func(ctx context.Context) error {
+	go func() { defer close(done); l.Run(ctx) }()
+	err := l.DoWait(ctx, func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, time.Minute)
 		defer cancel()
-		return loop.Offload(ctx, &x.a.State, "work", func() error { panic("oops") })
+		return x.a.Offload(ctx, l, "work", func() error { panic("oops") })
 	})
 	require.ErrorIs(t, err, repository.ErrPanic)
 	require.ErrorContains(t, err, "oops")

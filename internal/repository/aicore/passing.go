@@ -3,7 +3,7 @@ package aicore
 import (
 	"time"
 
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -16,7 +16,7 @@ type arrivals struct {
 
 	open     map[uint32]int // by pass: how many States have yet to finish it
 	gathered []wire.Message
-	timer    *repository.Timer // of passingPatience; nil: nothing is being gathered
+	timer    *loop.Timer // of passingPatience; nil: nothing is being gathered
 }
 
 // receive dispatches a message, or gathers it.

@@ -147,7 +147,7 @@ func (u unstored) note(a *AI, w *repository.Write) {
 
 // AwaitRows is that of the State. It also waits until the database has the persistent objects that this process has created or deleted.
 func (a *AI) AwaitRows(ctx context.Context, what string, r repository.Reading) (err error) {
-	h, noHandler := a.Scheduler.Handler()
+	h, noHandler := a.CurrentHandler()
 	if err = a.State.AwaitRows(ctx, what, r); err != nil || noHandler != nil || r.Class != nil && !r.Class.Traits().Persistent {
 		return err
 	}

@@ -35,7 +35,7 @@ func (a *AI) LeastLoaded(ctx context.Context, name string) (do.Channel, error) {
 
 // visitors returns the classes of the players' objects that the running handler has used.
 func (a *AI) visitors() (classes []uint32) {
-	h, err := a.Scheduler.Handler()
+	h, err := a.CurrentHandler()
 	if err != nil {
 		return nil
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/class/binding"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/rules/knowledge"
 	"github.com/otpd/otpd/wire"
 )
@@ -19,7 +19,7 @@ const loadEvery = time.Second
 type pool struct {
 	a *AI
 
-	returning *repository.Timer // see awaitLosses; nil: it does not wait
+	returning *loop.Timer // see awaitLosses; nil: it does not wait
 }
 
 // tryNextSeat asks for the seat after the one that was refused.

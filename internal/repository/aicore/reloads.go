@@ -10,6 +10,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -17,11 +18,11 @@ import (
 // a Create, is not known.
 type reloads struct {
 	a     *AI
-	timer *repository.Timer // for look; nil: there is nothing to ask for
-	left  int               // objects in doubt when it was last looked
-	pages int               // how many it has asked for, besides first ones
-	paged int               // that number when it was last looked
-	away  bool              // there is no link, so that nobody hears questions
+	timer *loop.Timer // for look; nil: there is nothing to ask for
+	left  int         // objects in doubt when it was last looked
+	pages int         // how many it has asked for, besides first ones
+	paged int         // that number when it was last looked
+	away  bool        // there is no link, so that nobody hears questions
 }
 
 // doubtLinks puts the objects that this AI runs or owns behind a lost link in doubt. Earlier requests for their values will
@@ -329,7 +330,7 @@ func (l *reloads) withdraw(lost func(*repository.Write) bool) {
 		w, ok := l.a.Requests.Open[context].(*repository.Write)
 		withdrawn := ok && lost(w)
 		if withdrawn {
-			w.Delivery = repository.NotSent
+			w.Delivery = loop.NotSent
 		}
 		return withdrawn
 	}
@@ -407,7 +408,7 @@ func (ts *transactions) catchUp(ctx context.Context, h *repository.Handler, t *t
 			p := &t.parts[i]
 			to, shard := do.ObjectChannel(p.id), a.Shards.Of(p.id)
 			switch here := p.o != nil && p.o.Instance == p.in; {
-			case a.Delivery(to) == repository.NotSent: // the transaction says so
+			case a.Delivery(to) == loop.NotSent: // the transaction says so
 			case here && !asked[shard]:
 				asked[shard] = true
 				err = a.ask(ctx, "transact "+p.id.String(), to, func(c uint32) wire.Body { return &wire.GetActivated{Context: c, DO: p.id} })

@@ -28,7 +28,7 @@ const databaseAgain = 50 * time.Millisecond
 
 // Request sends a message with a context and waits for its answer. It is a save point.
 func (a *AI) Request(ctx context.Context, what string, to do.Channel, body func(context uint32) wire.Body) (wire.Body, error) {
-	for limit := a.Deadline(ctx); ; {
+	for limit := a.Scheduler.Deadline(ctx); ; {
 		b, err := a.requestOnce(ctx, what, to, body)
 		var refused *wire.Error
 		moves := errors.As(err, &refused) && refused.Code == wire.CodeAway && refused.Text == wire.NoDatabaseRole
@@ -43,9 +43,9 @@ func (a *AI) requestOnce(ctx context.Context, what string, to do.Channel, body f
 		return nil, a.failure
 	}
 
-	h, noHandler := a.Scheduler.Handler() // the request may leave later, while another one runs
+	h, noHandler := a.CurrentHandler() // the request may leave later, while another one runs
 	var request wire.Body
-	x, err := a.SendRequest(ctx, what, to, a.Deadline(ctx), func(c uint32) (query bool, _ error) {
+	x, err := a.SendRequest(ctx, what, to, a.Scheduler.Deadline(ctx), func(c uint32) (query bool, _ error) {
 		request = body(c)
 		if noHandler == nil {
 			if err := h.MayRequest(request); err != nil {
@@ -213,7 +213,7 @@ func (a *AI) Activate(ctx context.Context, id do.ID, p Place, override fields.Ma
 	if err := a.AwaitRows(ctx, "activate "+id.String(), repository.Reading{ID: id}); err != nil {
 		return nil, err
 	}
-	if err := a.SavePoint("activate " + id.String()); err != nil { // the earlier life may end while that waits
+	if err := a.Scheduler.SavePoint("activate " + id.String()); err != nil { // the earlier life may end while that waits
 		return nil, err
 	}
 	if err := a.lastWrites.wait(ctx, id); err != nil {
@@ -246,7 +246,7 @@ func (a *AI) Activate(ctx context.Context, id do.ID, p Place, override fields.Ma
 
 // confirmPlace has the running handler's answer wait for the location that it has given a persistent item.
 func (a *AI) confirmPlace(id do.ID) {
-	h, err := a.Scheduler.Handler()
+	h, err := a.CurrentHandler()
 	if err != nil || !a.ClusterSchema.Traits().Persistent {
 		return
 	}
@@ -279,8 +279,8 @@ func (a *AI) checkActivated(ctx context.Context, id do.ID) error {
 // Arrived waits until an object is in this repository, and returns its Go object. It is a save point.
 func (a *AI) Arrived(ctx context.Context, id do.ID) (any, error) {
 	if a.Objects[id] == nil {
-		err := a.SavePoint("await " + id.String())
-		for end := a.Deadline(ctx); err == nil && a.Objects[id] == nil; {
+		err := a.Scheduler.SavePoint("await " + id.String())
+		for end := a.Scheduler.Deadline(ctx); err == nil && a.Objects[id] == nil; {
 			err = a.WaitFor(ctx, id, end)
 		}
 		if err != nil {

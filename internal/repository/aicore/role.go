@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/sys/backoff"
 	"github.com/otpd/otpd/wire"
 )
@@ -42,17 +42,17 @@ func RankOf(ctx context.Context) func(release string) string {
 // the role's channel, and with it the objects that the process before it has left. No handler runs before it has them all: see Begin.
 type role struct {
 	a       *AI
-	ai      do.Channel        // of the role; none: this process has no role
-	process do.Channel        // of this process alone
-	taken   bool              // this process is the AI
-	turn    uint64            // number of the process among those that have been it
-	joins   uint32            // how often this process has joined the cluster again
-	loaded  bool              // all States have sent the objects
-	begun   bool              // the game has made what its objects need
-	asked   int               // how often it has asked for the role since it wanted it
-	context uint32            // of the newest question
-	claimed uint32            // of the newest roleClaim
-	timer   *repository.Timer // repeats it: the State may not be there yet
+	ai      do.Channel  // of the role; none: this process has no role
+	process do.Channel  // of this process alone
+	taken   bool        // this process is the AI
+	turn    uint64      // number of the process among those that have been it
+	joins   uint32      // how often this process has joined the cluster again
+	loaded  bool        // all States have sent the objects
+	begun   bool        // the game has made what its objects need
+	asked   int         // how often it has asked for the role since it wanted it
+	context uint32      // of the newest question
+	claimed uint32      // of the newest roleClaim
+	timer   *loop.Timer // repeats it: the State may not be there yet
 	pause   time.Duration
 	wake    *wire.WakeAI // the question, while it is for pages of objects
 	leaving bool         // the States keep what comes for the next process

@@ -7,6 +7,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 )
 
 // MoveTime is how long a role that is to move waits for its handlers: first while it serves, and then once more while
@@ -23,7 +24,7 @@ type Mover struct{ game atomic.Pointer[movable] }
 
 type movable struct {
 	ai   *AI
-	loop *repository.Loop
+	loop *loop.Loop
 }
 
 type moverKey struct{}
@@ -34,7 +35,7 @@ func WithMover(ctx context.Context, m *Mover) context.Context {
 }
 
 // AttachMover connects the Mover of a context, if it has one, with an AI.
-func AttachMover(ctx context.Context, a *AI, loop *repository.Loop) {
+func AttachMover(ctx context.Context, a *AI, loop *loop.Loop) {
 	if m, ok := ctx.Value(moverKey{}).(*Mover); ok {
 		m.game.Store(&movable{a, loop})
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/class/decl"
 	"github.com/otpd/otpd/internal/class/evolve"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/sys/backoff"
 	"github.com/otpd/otpd/wire"
 )
@@ -26,15 +26,15 @@ import (
 // when it meets an unknown class.
 type schemaSync struct {
 	a         *AI
-	context   uint32            // of the newest schemaRequest
-	version   uint32            // of the schema record
-	joined    bool              // the AI has the present schema of the cluster
-	asksFirst bool              // the next offer follows a look at the cluster's schema
-	outdated  bool              // an object has a class that is not known
-	timer     *repository.Timer // repeats the offer
-	longer    *do.Schema        // the game's schema with the longer types of the cluster's; nil: there are none, or that is not known yet
-	refusal   error             // of the game's own schema
-	claims    bool              // the offer is repeated by a process that has just got its role
+	context   uint32      // of the newest schemaRequest
+	version   uint32      // of the schema record
+	joined    bool        // the AI has the present schema of the cluster
+	asksFirst bool        // the next offer follows a look at the cluster's schema
+	outdated  bool        // an object has a class that is not known
+	timer     *loop.Timer // repeats the offer
+	longer    *do.Schema  // the game's schema with the longer types of the cluster's; nil: there are none, or that is not known yet
+	refusal   error       // of the game's own schema
+	claims    bool        // the offer is repeated by a process that has just got its role
 
 	newest        *do.Schema // of the cluster. ClusterSchema follows only when this process needs a new class
 	newestVersion uint32

@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
 )
@@ -215,7 +216,7 @@ func TestWakeZonesIsASavePointThatWaits(t *testing.T) {
 	require.NoError(t, *wake(isle.ID(), 20))
 	require.ErrorIs(t, *wake(coretest.Street, 20), repository.ErrNoObject)
 	require.ErrorIs(t, *wake(isle.ID(), tooManyZones()...), wire.CodeOverload)
-	require.ErrorIs(t, x.a.WakeZones(t.Context(), isle.ID(), nil), repository.ErrNoHandler)
+	require.ErrorIs(t, x.a.WakeZones(t.Context(), isle.ID(), nil), loop.ErrNoHandler)
 	x.sends()
 
 	done = wake(isle.ID(), 22)

@@ -140,7 +140,7 @@ func TestSpreadTickEndsWithItsLastLoop(t *testing.T) {
 	x.wait(3 * time.Second)
 	require.Equal(t, []string{"first", "second", "second"}, x.Heard())
 	require.EqualValues(t, 2, x.a.TickCounts.Ticks.Load())
-	require.Zero(t, x.a.NextTimer())
+	require.Zero(t, x.a.Next())
 }
 
 func TestSpreadTickLeavesOutZonesThatSleep(t *testing.T) {

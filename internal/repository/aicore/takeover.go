@@ -10,6 +10,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -17,7 +18,7 @@ import (
 type takeover struct {
 	named   map[do.ID]bool // objects that are to be reported as done
 	done    map[do.ID]bool // objects that were reported, maybe before they were named, since States do not wait for each other
-	waiting repository.Waitlist
+	waiting loop.Waitlist
 	err     error
 }
 
@@ -48,7 +49,7 @@ func (ts *takeovers) TakeOver(ctx context.Context, id do.ID) error {
 	if err := ts.a.SetAI(ctx, id, ts.a.channel); err != nil {
 		return err
 	}
-	err := t.waiting.Until(&ts.a.State, ctx, "take over "+id.String(), func() bool { return t.err != nil || t.complete() })
+	err := t.waiting.Until(&ts.a.Scheduler, ctx, "take over "+id.String(), func() bool { return t.err != nil || t.complete() })
 	if err = cmp.Or(err, t.err); err != nil {
 		return fmt.Errorf("repository: take over %s: %w", id, err)
 	}
@@ -81,7 +82,7 @@ func (ts *takeovers) lose() {
 
 func (t *takeover) end(a *AI, err error) {
 	t.err = err
-	t.waiting.Wake(&a.State)
+	t.waiting.Wake(&a.Scheduler)
 }
 
 // An AI takes a zone by listening to it like any interest, and claiming each object whose entry names another AI. The objects are not

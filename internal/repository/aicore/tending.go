@@ -13,7 +13,7 @@ import (
 // Tending returns a paged parent for the running handler to tend. what names the operation in errors.
 func (a *AI) Tending(ctx context.Context, what string, parent do.ID) (*tending.Map, error) {
 	what += " of " + parent.String()
-	if err := a.SavePoint(what); err != nil {
+	if err := a.Scheduler.SavePoint(what); err != nil {
 		return nil, err
 	}
 	if err := a.AwaitRows(ctx, what, repository.Reading{ID: parent}); err != nil {

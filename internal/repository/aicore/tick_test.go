@@ -12,6 +12,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
 )
@@ -235,7 +236,7 @@ func TestFailedAtomicUndoesOnlyItsOwnChanges(t *testing.T) {
 			require.Nil(t, x.a.Find(loot.ID()), name)
 		}
 	}
-	require.ErrorIs(t, repository.Atomic(t.Context(), nil), repository.ErrNoHandler)
+	require.ErrorIs(t, repository.Atomic(t.Context(), nil), loop.ErrNoHandler)
 }
 
 func TestAtomicInAHandlerLeavesWithTheRest(t *testing.T) {
@@ -432,7 +433,7 @@ func TestTimersEndWithTheirObject(t *testing.T) {
 	x.a.After(time.Hour, count).For(&rat.Object)
 	x.pass(5)
 	require.Equal(t, 2, runs)
-	require.Zero(t, x.a.NextTimer())
+	require.Zero(t, x.a.Next())
 }
 
 // acceptEach answers all sets of a tick.

@@ -11,6 +11,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
 )
@@ -108,7 +109,7 @@ func TestAtomicDoesNotBegin(t *testing.T) {
 		return nil
 	})
 	require.ErrorIs(t, err, fields.ErrRange, "after a change that cannot be saved")
-	require.ErrorIs(t, repository.Atomic(kept, never), repository.ErrNoHandler, "after the end of its handler")
+	require.ErrorIs(t, repository.Atomic(kept, never), loop.ErrNoHandler, "after the end of its handler")
 
 	y := newAITest(t)
 	stored := y.stored("Flippy")
@@ -141,11 +142,11 @@ func TestAtomicThatHasWaitedIsUndoneBackToItsWait(t *testing.T) {
 
 func TestHandlerRunsAgainAfterAnAttemptThatChangedNothing(t *testing.T) {
 	conflict := &wire.Error{Code: wire.CodeConflict}
-	for answer, want := range map[error]int{conflict: 3, repository.OutcomeUnknown(conflict): 1, errTooPoor: 1} {
+	for answer, want := range map[error]int{conflict: 3, loop.OutcomeUnknown(conflict): 1, errTooPoor: 1} {
 		x, runs := newIsleTest(t), 0
 		done := x.do(func(ctx context.Context) error {
 			runs++
-			a, _ := x.a.Scheduler.Handler()
+			a, _ := x.a.CurrentHandler()
 			return a.Attempt(func() error { return x.a.Elsewhere(ctx, "attempt", func(done func(error)) { done(answer) }) })
 		})
 		require.ErrorIs(t, *done, answer)
@@ -156,7 +157,7 @@ func TestHandlerRunsAgainAfterAnAttemptThatChangedNothing(t *testing.T) {
 func TestHandlerKnowsWhetherAWaitWouldSendChanges(t *testing.T) {
 	x, _, crab := newCrab(t)
 	x.change(crab, func() error {
-		a, err := x.a.Scheduler.Handler()
+		a, err := x.a.CurrentHandler()
 		x.Note("%t", a.HasChanges())
 		crab.Mood++
 		x.Note("%t", a.HasChanges())

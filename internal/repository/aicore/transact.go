@@ -14,6 +14,7 @@ import (
 	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/class/tracking"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/sys/ordered"
 	"github.com/otpd/otpd/wire"
 )
@@ -68,7 +69,7 @@ type transactionSet struct {
 // background. Until the outcome is known, handlers of the objects here wait, and the fields cannot be saved.
 func (ts *transactions) Transact(ctx context.Context, fn func() error, objects []*do.Object) error {
 	a := ts.a
-	h, err := a.Scheduler.Handler()
+	h, err := a.CurrentHandler()
 	if err != nil {
 		return fmt.Errorf("repository: transact: %w", err)
 	}
@@ -110,7 +111,7 @@ func (ts *transactions) Transact(ctx context.Context, fn func() error, objects [
 	}
 	if errors.Is(err, wire.CodeUnknown) {
 		h.Transacted(&t.rows, err)
-		if !errors.Is(err, repository.ErrClosed) {
+		if !errors.Is(err, loop.ErrClosed) {
 			a.Spawn(&repository.Handler{
 				What: "outcome",
 				Task: func(ctx context.Context) error { return ts.findOut(ctx, t) },
@@ -181,7 +182,7 @@ func (ts *transactions) decided(t *transaction, committed bool) {
 func (ts *transactions) decide(ctx context.Context, t *transaction) error {
 	// The State of the first object answers, so the request has to end when that is lost.
 	to := do.ObjectChannel(t.parts[0].id)
-	if ts.a.Delivery(to) == repository.NotSent {
+	if ts.a.Delivery(to) == loop.NotSent {
 		return cmp.Or(ts.a.failure, errLinkLost)
 	}
 	var request uint32
@@ -409,7 +410,7 @@ func (t *transaction) removedAnyVersion() (ids map[do.ID]bool) {
 
 // unsure reports whether the transaction may have been done in spite of the error.
 func unsure(err error) bool {
-	return errors.Is(err, repository.ErrUnanswered) || errors.Is(err, wire.CodeLinkLost) || errors.Is(err, wire.CodeUnknown) ||
+	return errors.Is(err, loop.ErrUnanswered) || errors.Is(err, wire.CodeLinkLost) || errors.Is(err, wire.CodeUnknown) ||
 		errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
 }
 
@@ -439,7 +440,7 @@ const outcomeEvery = 500 * time.Millisecond
 // outcome asks for the outcome of a transaction until there is an answer, or ctx ends.
 func (ts *transactions) outcome(ctx context.Context, tx do.ID) (committed bool, err error) {
 	for {
-		if committed, err = ts.Outcome(ctx, tx); err == nil || ts.a.failure != nil || errors.Is(err, repository.ErrClosed) {
+		if committed, err = ts.Outcome(ctx, tx); err == nil || ts.a.failure != nil || errors.Is(err, loop.ErrClosed) {
 			return committed, err
 		}
 		if late := ts.a.Sleep(ctx, outcomeEvery); late != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
 )
@@ -57,7 +58,7 @@ func TestValueOutOfRangeFailsTheCallThatWouldSendIt(t *testing.T) {
 
 func TestCommitNeedsAHandler(t *testing.T) {
 	x, _, crab := newCrab(t)
-	require.ErrorIs(t, crab.Commit(t.Context()), repository.ErrNoHandler)
+	require.ErrorIs(t, crab.Commit(t.Context()), loop.ErrNoHandler)
 	x.sends()
 }
 
@@ -217,7 +218,7 @@ func TestObjectStaysInViewWhenTheZoneThatItLeftIsClosed(t *testing.T) {
 	pending := x.do(east.Wait)
 	x.step(&wire.ChangingLocation{DO: e.DO, New: do.Location{Parent: coretest.Street, Zone: 21}, Version: do.Version{Inc: 1, N: 2}})
 	require.NoError(t, west.Wait(t.Context()), "one that is complete needs no handler")
-	require.ErrorIs(t, east.Wait(t.Context()), repository.ErrNoHandler)
+	require.ErrorIs(t, east.Wait(t.Context()), loop.ErrNoHandler)
 	require.NoError(t, west.Remove())
 	require.NotNil(t, x.a.Find(e.DO))
 
@@ -261,9 +262,9 @@ func TestCloseSaysWhetherAHandlersChangesMayHaveArrived(t *testing.T) {
 	x.one()
 	require.False(t, x.a.Quiet())
 	x.a.Close()
-	require.ErrorIs(t, *sent, repository.ErrClosed)
+	require.ErrorIs(t, *sent, loop.ErrClosed)
 	require.ErrorIs(t, *sent, wire.CodeUnknown)
-	require.Equal(t, repository.ErrClosed, *queued)
+	require.Equal(t, loop.ErrClosed, *queued)
 }
 
 func TestCloseAnswersAHandlerThatWaitsToRunAgain(t *testing.T) {
@@ -275,7 +276,7 @@ func TestCloseAnswersAHandlerThatWaitsToRunAgain(t *testing.T) {
 	x.refuse(x.newest(), wire.CodeConflict)
 	require.ErrorIs(t, *done, coretest.ErrPending, "it waits for the outcome of the later set")
 	x.a.Close()
-	require.Equal(t, repository.ErrClosed, *done)
+	require.Equal(t, loop.ErrClosed, *done)
 }
 
 func TestShardsAreForgottenWithTheirHost(t *testing.T) {

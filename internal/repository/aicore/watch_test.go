@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/test/coretest"
 )
 
@@ -40,20 +41,20 @@ func TestNobodyRunsTheLoop(t *testing.T) {
 	nothing := func(context.Context) error { return nil }
 	synctest.Test(t, func(t *testing.T) {
 		var w warnings
-		loop := repository.NewLoop(coretest.Direct{}, repository.Shell{Flush: func() {}, Warn: w.add})
-		require.NoError(t, loop.Do(nothing))
-		require.NoError(t, loop.Do(nothing))
-		time.Sleep(repository.RunPatience)
+		l := loop.New(coretest.Direct{}, new(loop.Scheduler), loop.Shell{Flush: func() {}, Warn: w.add})
+		require.NoError(t, l.Do(nothing))
+		require.NoError(t, l.Do(nothing))
+		time.Sleep(loop.RunPatience)
 		synctest.Wait()
 		said := w.take()
 		require.Len(t, said, 1)
 		require.Contains(t, said[0], "call Run on a goroutine of its own")
 
-		for _, use := range []func(l *repository.Loop){(*repository.Loop).Poll, (*repository.Loop).Close} {
-			loop = repository.NewLoop(coretest.Direct{}, repository.Shell{Flush: func() {}, Warn: w.add})
-			require.NoError(t, loop.Do(nothing))
-			use(loop)
-			time.Sleep(2 * repository.RunPatience)
+		for _, use := range []func(l *loop.Loop){(*loop.Loop).Poll, (*loop.Loop).Close} {
+			l = loop.New(coretest.Direct{}, new(loop.Scheduler), loop.Shell{Flush: func() {}, Warn: w.add})
+			require.NoError(t, l.Do(nothing))
+			use(l)
+			time.Sleep(2 * loop.RunPatience)
 			synctest.Wait()
 			require.Empty(t, w.take())
 		}
@@ -65,22 +66,22 @@ func TestNobodyRunsTheLoopInDevMode(t *testing.T) {
 	nothing := func(context.Context) error { return nil }
 	synctest.Test(t, func(t *testing.T) {
 		x := newAITest(t, func(c *repository.Config) { c.Dev = true })
-		loop := repository.NewLoop(x.a, repository.Shell{Flush: func() {}, Dev: true})
-		require.ErrorIs(t, loop.DoWait(t.Context(), nothing), repository.ErrNotRun)
+		l := loop.New(x.a, &x.a.Scheduler, loop.Shell{Flush: func() {}, Dev: true})
+		require.ErrorIs(t, l.DoWait(t.Context(), nothing), loop.ErrNotRun)
 
 		ctx, stop := context.WithCancel(t.Context())
 		var running sync.WaitGroup
 		running.Go(func() {
-			time.Sleep(repository.RunPatience - time.Millisecond)
-			loop.Run(ctx)
+			time.Sleep(loop.RunPatience - time.Millisecond)
+			l.Run(ctx)
 		})
-		require.NoError(t, loop.DoWait(t.Context(), func(context.Context) error {
-			time.Sleep(repository.RunPatience)
+		require.NoError(t, l.DoWait(t.Context(), func(context.Context) error {
+			time.Sleep(loop.RunPatience)
 			return nil
 		}))
 		stop()
 		running.Wait()
-		loop.Close()
+		l.Close()
 	})
 }
 
@@ -89,15 +90,15 @@ func TestHandlersHaveKeptTheLoop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var w warnings
 		x := newAITest(t, func(c *repository.Config) { c.Dev = false })
-		loop := repository.NewLoop(x.a, repository.Shell{Flush: func() {}, Warn: w.add})
+		l := loop.New(x.a, &x.a.Scheduler, loop.Shell{Flush: func() {}, Warn: w.add})
 		for range 2 {
-			require.NoError(t, loop.Do(thinksLong))
-			loop.Poll()
+			require.NoError(t, l.Do(thinksLong))
+			l.Poll()
 		}
 		said := w.take()
 		require.Len(t, said, 1)
 		require.Contains(t, said[0], "handlers blocked the loop for 4s")
-		loop.Close()
+		l.Close()
 	})
 }
 
@@ -106,27 +107,27 @@ func TestAHandlerKeepsTheLoop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var w warnings
 		x := newAITest(t, func(c *repository.Config) { c.Dev = true })
-		loop := repository.NewLoop(x.a, repository.Shell{Flush: func() {}, Warn: w.add, Dev: true})
+		l := loop.New(x.a, &x.a.Scheduler, loop.Shell{Flush: func() {}, Warn: w.add, Dev: true})
 		ctx, stop := context.WithCancel(t.Context())
 		var running sync.WaitGroup
-		running.Go(func() { loop.Run(ctx) })
-		require.NoError(t, loop.DoWait(ctx, func(context.Context) error {
-			time.Sleep(repository.LoopPatience - time.Millisecond)
+		running.Go(func() { l.Run(ctx) })
+		require.NoError(t, l.DoWait(ctx, func(context.Context) error {
+			time.Sleep(loop.LoopPatience - time.Millisecond)
 			return nil
 		}))
 		require.Empty(t, w.take())
-		require.NoError(t, loop.DoWait(ctx, thinksLong))
+		require.NoError(t, l.DoWait(ctx, thinksLong))
 		said := w.take()
 		require.Len(t, said, 1)
 		require.Contains(t, said[0], "use Offload")
 		require.Contains(t, said[0], "thinksLong")
 		stop()
 		running.Wait()
-		loop.Close()
+		l.Close()
 	})
 }
 
 func thinksLong(context.Context) error {
-	time.Sleep(2 * repository.LoopPatience)
+	time.Sleep(2 * loop.LoopPatience)
 	return nil
 }

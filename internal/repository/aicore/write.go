@@ -7,6 +7,7 @@ import (
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -233,12 +234,12 @@ func (a *AI) SendTo(o *repository.Object, m fields.Map, to do.Channel) {
 }
 
 // Delivery implements port. Without a link, only messages to the AI itself arrive.
-func (a *AI) Delivery(to do.Channel) repository.Delivery {
+func (a *AI) Delivery(to do.Channel) loop.Delivery {
 	local := to == a.channel || to.Kind == do.KindUberDOG && a.uberdogs[to.ID] != nil
 	if a.failure != nil || a.reloads.away && !local {
-		return repository.NotSent
+		return loop.NotSent
 	}
-	return repository.Sent
+	return loop.Sent
 }
 
 // PassEvents gives events back to the object's State, for its present AI.

@@ -12,6 +12,7 @@ import (
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -144,7 +145,7 @@ func (c *Client) hello(early bool) {
 // Goodbye ends the session, after what the running handler has changed so far. The connection is to be closed after the
 // next output was written.
 func (c *Client) Goodbye() {
-	if _, err := c.Scheduler.Handler(); err == nil && c.failure == nil {
+	if _, err := c.CurrentHandler(); err == nil && c.failure == nil {
 		if err := c.SendTransaction("goodbye"); err != nil {
 			c.Report(err)
 		}
@@ -159,7 +160,7 @@ func (c *Client) Goodbye() {
 		c.link.send(&wire.ClientDisconnect{})
 		c.lastWords = c.awaitsAgent() && !c.link.away() && !c.link.doubtful
 	}
-	c.fail(repository.ErrClosed)
+	c.fail(loop.ErrClosed)
 }
 
 // awaitsAgent reports whether a request or a latest value has no answer yet.
@@ -214,7 +215,7 @@ func fits(n int) error {
 // Tick advances the clock and runs what is due.
 func (c *Client) Tick(now int64) {
 	c.Advance(now)
-	c.RunDue()
+	c.Scheduler.RunDue()
 }
 
 // ref returns the reference by which the agent knows an object.
@@ -324,14 +325,14 @@ func (c *Client) SendCall(context uint32, o *repository.Object, f *do.Field, arg
 }
 
 // Delivery implements port. Between two sessions, Connected drops what was to be sent.
-func (c *Client) Delivery(do.Channel) repository.Delivery {
+func (c *Client) Delivery(do.Channel) loop.Delivery {
 	switch {
 	case c.failure != nil, c.link.away() && c.link.token == nil:
-		return repository.NotSent
+		return loop.NotSent
 	case c.link.away():
-		return repository.Queued
+		return loop.Queued
 	}
-	return repository.Sent
+	return loop.Sent
 }
 
 // session is what a client knows of its session with an agent.
@@ -389,7 +390,7 @@ func (c *Client) sendAfterLogin(f wire.Frame) {
 
 // inLogin reports whether the running handler is the game's Login.
 func (c *Client) inLogin() bool {
-	run, _ := c.Scheduler.Handler()
+	run, _ := c.CurrentHandler()
 	return run != nil && run == c.loginRun
 }
 
@@ -464,13 +465,13 @@ func (c *Clock) RoundTrip() (ns int64, known bool) { return c.trip, c.known }
 // owned lets handlers wait for objects that this client owns.
 type owned struct {
 	c       *Client
-	waiting repository.Waitlist // handlers in AwaitOwned
+	waiting loop.Waitlist // handlers in AwaitOwned
 }
 
 // AwaitOwned waits until this client owns an object for whose Go object wanted returns true. Of several it returns the one with
 // the lowest id. It is a save point.
 func (ow *owned) AwaitOwned(ctx context.Context, what string, wanted func(target any) bool) (found any, err error) {
-	err = ow.waiting.Until(&ow.c.State, ctx, "wait for "+what, func() bool {
+	err = ow.waiting.Until(&ow.c.Scheduler, ctx, "wait for "+what, func() bool {
 		if found = ow.FindOwned(wanted); found == nil {
 			ow.generate(wanted)
 		}
@@ -501,7 +502,7 @@ func (ow *owned) generate(wanted func(target any) bool) {
 
 // wake wakes the handlers in AwaitOwned, after the fields of a new object were applied.
 func (ow *owned) wake() {
-	ow.c.Scheduler.Enqueue(repository.Runnable{Step: func() { ow.waiting.Wake(&ow.c.State) }})
+	ow.c.Scheduler.Enqueue(loop.Runnable{Step: func() { ow.waiting.Wake(&ow.c.Scheduler) }})
 }
 
 // receiveCalled runs the handler of a call to an object's owner. Every call gets exactly one answer, after what the handler

@@ -9,6 +9,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
 )
@@ -452,7 +453,7 @@ func TestCallHasOneAnswer(t *testing.T) {
 	require.True(t, x.c.Quiet(), "a late reply is dropped")
 
 	_, e := a.Buy.Call(context.Background(), coretest.Order{Item: "tea"})
-	require.ErrorIs(t, e, repository.ErrNoHandler)
+	require.ErrorIs(t, e, loop.ErrNoHandler)
 
 	ctx, cancel := context.WithCancel(context.Background())
 	err = new(error)
@@ -497,13 +498,13 @@ func TestRule162InterestCompletions(t *testing.T) {
 	require.NoError(t, *waited)
 	require.NoError(t, h.Remove())
 	remove := x.sent()[0].(*wire.ClientRemoveInterest)
-	require.ErrorIs(t, h.Alter(coretest.Street, 23), repository.ErrClosed, "its number is free when that is answered")
-	require.ErrorIs(t, h.Remove(), repository.ErrClosed)
+	require.ErrorIs(t, h.Alter(coretest.Street, 23), loop.ErrClosed, "its number is free when that is answered")
+	require.ErrorIs(t, h.Remove(), loop.ErrClosed)
 	require.Empty(t, x.sent())
 	waited = x.do(h.Wait)
 	x.feed(&wire.ClientInterestDone{Context: remove.Context, Handle: add.Handle})
 	require.NoError(t, *waited)
-	require.ErrorIs(t, h.Remove(), repository.ErrClosed)
+	require.ErrorIs(t, h.Remove(), loop.ErrClosed)
 	require.Empty(t, x.c.Handles())
 	h, err = x.c.AddInterest(coretest.Street, 20)
 	require.NoError(t, err)
@@ -538,7 +539,7 @@ func TestRule162InterestCompletions(t *testing.T) {
 	done, err := s.Done()
 	require.True(t, done)
 	require.NoError(t, err)
-	require.ErrorIs(t, s.Remove(), repository.ErrClosed)
+	require.ErrorIs(t, s.Remove(), loop.ErrClosed)
 	x.feed(&wire.ClientInterestOpened{Handle: serverHandle | 1, Closed: true})
 	require.Empty(t, x.c.Handles())
 }

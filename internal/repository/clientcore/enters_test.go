@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
 )
@@ -57,7 +57,7 @@ func TestGoodbyeAmongThoseThatEnter(t *testing.T) {
 	}, nil)
 	require.NoError(t, x.c.Err())
 	require.NoError(t, x.c.Receive(together, false, x.now))
-	require.ErrorIs(t, x.c.Err(), repository.ErrClosed)
+	require.ErrorIs(t, x.c.Err(), loop.ErrClosed)
 	require.Equal(t, []string{`generate Flippy mood=""`, "disable Flippy"}, x.Heard())
 }
 

@@ -31,7 +31,7 @@ func (c *Client) Receive(b []byte, datagram bool, now int64) error {
 		c.fail(fmt.Errorf("repository: receive: %w", err))
 		return c.failure
 	}
-	c.RunDue()
+	c.Scheduler.RunDue()
 	return nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -155,7 +156,7 @@ func (h *Handle) alive(verb string) error {
 		return h.c.failure
 	}
 	if h.interest.IsClosed || h.removing || h.server {
-		return fmt.Errorf("repository: %s interest %d: %w", verb, h.id, repository.ErrClosed)
+		return fmt.Errorf("repository: %s interest %d: %w", verb, h.id, loop.ErrClosed)
 	}
 	return nil
 }
@@ -207,7 +208,7 @@ func (hs *handles) finishOp(ctx uint32, err error) {
 func (h *Handle) close() {
 	delete(h.c.interests, h.id)
 	h.interest.IsClosed = true
-	h.interest.Complete(fmt.Errorf("repository: interest %d: %w", h.id, repository.ErrClosed))
+	h.interest.Complete(fmt.Errorf("repository: interest %d: %w", h.id, loop.ErrClosed))
 }
 
 // opened books what the server opened or closed (rules 96, 123).

@@ -9,6 +9,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -17,7 +18,7 @@ import (
 type latestSender struct {
 	c              *Client
 	unacknowledged []*repository.Object // with values in flight
-	timer          *repository.Timer    // for checkOverdue; nil: it does not run
+	timer          *loop.Timer          // for checkOverdue; nil: it does not run
 	// departed are objects that left with values in flight, or with a serial to continue from. An acknowledgement counts for
 	// the object whenever it arrives.
 	departed      map[do.ID]*repository.Object

@@ -10,6 +10,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
 )
@@ -294,7 +295,7 @@ func TestRule170RelatedObjects(t *testing.T) {
 		return err
 	})
 	x.tick(11 * coretest.Second)
-	require.ErrorIs(t, *result, repository.ErrUnanswered)
+	require.ErrorIs(t, *result, loop.ErrUnanswered)
 	require.Equal(t, []any{x.c.Find(coretest.PetID(1)), nil}, got, "the partial list")
 	require.Empty(t, x.c.Arrivals)
 
@@ -308,7 +309,7 @@ func TestRule170RelatedObjects(t *testing.T) {
 	x.tick(coretest.Second)
 	require.ErrorIs(t, *result, context.Canceled)
 	_, err := x.c.Related(t.Context(), coretest.PetID(1))
-	require.ErrorIs(t, err, repository.ErrNoHandler)
+	require.ErrorIs(t, err, loop.ErrNoHandler)
 }
 
 // rules 60, 63: the parts of a molecular update are applied at once; a handler of one part sees the others.

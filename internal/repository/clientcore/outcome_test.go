@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
 )
@@ -51,8 +51,8 @@ func TestCallThatMayHaveBeenDoneIsUnknown(t *testing.T) {
 	}{
 		"ejected":             {func(b *buyer) { b.c.Lost(eject, b.now) }, eject},
 		"session expires":     {func(b *buyer) { b.loseConnection(); b.tick(8 * coretest.Second) }, wire.CodeLinkLost},
-		"goodbye":             {func(b *buyer) { b.c.Goodbye() }, repository.ErrClosed},
-		"closed":              {func(b *buyer) { b.c.Close() }, repository.ErrClosed},
+		"goodbye":             {func(b *buyer) { b.c.Goodbye() }, loop.ErrClosed},
+		"closed":              {func(b *buyer) { b.c.Close() }, loop.ErrClosed},
 		"cancelled":           {func(b *buyer) { b.cancel(); b.tick(1) }, context.Canceled},
 		"object is gone":      {func(b *buyer) { b.reply(wire.CodeGone, "") }, wire.CodeGone},
 		"AI has closed":       {func(b *buyer) { b.reply(wire.CodeClosed, "") }, wire.CodeClosed},

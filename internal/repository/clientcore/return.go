@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/rules/resend"
 	"github.com/otpd/otpd/wire"
 )
@@ -106,7 +107,7 @@ func (c *Client) Lost(err error, now int64) {
 	c.Advance(now)
 	var eject *EjectError
 	switch {
-	case errors.Is(err, repository.ErrClosed):
+	case errors.Is(err, loop.ErrClosed):
 		c.fail(err)
 	case c.Away(): // so there was none to lose
 	case c.link.asks && (!c.link.doubtful || errors.As(err, &eject)): // an agent that knows of the session answers with a frame; this one was too busy, or ended
@@ -301,7 +302,7 @@ func notReady(err error) bool {
 
 // missing reports whether a Login failed for lack of an object, or because the agent closed its interest below one.
 func missing(err error) bool {
-	return errors.Is(err, wire.CodeNoObject) || errors.Is(err, repository.ErrNoObject) || errors.Is(err, repository.ErrClosed)
+	return errors.Is(err, wire.CodeNoObject) || errors.Is(err, repository.ErrNoObject) || errors.Is(err, loop.ErrClosed)
 }
 
 // busy reports whether the server works, and has refused a request because it gets too many.
@@ -482,5 +483,5 @@ func (c *Client) loseUnanswered() {
 	if c.unanswered = nil; lost == nil {
 		return
 	}
-	c.Writes.Lose(errAgentDied, func(w *repository.Write) bool { return lost[w] }, func(w *repository.Waiter) bool { return lost[w] })
+	c.Writes.Lose(errAgentDied, func(w *repository.Write) bool { return lost[w] }, func(w *repository.Asker) bool { return lost[w] })
 }

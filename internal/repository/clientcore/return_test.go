@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
 )
@@ -114,7 +114,7 @@ func TestLoginWaitsForTheRoot(t *testing.T) {
 	answer := wire.CodeNoParent.Err("")
 	x.c.cc.Login = func(context.Context) error { runs++; return answer }
 	x.newSession()
-	for i, err := range []error{wire.CodeClosed.Err("the parent was deleted"), wire.CodeNoObject.Err(""), repository.ErrClosed, nil} {
+	for i, err := range []error{wire.CodeClosed.Err("the parent was deleted"), wire.CodeNoObject.Err(""), loop.ErrClosed, nil} {
 		answer = err
 		x.tick(coretest.Second / 2)
 		require.NoError(t, x.c.Err())

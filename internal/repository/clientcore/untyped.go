@@ -7,13 +7,14 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 )
 
 // Untyped is the native library's way into package client, which offers games nothing of the kind. A context carries
 // it to Dial.
 type Untyped interface {
 	// Attach is given each new client before its hello. It sets the Mirror and the Report of its Config.
-	Attach(c *Client, l *repository.Loop)
+	Attach(c *Client, l *loop.Loop)
 	// Secure returns what to dial for an address, and how to check the server there.
 	Secure(address string) (string, *tls.Config)
 }

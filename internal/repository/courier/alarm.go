@@ -9,6 +9,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/messagekind"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/stored/messagerow"
 	"github.com/otpd/otpd/internal/sys/backoff"
 )
@@ -22,7 +23,7 @@ import (
 // ChangeAlarm implements messagekind.Sender.
 func (c *Courier) ChangeAlarm(of [16]byte, kind *messagekind.Kind, change messagekind.AlarmChange, at time.Time) error {
 	err := c.changeAlarm(of, kind, change, at)
-	if change == messagekind.SetAlarmIfUnset && errors.Is(err, repository.ErrNoHandler) {
+	if change == messagekind.SetAlarmIfUnset && errors.Is(err, loop.ErrNoHandler) {
 		err = c.setAlarmSoon(of, kind, at)
 	}
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/messagekind"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/repository/storedargs"
 	"github.com/otpd/otpd/internal/stored/messagerow"
 )
@@ -76,12 +77,12 @@ func (b *batch) mayShare(x, y *messagerow.Row) bool {
 
 // deliver runs the batch as a handler of its own, and waits until that is applied or undone.
 func (b *batch) deliver(ctx context.Context) error {
-	var waiting repository.Waitlist
+	var waiting loop.Waitlist
 	var result error
 	ended := false
 	end := func(err error) {
 		result, ended = err, true
-		waiting.Wake(b.c.repo)
+		waiting.Wake(&b.c.repo.Scheduler)
 	}
 
 	b.handler = &repository.Handler{Task: b.runOnRow, Durable: true, After: end}

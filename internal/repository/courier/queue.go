@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/stored/messagerow"
 )
 
@@ -69,11 +69,11 @@ type classQueue struct {
 	leads   bool     // this process leads one of the claims
 	hadPeer bool     // another process is, or has been, a dispatcher
 
-	waiting lines               // visits that have not started. One that has become fresh is in two lanes
-	running int                 // visits that count towards maxVisits
-	located lines               // visits that have found their target, and may not read a page yet
-	pages   int                 // visits that count towards maxPages
-	drained repository.Waitlist // woken when the backlog is empty
+	waiting lines         // visits that have not started. One that has become fresh is in two lanes
+	running int           // visits that count towards maxVisits
+	located lines         // visits that have found their target, and may not read a page yet
+	pages   int           // visits that count towards maxPages
+	drained loop.Waitlist // woken when the backlog is empty
 
 	sweep   sweep
 	parking parking
@@ -138,7 +138,7 @@ func (c *Courier) startVisits(q *classQueue) {
 	}
 
 	if len(q.waiting.visits[backlog]) == 0 {
-		q.drained.Wake(c.repo)
+		q.drained.Wake(&c.repo.Scheduler)
 	}
 }
 
@@ -153,7 +153,7 @@ func (c *Courier) grantPages(q *classQueue) {
 		if c.visits[v.target] == v { // otherwise its wait has failed
 			v.hasPage = true
 			q.pages++
-			v.granted.Wake(c.repo)
+			v.granted.Wake(&c.repo.Scheduler)
 		}
 	}
 }

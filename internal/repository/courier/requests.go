@@ -8,15 +8,16 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/stored/messagerow"
 	"github.com/otpd/otpd/wire"
 )
 
 // await waits without a deadline until done returns true.
-func (c *Courier) await(ctx context.Context, list *repository.Waitlist, done func() bool) error {
+func (c *Courier) await(ctx context.Context, list *loop.Waitlist, done func() bool) error {
 	for {
-		err := list.Until(c.repo, ctx, "deliver messages", done)
-		if !errors.Is(err, repository.ErrUnanswered) {
+		err := list.Until(&c.repo.Scheduler, ctx, "deliver messages", done)
+		if !errors.Is(err, loop.ErrUnanswered) {
 			return err
 		}
 	}

@@ -151,7 +151,7 @@ func (rowLink) Call(_ context.Context, x *do.Object, f *do.Field, _ []byte) ([]b
 func (l rowLink) Save(x *do.Object) error { return l.checkRunning("save", x) }
 
 func (l rowLink) checkRunning(verb string, x *do.Object) error {
-	if h, _ := l.b.c.repo.Scheduler.Handler(); h != l.b.handler {
+	if h, _ := l.b.c.repo.CurrentHandler(); h != l.b.handler {
 		return fmt.Errorf("repository: %s %s: %w: it was a row in the method of a message",
 			verb, x.ID(), do.ErrDetached)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/messagekind"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/repository/storedargs"
 	"github.com/otpd/otpd/internal/stored/messagerow"
 	"github.com/otpd/otpd/wire"
@@ -119,8 +120,8 @@ func (c *Courier) handlerFor(what string) (*repository.Handler, *do.Class, error
 	if err := c.repo.CheckLoop(what, do.ID{}); err != nil {
 		return nil, nil, err
 	}
-	h, err := c.repo.Scheduler.Handler()
-	if errors.Is(err, repository.ErrNoHandler) {
+	h, err := c.repo.CurrentHandler()
+	if errors.Is(err, loop.ErrNoHandler) {
 		return nil, nil, refuse(err, "only a handler can %s: use Do", what)
 	}
 	if err != nil {

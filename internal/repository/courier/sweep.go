@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/stored/messagerow"
 	"github.com/otpd/otpd/wire"
 )
@@ -29,7 +30,7 @@ type sweep struct {
 	next    int64           // when the next regular sweep is due
 	last    *messagerow.Row // behind which it goes on; nil: it begins with the oldest message
 	at      int64           // when a message is due that needs a sweep; 0: none is known
-	timer   *repository.Timer
+	timer   *loop.Timer
 
 	hasBacklog bool  // readBacklog is running
 	skipped    bool  // messages were skipped since that has asked for its last page

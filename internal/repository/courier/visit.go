@@ -9,6 +9,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/stored/messagerow"
 	"github.com/otpd/otpd/internal/sys/backoff"
 	"github.com/otpd/otpd/wire"
@@ -43,8 +44,8 @@ type visit struct {
 	again   bool // there may be messages that it has not read
 	late    bool // those that it has read were due some time ago
 
-	hasPage bool                // it counts towards maxPages
-	granted repository.Waitlist // woken when it does
+	hasPage bool          // it counts towards maxPages
+	granted loop.Waitlist // woken when it does
 
 	progress  bool // it has delivered or postponed a message
 	conflicts int  // since its last progress
@@ -311,8 +312,8 @@ func (v *visit) postpone(ctx context.Context, m *messagerow.Row, state messagero
 
 // isCutOff reports whether a request has failed because the database could not be reached.
 func isCutOff(err error) bool {
-	return isAny(err, wire.CodeAway, wire.CodeNotReady, wire.CodeLinkLost, wire.CodeUnknown, repository.ErrClosed,
-		repository.ErrUnanswered)
+	return isAny(err, wire.CodeAway, wire.CodeNotReady, wire.CodeLinkLost, wire.CodeUnknown, loop.ErrClosed,
+		loop.ErrUnanswered)
 }
 
 // isOutage reports whether the error of a transaction is about the cluster, and not about the messages.

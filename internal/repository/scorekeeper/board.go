@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/stored/scores"
 	"github.com/otpd/otpd/internal/sys/backoff"
 	"github.com/otpd/otpd/wire"
@@ -33,7 +34,7 @@ type board struct {
 	busy     bool // a round is running, or its timer is
 	failures int  // of rounds, in a row
 	failure  error
-	readers  repository.Waitlist
+	readers  loop.Waitlist
 	waiting  int  // readers, also those that were woken and have not looked yet
 	warned   bool // of scores for another order
 }
@@ -74,7 +75,7 @@ func (b *board) await(ctx context.Context, maxAge time.Duration) (*scores.Board,
 
 	failures := b.failures
 	isServed := func() bool { return b.served.ticket >= ticket }
-	err := b.readers.Until(b.k.repo, ctx, what, func() bool { return isServed() || b.failures > failures })
+	err := b.readers.Until(&b.k.repo.Scheduler, ctx, what, func() bool { return isServed() || b.failures > failures })
 	switch {
 	case err != nil:
 		return nil, err
@@ -106,7 +107,7 @@ func (b *board) startRound() {
 		} else {
 			b.learn(a, round)
 		}
-		b.readers.Wake(b.k.repo)
+		b.readers.Wake(&b.k.repo.Scheduler)
 	}})
 }
 
@@ -170,7 +171,7 @@ func (b *board) goOnAfter(pause time.Duration) {
 func (k *Keeper) reportTrouble(work string, err error) {
 	outages := []error{
 		wire.CodeAway, wire.CodeNotReady, wire.CodeLinkLost, wire.CodeUnknown, wire.CodeReadOnly, wire.CodeDiskFull,
-		wire.CodeOverload, wire.CodeTimeout, wire.CodeEpoch, repository.ErrClosed, repository.ErrUnanswered,
+		wire.CodeOverload, wire.CodeTimeout, wire.CodeEpoch, loop.ErrClosed, loop.ErrUnanswered,
 	}
 	for _, outage := range outages {
 		if errors.Is(err, outage) {

@@ -143,7 +143,7 @@ func (k *Keeper) Read(ctx context.Context, read func(*scores.Store) error) error
 	}
 
 	defer k.repo.BeginReading()()
-	if err := k.repo.SavePoint(what); err != nil {
+	if err := k.repo.Scheduler.SavePoint(what); err != nil {
 		return err
 	}
 	if err := k.repo.AwaitRows(ctx, what, repository.Reading{Class: s.Change}); err != nil {

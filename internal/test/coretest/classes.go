@@ -212,8 +212,6 @@ func PetID(n uint64) do.ID { return do.NewID(2, 1, n) }
 // Direct is a driver whose handlers return at once.
 type Direct struct{}
 
-func (Direct) OwnLoop()      {}
-func (Direct) OnLoop() bool  { return false }
 func (Direct) Advance(int64) {}
 func (Direct) Tick(int64)    {}
 func (Direct) Next() int64   { return 0 }

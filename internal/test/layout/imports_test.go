@@ -110,6 +110,7 @@ client              : stateserver clientagent database internal/repository/aicor
 ai                  : internal/repository/clientcore
 client              : internal/repository/courier
 internal/repository/... : stateserver clientagent database messagedirector internal/transport
+internal/repository/loop       : internal/repository internal/stored/... internal/rules/... # the loop knows no objects
 internal/repository/aicore     : internal/repository/clientcore
 internal/repository/clientcore : internal/repository/aicore
 uberdog/...         : stateserver clientagent database

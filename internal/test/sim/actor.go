@@ -11,6 +11,7 @@ import (
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/internal/repository/clientcore"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -372,7 +373,7 @@ func (c *player) quit() {
 	c.line.left = true
 	c.line.close(c.w.soonOrLate(), c.w.chance(30))
 	c.w.running = &c.actor
-	client.Lost(repository.ErrClosed, c.w.now)
+	client.Lost(loop.ErrClosed, c.w.now)
 	c.checkLives()
 	client.Close()
 	c.w.running = nil

@@ -14,7 +14,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/uberdog/auth/accounts"
 	"github.com/otpd/otpd/wire"
 )
@@ -134,7 +134,7 @@ func seedCryptoRand(seed uint64) (restore func()) {
 
 func (w *world) buildTown(seed uint64, add func(*town) annex) (err error) {
 	t := &town{
-		w: w, rough: seed%3 == 0, policy: accounts.KickOld, goroutine: repository.GoroutineID(),
+		w: w, rough: seed%3 == 0, policy: accounts.KickOld, goroutine: loop.GoroutineID(),
 		worked: map[string]bool{}, orphaned: map[tie]int64{}, cleared: map[do.Channel]sending{}, given: map[do.Channel]sending{},
 	}
 	if w.town = t; w.chance(25) {

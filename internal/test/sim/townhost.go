@@ -13,6 +13,7 @@ import (
 	"github.com/otpd/otpd/ai/groups"
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -28,7 +29,7 @@ type program struct {
 	rejoinAt int64 // when it notices that it has lost the cluster
 	wasCut   bool  // so it may have lost objects
 
-	loop   *repository.Loop
+	loop   *loop.Loop
 	repo   *ai.Repository // nil until it has its role
 	close  func()
 	stop   context.CancelFunc
@@ -127,11 +128,11 @@ func (g *program) Worked()                       {}
 func (g *program) Wake() <-chan struct{}         { return nil }
 func (g *program) Route(messages []wire.Message) { g.t.w.net.route(g.part, messages) }
 
-func (g *program) Connect(*repository.Loop, func(), func([]byte, bool), func(error)) repository.Line {
+func (g *program) Connect(*loop.Loop, func(), func([]byte, bool), func(error)) repository.Line {
 	panic("sim: a program is no client")
 }
 
-func (g *program) Join(l *repository.Loop, end func()) repository.Member {
+func (g *program) Join(l *loop.Loop, end func()) repository.Member {
 	old := g.part
 	g.loop, g.close, g.inbox = l, end, nil
 	g.part = g.t.w.net.join(g.name, true, func(m wire.Message) {

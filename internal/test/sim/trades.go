@@ -10,8 +10,8 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/class/binding"
-	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/aicore"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -296,7 +296,7 @@ func (l *trades) toldAI(a *process, number uint64, err error) {
 	case err == nil && t.committed == 0:
 		l.w.problem("%s believes that trade %d was done", a.name, number)
 	case err == nil:
-	case errors.Is(err, wire.CodeUnknown), errors.Is(err, repository.ErrClosed):
+	case errors.Is(err, wire.CodeUnknown), errors.Is(err, loop.ErrClosed):
 		l.w.count.TradesUnknown++
 	case t.committed != 0 && !t.again:
 		l.w.problem("%s believes that trade %d was not done: %v", a.name, number, err)

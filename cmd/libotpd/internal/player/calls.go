@@ -7,6 +7,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -37,7 +38,7 @@ const answerTime = time.Hour
 type incomingCall struct {
 	*repository.Incoming
 	field  field
-	expiry *repository.Timer
+	expiry *loop.Timer
 }
 
 // Answer implements repository.Mirror.

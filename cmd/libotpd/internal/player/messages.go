@@ -12,7 +12,7 @@ import (
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/do/dc"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -104,7 +104,7 @@ func (p *player) sendSchema() {
 
 // afterFrame runs fn when the core has applied all of the present frame or command.
 func (p *player) afterFrame(fn func()) {
-	p.core.Scheduler.Enqueue(repository.Runnable{Step: fn})
+	p.core.Scheduler.Enqueue(loop.Runnable{Step: fn})
 }
 
 // report tells the game of an error that no command waits for.

@@ -20,6 +20,7 @@ import (
 	"github.com/otpd/otpd/do/dc"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/clientcore"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/repository/stage"
 	"github.com/otpd/otpd/wire"
 )
@@ -35,7 +36,7 @@ type player struct {
 	schema  *do.Schema // the game's; nil: it goes by the server's
 	repo    *client.Repository
 	core    *clientcore.Client
-	loop    *repository.Loop
+	loop    *loop.Loop
 
 	// Owned by the loop.
 	view
@@ -144,7 +145,7 @@ func (p *player) dial() (*client.Repository, error) {
 }
 
 // Attach implements clientcore.Untyped.
-func (p *player) Attach(c *clientcore.Client, l *repository.Loop) {
+func (p *player) Attach(c *clientcore.Client, l *loop.Loop) {
 	p.core = c
 	p.loop = l
 	p.view = view{objects: map[*repository.Object]*object{}}

@@ -9,6 +9,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -16,8 +17,8 @@ import (
 // so the game's copy is right whatever has caused a change.
 type view struct {
 	objects map[*repository.Object]*object
-	touched []*object           // may differ from their records
-	owning  repository.Waitlist // the commands own
+	touched []*object     // may differ from their records
+	owning  loop.Waitlist // the commands own
 }
 
 // object is a record as the game knows it.
@@ -269,7 +270,7 @@ func appendEntries(entries []entry, f *do.Field, old, value []byte) []entry {
 // noteOwner is called when the game learns whether it owns an object.
 func (p *player) noteOwner(o *object) {
 	if o.owned {
-		p.owning.Wake(&p.core.State)
+		p.owning.Wake(&p.core.Scheduler)
 	} else if o.steering != nil {
 		o.steering.queue.Abandon()
 	}
@@ -283,7 +284,7 @@ func (p *player) own(ctx context.Context, c *command) (any, error) {
 	}
 
 	var found do.ID
-	err = p.owning.Until(&p.core.State, ctx, "wait for an own "+class.Name(), func() bool {
+	err = p.owning.Until(&p.core.Scheduler, ctx, "wait for an own "+class.Name(), func() bool {
 		for _, record := range p.core.EverOwned.Sorted() {
 			switch o := p.objects[record]; {
 			case o == nil || !record.Owned:

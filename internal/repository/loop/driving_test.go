@@ -1,4 +1,4 @@
-package repository_test
+package loop_test
 
 import (
 	"context"
@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
 )
@@ -19,7 +19,7 @@ import (
 func idleHandler(context.Context) error { return nil }
 
 // asking calls DoWait on another goroutine, and returns when that cannot go on. The result is coretest.ErrPending until it has returned.
-func asking(ctx context.Context, l *repository.Loop, fn func(context.Context) error) (result func() error) {
+func asking(ctx context.Context, l *loop.Loop, fn func(context.Context) error) (result func() error) {
 	done := make(chan error, 1)
 	go func() { done <- l.DoWait(ctx, fn) }()
 	synctest.Wait()
@@ -36,24 +36,24 @@ func asking(ctx context.Context, l *repository.Loop, fn func(context.Context) er
 
 func TestClosedLoopTakesNoWork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		loop := repository.NewLoop(coretest.Direct{}, repository.Shell{Flush: func() {}})
-		loop.Close()
-		require.False(t, loop.Post(func() {}))
-		require.Equal(t, repository.ErrClosed, loop.Do(idleHandler))
-		require.Equal(t, repository.ErrClosed, asking(t.Context(), loop, idleHandler)())
+		l := loop.New(coretest.Direct{}, new(loop.Scheduler), loop.Shell{Flush: func() {}})
+		l.Close()
+		require.False(t, l.Post(func() {}))
+		require.Equal(t, loop.ErrClosed, l.Do(idleHandler))
+		require.Equal(t, loop.ErrClosed, asking(t.Context(), l, idleHandler)())
 	})
 }
 
 func TestCallerWhoStopsWaitingLearnsWhetherItsHandlerMayHaveRun(t *testing.T) {
-	for _, why := range []error{context.Canceled, repository.ErrClosed} {
+	for _, why := range []error{context.Canceled, loop.ErrClosed} {
 		for _, begins := range []bool{true, false} {
 			synctest.Test(t, func(t *testing.T) {
-				loop := repository.NewLoop(coretest.Direct{}, repository.Shell{Flush: func() {}})
+				l := loop.New(coretest.Direct{}, new(loop.Scheduler), loop.Shell{Flush: func() {}})
 				ctx, cancel := context.WithCancel(t.Context())
 				defer cancel()
-				stop := map[error]func(){context.Canceled: cancel, repository.ErrClosed: loop.Halt}[why]
+				stop := map[error]func(){context.Canceled: cancel, loop.ErrClosed: l.Halt}[why]
 				began := false
-				result := asking(ctx, loop, func(context.Context) error {
+				result := asking(ctx, l, func(context.Context) error {
 					began = true
 					stop()
 					synctest.Wait()
@@ -63,7 +63,7 @@ func TestCallerWhoStopsWaitingLearnsWhetherItsHandlerMayHaveRun(t *testing.T) {
 					stop()
 					synctest.Wait()
 				}
-				loop.Poll()
+				l.Poll()
 				require.Equal(t, begins, began)
 				if err := result(); begins {
 					require.ErrorIs(t, err, why)
@@ -78,15 +78,15 @@ func TestCallerWhoStopsWaitingLearnsWhetherItsHandlerMayHaveRun(t *testing.T) {
 
 func TestHaltedLoopSendsNothing(t *testing.T) {
 	flushes := 0
-	loop := repository.NewLoop(coretest.Direct{}, repository.Shell{Flush: func() { flushes++ }})
-	loop.Post(loop.Halt)
-	loop.Poll()
+	l := loop.New(coretest.Direct{}, new(loop.Scheduler), loop.Shell{Flush: func() { flushes++ }})
+	l.Post(l.Halt)
+	l.Poll()
 	require.Zero(t, flushes)
 }
 
 // waitingHost is a world that runs a function whenever somebody waits for it.
 type waitingHost struct {
-	repository.Host
+	loop.Host
 	run func()
 }
 
@@ -94,22 +94,22 @@ func (h waitingHost) Wait(context.Context, func() bool) { h.run() }
 
 func TestHostRunsTheLoopForThoseWhoWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var loop *repository.Loop
+		var l *loop.Loop
 		waits := 0
-		host := waitingHost{run: func() { waits++; loop.Poll() }}
-		loop = repository.NewLoop(coretest.Direct{}, repository.Shell{Flush: func() {}, Host: host})
-		require.NoError(t, asking(t.Context(), loop, idleHandler)())
-		loop.Until(t.Context(), func() bool { return true })
+		host := waitingHost{run: func() { waits++; l.Poll() }}
+		l = loop.New(coretest.Direct{}, new(loop.Scheduler), loop.Shell{Flush: func() {}, Host: host})
+		require.NoError(t, asking(t.Context(), l, idleHandler)())
+		l.Until(t.Context(), func() bool { return true })
 		require.Equal(t, 2, waits)
 	})
 }
 
 func TestDoWaitOutsideOfDevModeWaitsForTheLoopToBegin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		loop := repository.NewLoop(coretest.Direct{}, repository.Shell{Flush: func() {}})
-		result := asking(t.Context(), loop, idleHandler)
-		time.Sleep(2 * repository.RunPatience)
-		loop.Poll()
+		l := loop.New(coretest.Direct{}, new(loop.Scheduler), loop.Shell{Flush: func() {}})
+		result := asking(t.Context(), l, idleHandler)
+		time.Sleep(2 * loop.RunPatience)
+		l.Poll()
 		require.NoError(t, result())
 	})
 }
@@ -117,9 +117,9 @@ func TestDoWaitOutsideOfDevModeWaitsForTheLoopToBegin(t *testing.T) {
 func TestSlowRoundWithoutALog(t *testing.T) {
 	for _, dev := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
-			loop := repository.NewLoop(coretest.Direct{}, repository.Shell{Flush: func() {}, Dev: dev})
-			loop.Post(func() { time.Sleep(2 * repository.LoopPatience) })
-			require.NotPanics(t, loop.Poll)
+			l := loop.New(coretest.Direct{}, new(loop.Scheduler), loop.Shell{Flush: func() {}, Dev: dev})
+			l.Post(func() { time.Sleep(2 * loop.LoopPatience) })
+			require.NotPanics(t, l.Poll)
 		})
 	}
 }
@@ -145,12 +145,12 @@ func TestRunWakesForTimersAndMessagesUntilTheRepositoryEnds(t *testing.T) {
 		var pulls atomic.Int32
 		var ended, returned atomic.Bool
 		came := make(chan struct{}, 1)
-		loop := repository.NewLoop(&d, repository.Shell{
+		l := loop.New(&d, new(loop.Scheduler), loop.Shell{
 			Flush: func() {}, Pull: func() { pulls.Add(1) }, Wake: func() <-chan struct{} { return came }, Ended: ended.Load,
 		})
-		due := loop.Now() + int64(time.Second)
+		due := l.Now() + int64(time.Second)
 		d.due.Store(due)
-		go func() { loop.Run(t.Context()); returned.Store(true) }()
+		go func() { l.Run(t.Context()); returned.Store(true) }()
 		time.Sleep(time.Minute)
 		require.Equal(t, due, d.rang.Load())
 		require.EqualValues(t, 2, pulls.Load())
@@ -168,13 +168,13 @@ func TestLoopThatIsHeldBackOnlyReceivesAndSends(t *testing.T) {
 		var held atomic.Bool
 		var pulls, flushes atomic.Int32
 		credit := make(chan struct{})
-		loop := repository.NewLoop(coretest.Direct{}, repository.Shell{
+		l := loop.New(coretest.Direct{}, new(loop.Scheduler), loop.Shell{
 			Flush: func() { flushes.Add(1) }, Pull: func() { pulls.Add(1) }, Held: held.Load, Credit: func() <-chan struct{} { return credit },
 		})
 		held.Store(true)
-		go loop.Run(t.Context())
+		go l.Run(t.Context())
 		synctest.Wait()
-		result := asking(t.Context(), loop, idleHandler)
+		result := asking(t.Context(), l, idleHandler)
 		require.ErrorIs(t, result(), coretest.ErrPending)
 		require.Equal(t, []int32{2, 2}, []int32{pulls.Load(), flushes.Load()})
 
@@ -186,8 +186,8 @@ func TestLoopThatIsHeldBackOnlyReceivesAndSends(t *testing.T) {
 
 func TestCallerIsNotToldOfSuccessIfTheLoopWasHaltedWhileItSent(t *testing.T) {
 	for range 20 { // DoWait chooses at random if it has both a result and the news of the halt
-		var loop *repository.Loop
-		loop = repository.NewLoop(coretest.Direct{}, repository.Shell{Flush: func() { loop.Halt() }, Host: waitingHost{run: func() { loop.Poll() }}})
-		require.ErrorIs(t, loop.DoWait(t.Context(), idleHandler), wire.CodeUnknown)
+		var l *loop.Loop
+		l = loop.New(coretest.Direct{}, new(loop.Scheduler), loop.Shell{Flush: func() { l.Halt() }, Host: waitingHost{run: func() { l.Poll() }}})
+		require.ErrorIs(t, l.DoWait(t.Context(), idleHandler), wire.CodeUnknown)
 	}
 }

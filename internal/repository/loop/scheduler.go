@@ -1,7 +1,6 @@
-package repository
+package loop
 
 import (
-	"context"
 	"iter"
 	"slices"
 	"sync/atomic"
@@ -14,14 +13,14 @@ import (
 // loop continues with others. Only one coroutine or the loop itself runs at a time (iter.Pull), so there is no concurrency,
 // and the loop decides the order.
 type coroutine struct {
-	next  func() (struct{}, bool)
-	stop  func()
-	yield func(struct{}) bool
-	Run   *Handler // nil: idle
-	gid   uint64   // its goroutine
-	piece uint64   // in which it ran last
-	again bool     // its handler has failed, and runs again at once
-	dead  bool     // stopped: waiting fails at once
+	resume  func() // runs the coroutine until its handler returns or waits
+	stop    func()
+	yield   func(struct{}) bool
+	routine *Routine // nil: idle
+	gid     uint64   // its goroutine
+	piece   uint64   // in which it ran last
+	again   bool     // its handler has failed, and runs again at once
+	dead    bool     // stopped: waiting fails at once
 
 	thread thread // on which it was made
 
@@ -33,10 +32,26 @@ type coroutine struct {
 // maxIdle is how many idle coroutines are kept for reuse. Commits are answered in bursts of thousands, and a new coroutine has to grow its stack.
 const maxIdle = 4096
 
-// scheduler has the queue of what can run now, the coroutines, and the handlers that wait.
-type scheduler struct {
+// Config configures a Scheduler.
+type Config struct {
+	// Timeout limits the waits whose context has no deadline.
+	Timeout time.Duration
+	// Dev makes OnLoop and CheckLoop work.
+	Dev bool
+	// Now is the loop's clock. With it, deadlines of contexts from elsewhere are converted. nil: they are used as they are.
+	Now func() int64
+	// OnMachine converts a deadline by Now for libraries, which compare it with time.Now. nil: it is used as it is.
+	OnMachine func(deadline int64) time.Time
+	// Around wraps each stretch in which a handler runs, for example to time it. It must call resume once. It may be nil.
+	Around func(h Handler, resume func())
+}
+
+// Scheduler has the queue of what can run now, the coroutines, and the handlers that wait. It belongs to the loop.
+type Scheduler struct {
+	cfg      Config
 	timers   *Timers
-	health   *health
+	owner    owner
+	last     uint64 // the number of the newest handler
 	ready    []Runnable
 	idle     []*coroutine
 	order    ordered.Set[*coroutine] // all, in the order of their creation, so that closing is deterministic
@@ -45,7 +60,7 @@ type scheduler struct {
 	draining bool
 	Closed   atomic.Bool           // also read by contexts on other goroutines
 	Paused   bool                  // no handler runs: all wait at pause
-	pause    gate                  // is always closed: Release replaces it
+	pause    Gate                  // is always closed: Release replaces it
 	HoldBack func(r Runnable) bool // takes what must not run now; nil: nothing
 	running  atomic.Uint64         // the goroutine of the running coroutine; 0: the loop itself
 
@@ -58,21 +73,92 @@ type scheduler struct {
 	spawned    uint64      // the last handler from before it
 	progressed atomic.Bool // set by the loop, cleared by Loop.Stuck
 	halted     atomic.Bool // see Loop.Halt
-	unhurried  atomic.Bool // the running handler has Handler.Unhurried
+	unhurried  atomic.Bool // the running handler has Routine.Unhurried
 }
 
 // Runnable is one of: a handler to start, a coroutine to resume, a step of the loop itself.
 type Runnable struct {
-	start  *Handler
+	Start  *Routine
 	resume *coroutine
 	Step   func()
 }
 
+// Resumes returns the suspended handler that r continues, or nil.
+func (r Runnable) Resumes() *Routine {
+	if r.resume == nil {
+		return nil
+	}
+	return r.resume.routine
+}
+
+// Init prepares a scheduler whose waits end by the given timers.
+func (d *Scheduler) Init(timers *Timers, cfg Config) {
+	d.timers = timers
+	d.cfg = cfg
+}
+
+// NewNumber returns a number for a handler that is higher than all earlier ones.
+func (d *Scheduler) NewNumber() uint64 {
+	d.last++
+	return d.last
+}
+
+// LastNumber returns the last result of NewNumber.
+func (d *Scheduler) LastNumber() uint64 { return d.last }
+
+// Running returns the running handler, or nil. Unlike Handler, it does so after Close, too.
+func (d *Scheduler) Running() Handler {
+	if c := d.current; c != nil && c.routine != nil {
+		return c.routine.handler
+	}
+	return nil
+}
+
+// Handler returns the running handler, if that may wait. Otherwise the error is ErrNoHandler or ErrClosed.
+func (d *Scheduler) Handler() (Handler, error) {
+	c := d.current
+	if c == nil || c.routine == nil {
+		return nil, ErrNoHandler
+	}
+	if d.Closed.Load() || c.dead {
+		return nil, ErrClosed
+	}
+	return c.routine.handler, nil
+}
+
+// PerformAgain has Perform of the running handler called once more, as soon as it has returned.
+func (d *Scheduler) PerformAgain() { d.current.again = true }
+
+// RunDue fires timers, and runs what they caused.
+func (d *Scheduler) RunDue() {
+	d.timers.run()
+	d.checkCancelled()
+	d.Drain()
+}
+
+// Next returns when RunDue has to be called at the latest, unix nanoseconds, or 0.
+func (d *Scheduler) Next() int64 {
+	next := d.timers.next()
+	if d.cancels.Len() > 0 {
+		if soon := d.timers.now + cancelsEvery; next == 0 || soon < next {
+			next = soon
+		}
+	}
+	return next
+}
+
+// PostponeDrain makes Drain do nothing until end is called.
+func (d *Scheduler) PostponeDrain() (end func()) {
+	was := d.draining
+	d.draining = true
+	return func() { d.draining = was }
+}
+
 // Enqueue appends to the queue.
-func (d *scheduler) Enqueue(r Runnable) { d.ready = append(d.ready, r) }
+func (d *Scheduler) Enqueue(r Runnable) { d.ready = append(d.ready, r) }
 
 // Drain runs everything that can run. Inside a handler it does nothing, since the loop continues after that.
-func (d *scheduler) Drain() {
+func (d *Scheduler) Drain() {
 	if d.draining || d.current != nil {
 		return
 	}
@@ -82,7 +168,7 @@ func (d *scheduler) Drain() {
 	d.draining = true
 	defer func() { d.draining = false }()
 	if !d.Following {
-		d.piece, d.spawned = d.piece+1, d.health.s.handlers
+		d.piece, d.spawned = d.piece+1, d.last
 		d.progress()
 	}
 	for i := 0; i < len(d.ready); i++ {
@@ -90,16 +176,16 @@ func (d *scheduler) Drain() {
 		d.ready[i] = Runnable{}
 		switch {
 		case (d.Paused || d.halted.Load()) && r.Step == nil:
-			d.pause.add(r)
+			d.pause.Add(r)
 		case d.HoldBack != nil && d.HoldBack(r):
 		case r.Step != nil:
 			r.Step()
-		case r.start != nil:
-			if r.start.number <= d.spawned { // newer ones may cause each other without end
+		case r.Start != nil:
+			if r.Start.Number <= d.spawned { // newer ones may cause each other without end
 				d.progress()
 			}
 			c := d.take()
-			c.Run = r.start
+			c.routine = r.Start
 			d.enter(c)
 		case r.resume != nil: // none is set in the entries before a handler that called Goexit, as a failing test does
 			if r.resume.piece != d.piece {
@@ -112,27 +198,27 @@ func (d *scheduler) Drain() {
 }
 
 // progress notes that the loop has come to another piece of work, or to a handler that had waited for its turn.
-func (d *scheduler) progress() {
+func (d *Scheduler) progress() {
 	if !d.progressed.Load() {
 		d.progressed.Store(true)
 	}
 }
 
 // Release ends a pause. What waited runs first, in its order.
-func (d *scheduler) Release() {
+func (d *Scheduler) Release() {
 	d.Paused = false
-	d.pause.open(d)
-	d.pause = gate{}
+	d.pause.Open(d)
+	d.pause = Gate{}
 }
 
 // enter resumes a coroutine until its handler returns or waits.
-func (d *scheduler) enter(c *coroutine) {
+func (d *Scheduler) enter(c *coroutine) {
 	if c.dead {
 		return
 	}
 	d.current, c.piece = c, d.piece
 	d.running.Store(c.gid)
-	if c.Run != nil && c.Run.Unhurried {
+	if c.routine != nil && c.routine.Unhurried {
 		d.unhurried.Store(true)
 		defer d.endUnhurried()
 	}
@@ -141,11 +227,11 @@ func (d *scheduler) enter(c *coroutine) {
 		d.running.Store(0)
 	}()
 	if c.thread == d.here() {
-		d.health.run(c) // without the closure, which would be allocated
+		d.resume(c) // without the closure, which would be allocated
 	} else {
-		d.switchTo(c, func() { d.health.run(c) })
+		d.switchTo(c, func() { d.resume(c) })
 	}
-	if c.Run == nil && !c.dead {
+	if c.routine == nil && !c.dead {
 		if d.Closed.Load() || len(d.idle) >= maxIdle || c.thread != d.thread {
 			d.retire(c)
 			return
@@ -154,21 +240,30 @@ func (d *scheduler) enter(c *coroutine) {
 	}
 }
 
+// resume switches to a coroutine.
+func (d *Scheduler) resume(c *coroutine) {
+	if d.cfg.Around == nil || c.routine == nil {
+		c.resume()
+		return
+	}
+	d.cfg.Around(c.routine.handler, c.resume)
+}
+
 // endUnhurried is called when such a handler returns or waits. Its time is not held against the next handler.
-func (d *scheduler) endUnhurried() {
+func (d *Scheduler) endUnhurried() {
 	d.progress()
 	d.unhurried.Store(false)
 }
 
 // retire ends a coroutine that has no handler.
-func (d *scheduler) retire(c *coroutine) {
+func (d *Scheduler) retire(c *coroutine) {
 	c.dead = true
 	d.switchTo(c, c.stop)
 	d.order.Remove(c)
 }
 
 // take returns an idle coroutine, or a new one.
-func (d *scheduler) take() *coroutine {
+func (d *Scheduler) take() *coroutine {
 	here := d.here()
 	if n := len(d.idle); n > 0 {
 		c := d.idle[n-1]
@@ -176,34 +271,33 @@ func (d *scheduler) take() *coroutine {
 		return c
 	}
 	c := &coroutine{thread: here}
-	c.timeout.fire = func() { d.wake(c.waiter, nil, c.waiter.unanswered()) }
-	c.next, c.stop = iter.Pull(func(yield func(struct{}) bool) {
+	c.timeout.Fire = func() { d.Wake(c.waiter, nil, c.waiter.unanswered()) }
+	next, stop := iter.Pull(func(yield func(struct{}) bool) {
 		c.yield = yield
-		c.gid = goroutineID()
+		c.gid = GoroutineID()
 		d.running.Store(c.gid)
 		for {
 			for c.again = true; c.again; {
 				c.again = false
-				c.Run.perform()
+				c.routine.handler.Perform()
 			}
-			c.Run = nil
+			c.routine = nil
 			if c.dead || !yield(struct{}{}) {
 				return
 			}
 		}
 	})
+	c.resume = func() { next() }
+	c.stop = stop
 	d.order.Add(c)
 	return c
 }
 
 // suspend returns control to the loop until the coroutine is enqueued again. It returns false if the repository was closed
 // meanwhile.
-func (d *scheduler) suspend(c *coroutine) bool {
+func (d *Scheduler) suspend(c *coroutine) bool {
 	if c.dead {
 		return false
-	}
-	if c.Run.begun {
-		c.Run.keepVariables()
 	}
 	c.suspended = true
 	goesOn := c.yield(struct{}{})
@@ -211,27 +305,26 @@ func (d *scheduler) suspend(c *coroutine) bool {
 		c.dead = true
 		return false
 	}
-	c.Run.waited = true
-	c.Run.undoSuspects()
-	c.Run.watchVariables()
 	return true
 }
 
 // Waits reports whether a handler is suspended of which is reports true.
-func (d *scheduler) Waits(is func(*Handler) bool) bool {
+func (d *Scheduler) Waits(is func(Handler) bool) bool {
 	for c := range d.order.All {
-		if c.suspended && is(c.Run) {
+		if c.suspended && is(c.routine.handler) {
 			return true
 		}
 	}
 	return false
 }
 
-// close ends all coroutines: the waits of their handlers fail. If a handler calls it, that handler's own coroutine ends when
-// it returns.
-func (d *scheduler) close() {
+// Close ends all coroutines: the waits of their handlers fail. If a handler calls it, that handler's own coroutine ends when
+// it returns. The result is the queue of what has not run.
+func (d *Scheduler) Close() (left []Runnable) {
+	d.Release()
+	left = d.ready
 	if d.Closed.Load() {
-		return
+		return left
 	}
 	if d.borrowThread() {
 		defer d.returnThread()
@@ -254,72 +347,5 @@ func (d *scheduler) close() {
 		d.running.Store(closer.gid)
 	}
 	d.order = ordered.Set[*coroutine]{}
-}
-
-// Sleep lets a handler wait for d while others run. It fails if ctx ends first or the repository closes. It is a save point.
-func (s *State) Sleep(ctx context.Context, d time.Duration) error {
-	a, err := s.Scheduler.Handler()
-	if err != nil {
-		return err
-	}
-	if err := a.SavePoint(); err != nil {
-		return err
-	}
-	if a.job != nil {
-		a.job.Pause(ctx)
-		defer a.job.Resume(ctx)
-	}
-	a.sent = true // another run would sleep again
-	w := &Waiter{what: "sleep", ctx: ctx}
-	end := later(s.now, d)
-	t := s.Timers.Add(end, 0, func() { s.Scheduler.wake(w, nil, nil) })
-	defer s.Timers.Stop(t)
-	limit := end + 1
-	if at, ok := s.due(ctx); ok {
-		limit = min(limit, at)
-	}
-	w.notBefore = min(end, limit)
-	_, err = s.Scheduler.await(w, limit)
-	return err
-}
-
-// Elsewhere lets a handler wait for something that does not happen on the loop. start begins it and must not block. done is
-// called on the loop with the result, even if ctx has ended; then it has no effect. It is a save point.
-func (s *State) Elsewhere(ctx context.Context, what string, start func(done func(err error))) error {
-	a, err := s.Scheduler.Handler()
-	if err != nil {
-		return err
-	}
-	if err := a.SavePoint(); err != nil {
-		return err
-	}
-	if a.job != nil {
-		a.job.Pause(ctx)
-		defer a.job.Resume(ctx)
-	}
-	a.sent = true // what start does cannot be undone
-	a.acted = true
-	w := &Waiter{what: what, ctx: ctx}
-	start(func(err error) {
-		s.Scheduler.wake(w, nil, err)
-		s.Scheduler.Drain()
-	})
-	_, err = s.Scheduler.await(w, s.Deadline(ctx))
-	return err
-}
-
-// Offload runs fn on a goroutine of its own while the handler waits. fn must not use objects. If ctx ends first, fn
-// continues and its error is lost. A panic of fn is handled like one of the handler. It is a save point.
-func (l *Loop) Offload(ctx context.Context, s *State, what string, fn func() error) error {
-	return s.Elsewhere(ctx, what, func(done func(error)) {
-		run := func() (then func()) {
-			err := s.guarded(fn)
-			return func() { l.Post(func() { done(err) }) }
-		}
-		if l.shell.Host != nil {
-			l.shell.Host.Offload(run)
-			return
-		}
-		go func() { run()() }()
-	})
+	return left
 }

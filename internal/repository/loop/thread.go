@@ -1,4 +1,4 @@
-package repository
+package loop
 
 import (
 	"bytes"
@@ -32,13 +32,13 @@ const (
 func currentThread() thread {
 	var buf [64]byte
 	if bytes.Contains(buf[:runtime.Stack(buf[:], false)], []byte("locked to thread")) {
-		return thread(goroutineID())
+		return thread(GoroutineID())
 	}
 	return anyThread
 }
 
 // borrowThread is called when the game lets handlers run. If it reports true, returnThread must follow.
-func (d *scheduler) borrowThread() bool {
+func (d *Scheduler) borrowThread() bool {
 	if d.thread != noThread {
 		return false
 	}
@@ -47,7 +47,7 @@ func (d *scheduler) borrowThread() bool {
 }
 
 // returnThread leaves no idle coroutine on a locked thread, since the game may never call from there again.
-func (d *scheduler) returnThread() {
+func (d *Scheduler) returnThread() {
 	if d.thread > anyThread {
 		d.stopIdle()
 	}
@@ -55,7 +55,7 @@ func (d *scheduler) returnThread() {
 }
 
 // here returns the thread on which handlers start now. Afterwards, all idle coroutines belong to it.
-func (d *scheduler) here() thread {
+func (d *Scheduler) here() thread {
 	if d.thread == unknownThread {
 		d.thread = currentThread()
 		if d.thread != anyThread {
@@ -65,7 +65,7 @@ func (d *scheduler) here() thread {
 	return d.thread
 }
 
-func (d *scheduler) stopIdle() {
+func (d *Scheduler) stopIdle() {
 	for _, c := range d.idle {
 		d.retire(c)
 	}
@@ -73,7 +73,7 @@ func (d *scheduler) stopIdle() {
 }
 
 // switchTo calls resume, which switches to the coroutine, with the locks that the coroutine was made with.
-func (d *scheduler) switchTo(c *coroutine, resume func()) {
+func (d *Scheduler) switchTo(c *coroutine, resume func()) {
 	switch here := d.here(); c.thread {
 	case here:
 		resume()
@@ -92,14 +92,14 @@ func (d *scheduler) switchTo(c *coroutine, resume func()) {
 }
 
 // abandon fails a waiting handler without resuming it. Its goroutine stays for as long as the process.
-func (d *scheduler) abandon(c *coroutine) {
+func (d *Scheduler) abandon(c *coroutine) {
 	c.dead = true
 	c.suspended = false
 	d.timers.Stop(&c.timeout)
 	d.cancels.Remove(c.waiter)
 
-	if a := c.Run; a != nil {
-		c.Run = nil
-		a.ended(errOtherThread)
+	if r := c.routine; r != nil {
+		c.routine = nil
+		r.handler.Abandon(errOtherThread)
 	}
 }

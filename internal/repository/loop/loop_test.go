@@ -1,4 +1,4 @@
-package repository_test
+package loop_test
 
 import (
 	"context"
@@ -9,14 +9,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/test/coretest"
 )
 
 // When DoWait returns, everything that the handler caused has been sent, before anything that the caller does next.
 func TestDoWaitReturnsWhenAllIsSent(t *testing.T) {
 	var caused, sent atomic.Bool
-	loop := repository.NewLoop(coretest.Direct{}, repository.Shell{Flush: func() {
+	l := loop.New(coretest.Direct{}, new(loop.Scheduler), loop.Shell{Flush: func() {
 		for range 1000 {
 			runtime.Gosched() // a caller that was told too early goes on now
 		}
@@ -24,10 +24,10 @@ func TestDoWaitReturnsWhenAllIsSent(t *testing.T) {
 	}})
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan struct{})
-	go func() { defer close(done); loop.Run(ctx) }()
+	go func() { defer close(done); l.Run(ctx) }()
 	for range 10 {
 		caused.Store(false)
-		require.NoError(t, loop.DoWait(t.Context(), func(context.Context) error {
+		require.NoError(t, l.DoWait(t.Context(), func(context.Context) error {
 			caused.Store(true)
 			return nil
 		}))
@@ -39,13 +39,13 @@ func TestDoWaitReturnsWhenAllIsSent(t *testing.T) {
 
 func TestLoopIsBlockedOnlyDuringARound(t *testing.T) {
 	now := int64(1)
-	loop := repository.NewLoop(coretest.Direct{}, repository.Shell{Flush: func() {}, Now: func() int64 { return now }})
+	l := loop.New(coretest.Direct{}, new(loop.Scheduler), loop.Shell{Flush: func() {}, Now: func() int64 { return now }})
 	var during time.Duration
-	loop.Post(func() {
+	l.Post(func() {
 		now += int64(time.Minute)
-		during = loop.Blocked()
+		during = l.Blocked()
 	})
-	loop.Poll()
+	l.Poll()
 	require.Equal(t, time.Minute, during)
-	require.Zero(t, loop.Blocked())
+	require.Zero(t, l.Blocked())
 }
