@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/clientcore"
 	"github.com/otpd/otpd/internal/repository/playback"
 	"github.com/otpd/otpd/internal/repository/stage"
 )
@@ -25,7 +25,7 @@ func Launch[P, W, V, T any](p *Predictor[V, T], flight func(age time.Duration) W
 	projectile := &stage.Projectile{
 		Origin: stage.Origin{By: p.object.ID(), Input: input},
 		Class:  reflect.TypeFor[P](),
-		Fits: func(o *repository.Object) bool {
+		Fits: func(o *clientcore.Object) bool {
 			_, ok := do.As[P](o.Instance.Target())
 			return ok
 		},

@@ -64,7 +64,7 @@ func Find[T any](r *Repository, id do.ID) *T {
 
 // FindAll returns all objects of a type, or of a class whatever their type, in the order of their ids. Objects of subclasses are
 // included if the class has the word subclasses: see [do.Traits].
-func FindAll[T any](r *Repository) []*T { return repository.FindAll[T](&r.core.State) }
+func FindAll[T any](r *Repository) []*T { return clientcore.FindAll[T](r.core) }
 
 // AwaitOwn waits until the client owns an object of a type or class: its avatar after a login, for example, since the answer to the
 // login may come first. Of several it returns the one with the lowest id, and one of a subclass only if there is no other.
@@ -73,8 +73,8 @@ func FindAll[T any](r *Repository) []*T { return repository.FindAll[T](&r.core.S
 func AwaitOwn[T any](ctx context.Context, r *Repository) (*T, error) {
 	var none T
 	x, err := r.core.AwaitOwned(ctx, fmt.Sprintf("an own %T", none), func(x any) bool { _, ok := do.As[T](x); return ok })
-	if err == nil && repository.OfSubclass[T](&r.core.State, x) {
-		exact := r.core.FindOwned(func(x any) bool { _, ok := do.As[T](x); return ok && !repository.OfSubclass[T](&r.core.State, x) })
+	if err == nil && clientcore.OfSubclass[T](r.core, x) {
+		exact := r.core.FindOwned(func(x any) bool { _, ok := do.As[T](x); return ok && !clientcore.OfSubclass[T](r.core, x) })
 		x = cmp.Or(exact, x)
 	}
 	t, _ := do.As[T](x)
@@ -125,19 +125,19 @@ type ObjectView = repository.ObjectView
 // Cacheable is implemented by behaviours whose Go objects are kept when they leave the view, up to Config.Cache of them. An
 // object that comes back in the same life has the same Go object, with what the game stored there beside its fields. Its
 // fields have their present values, and OnGenerate runs again. The method is Cacheable() bool.
-type Cacheable = repository.Cacheable
+type Cacheable = clientcore.Cacheable
 
 // Deferrable is implemented by behaviours whose OnGenerate may run later, at most one in each Config.GenerateEvery, so that
 // a crowd does not enter in one frame. Until then Find does not return the object. Its fields are kept up to date, and its
 // handlers wait. An object that leaves first never appears. The method is Deferrable() bool.
-type Deferrable = repository.Deferrable
+type Deferrable = clientcore.Deferrable
 
 // Missed reports whether the On method with this context handles a value that was set earlier and missed: while the object
 // was out of view, or because a message was lost. Only On methods with a context can ask.
 func Missed(ctx context.Context) bool { return repository.Missed(ctx) }
 
 // ErrOwnerView is wrapped by errors about what an owner view cannot do. Fields are set on the object that Find returns.
-var ErrOwnerView = repository.ErrOwnerView
+var ErrOwnerView = clientcore.ErrOwnerView
 
 // FindOwner returns the owner view of an object: a second Go object, of a behaviour that is registered for do.SideOwner (its
 // name ends in OV), which exists as long as the ownership. It gets ownrecv fields and events, and calls from AIs, which it

@@ -57,7 +57,7 @@ type Interest = repository.Interest
 // handlers of the object.
 //
 //	repo.Every(time.Second, torch.flicker).For(&torch.Object)
-type Timer = repository.Timer
+type Timer = clientcore.Timer
 
 // Dialer is for processes with many sessions, such as bots. Sessions with the same Dialer in their Config share UDP sockets
 // and the work of reading them. The zero value is ready. Its Dial(ctx, "host:port", DialConfig{}) returns a [Conn] over QUIC.
@@ -272,14 +272,19 @@ func open(
 	}
 	cfg.Log = cmp.Or(cfg.Log, slog.Default())
 	r := &Repository{host: host, log: cfg.Log, dial: dial}
-	core := repository.Config{
-		Registry: cfg.Registry, Side: do.SideClient, Timeout: cfg.Timeout, Dev: cfg.Dev,
-		Cache: cfg.Cache, GenerateEvery: cfg.GenerateEvery,
+	core := clientcore.Config{
+		Registry: cfg.Registry, Timeout: cfg.Timeout, Dev: cfg.Dev, Cache: cfg.Cache, GenerateEvery: cfg.GenerateEvery,
 		Report: func(err error) {
 			r.log.Warn("client", append(repository.LogAttrs(err), "session", r.core.Session())...)
 		},
-		Advise: func(advice repository.Advice) { repository.LogAdvice(r.log, "client", advice) },
-		Now:    func() int64 { return r.loop.Now() },
+		Now: func() int64 { return r.loop.Now() },
+
+		Version: cfg.Version, Meta: cfg.Meta, Datagrams: !cfg.NoDatagrams && (conn == nil || conn.Datagrams()),
+		CaughtUp: cfg.CaughtUp, Draining: cfg.Draining, Connected: cfg.Connected, Login: r.login(cfg.Login),
+		Returns:     dial != nil,
+		Small:       host == nil, // in otpdtest, a seeded link must lose the values that it always has
+		Maintenance: true,
+		Visit:       r.visit,
 	}
 	shell := loop.Shell{Flush: r.flush, Ended: r.ended, Host: host}
 	if host != nil {
@@ -287,13 +292,7 @@ func open(
 	} else {
 		shell.Dev, shell.Warn = cfg.Dev, func(text string) { r.log.Warn("client: " + text) }
 	}
-	r.core = clientcore.NewClient(core, clientcore.ClientConfig{
-		Version: cfg.Version, Meta: cfg.Meta, Datagrams: !cfg.NoDatagrams && (conn == nil || conn.Datagrams()),
-		CaughtUp: cfg.CaughtUp, Draining: cfg.Draining, Returns: dial != nil, Connected: cfg.Connected, Login: r.login(cfg.Login),
-		Small:       host == nil, // in otpdtest, a seeded link must lose the values that it always has
-		Maintenance: true,
-		Visit:       r.visit,
-	})
+	r.core = clientcore.NewClient(core)
 	r.loop = loop.New(r.core, &r.core.Scheduler, shell)
 	if untyped := clientcore.UntypedOf(ctx); untyped != nil {
 		untyped.Attach(r.core, r.loop)

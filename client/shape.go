@@ -7,7 +7,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/class/binding"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/clientcore"
 	"github.com/otpd/otpd/internal/repository/playback"
 	"github.com/otpd/otpd/internal/repository/stage"
 )
@@ -34,7 +34,7 @@ type shapeKey struct {
 }
 
 // shapeOf returns nil if the Go type lacks the field.
-func (t *Timeline) shapeOf(o *repository.Object, f *do.Field) stage.Shape {
+func (t *Timeline) shapeOf(o *clientcore.Object, f *do.Field) stage.Shape {
 	if o.Instance == nil {
 		return nil
 	}
@@ -82,12 +82,12 @@ func (t *Timeline) shapeOf(o *repository.Object, f *do.Field) stage.Shape {
 }
 
 // Present returns the position that a Go object has.
-func (s *shape) Present(o *repository.Object) any {
+func (s *shape) Present(o *clientcore.Object) any {
 	return reflect.ValueOf(o.Instance.Target()).Elem().FieldByIndex(s.member.Index).Interface()
 }
 
 // Origin returns the field Origin of a Go object, or zero.
-func (s *shape) Origin(o *repository.Object) stage.Origin {
+func (s *shape) Origin(o *clientcore.Object) stage.Origin {
 	field := reflect.ValueOf(o.Instance.Target()).Elem().FieldByName("Origin")
 	if !field.IsValid() || !field.CanConvert(reflect.TypeFor[stage.Origin]()) {
 		return stage.Origin{}

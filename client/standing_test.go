@@ -76,7 +76,7 @@ func TestRule99GameThatDoesNotPollProvesLife(t *testing.T) {
 // started anew at the same address answers with a reset. A heartbeat alone is not.
 func TestQuestionFindsOutThatTheAgentDied(t *testing.T) {
 	now := time.Now().UnixNano()
-	core := clientcore.NewClient(repository.Config{Registry: registry(t)}, clientcore.ClientConfig{Datagrams: true})
+	core := clientcore.NewClient(clientcore.Config{Registry: registry(t), Datagrams: true})
 	t.Cleanup(core.Close)
 	core.Start(now)
 	sum := registry(t).Schema().Fingerprint()

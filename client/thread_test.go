@@ -119,7 +119,7 @@ func TestHandlerAfterOneThatWaitedStartsOnTheLockedThread(t *testing.T) {
 	r := openInEngine(t, nil)
 	var resume func(error)
 	require.NoError(t, r.Do(func(ctx context.Context) error {
-		return r.core.State.Elsewhere(ctx, "load", func(done func(error)) { resume = done })
+		return r.core.AwaitElsewhere(ctx, "load", func(done func(error)) { resume = done })
 	}))
 	require.NoError(t, r.Poll())
 

@@ -18,31 +18,7 @@ func (s *State) Answerable(o *Object, n fields.Number, args []byte, deadline int
 	if o == nil {
 		return wire.CodeNoObject, ""
 	}
-	f := o.Class.Field(n)
-	switch {
-	case f == nil || f.Kind != do.FieldCall:
-		return wire.CodeNoField, n.String()
-	case s.Config.Mirror == nil && o.Answering(n) == nil && (o.Behaviour == nil || !o.Behaviour.Handles(n)):
-		code := wire.CodeNoAI
-		if f.OwnerAnswers() {
-			code = wire.CodeNoOwner
-		}
-		return code, "no handler for " + f.Name
-	case deadline != 0 && deadline <= s.Now():
-		return wire.CodeTimeout, ""
-	}
-	if err := f.CheckForm(args); err != nil {
-		return wire.CodeValue, err.Error()
-	}
-	return wire.CodeOK, ""
-}
-
-// Answering returns the owner view if that handles the call, since it comes first.
-func (o *Object) Answering(n fields.Number) *ownerView {
-	if o.OwnerView != nil && o.OwnerView.behaviour.Handles(n) {
-		return o.OwnerView
-	}
-	return nil
+	return o.CheckCall(n, args, o.Handles(n), deadline != 0 && deadline <= s.Now())
 }
 
 // Invocation is a call or an event that is about to be handled.

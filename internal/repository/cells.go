@@ -33,8 +33,8 @@ func (s *State) CellOfNew(in *binding.Instance, at do.Location) (do.Location, er
 	x, y, ok := in.Position(f)
 	switch {
 	case !ok || g.Fits(at.Zone, x, y) || (x == 0 && y == 0):
-	case !finite(x, y):
-		return at, fmt.Errorf("%s is %g, %g: %w", f, x, y, errNotFinite)
+	case !Finite(x, y):
+		return at, fmt.Errorf("%s is %g, %g: %w", f, x, y, ErrNotFinite)
 	default:
 		at.Zone = offgrid.Nearest(g, at.Zone, x, y)
 	}
@@ -44,7 +44,7 @@ func (s *State) CellOfNew(in *binding.Instance, at do.Location) (do.Location, er
 // checkBesideGrid refuses to put an object into zone 0 because ZoneAt has returned that for its position. Zone 0 is no
 // cell there, so the object would stay in it wherever it walked. in may be nil.
 func (s *State) checkBesideGrid(in *binding.Instance, at do.Location) error {
-	if at.Zone != 0 || in == nil || !s.port.Bundles() {
+	if at.Zone != 0 || in == nil {
 		return nil
 	}
 
@@ -141,7 +141,7 @@ func (sf *stepFollower) follow(o *Object) {
 	}
 	old := sf.before[o].value(o, f.Slot)
 	oldX, oldY, had := fieldset.Position(f, old)
-	if _, placed := sf.placed[o]; (placed && finite(x, y)) || (had && same(x, oldX) && same(y, oldY)) {
+	if _, placed := sf.placed[o]; (placed && Finite(x, y)) || (had && same(x, oldX) && same(y, oldY)) {
 		return
 	}
 

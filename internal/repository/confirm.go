@@ -36,7 +36,7 @@ func (s *State) DoConfirmed(parent context.Context, fn func(ctx context.Context)
 }
 
 // confirms reports whether somebody is told of the handler's success, and may rely on it.
-func (a *Handler) confirms() bool { return (a.Call != nil || a.waitedFor) && a.s.port.Bundles() }
+func (a *Handler) confirms() bool { return a.Call != nil || a.waitedFor }
 
 // awaitsRow reports whether the op changes something stored that its State writes in the background.
 func (p Op) awaitsRow() bool {

@@ -18,12 +18,8 @@ func Again(ctx context.Context) bool {
 	return a != nil && a.retries.total > 0
 }
 
-// Missed reports whether the On method with this context handles a value that was set earlier and missed: while the
-// object was out of view, or because a message was lost (rule 167).
-func Missed(ctx context.Context) bool {
-	a := handlerOf(ctx)
-	return a != nil && a.missed
-}
+// Missed is for the function of that name.
+func (a *Handler) Missed() bool { return a.missed }
 
 // CallerOf returns the caller of the handler with this context.
 func CallerOf(ctx context.Context) Caller {

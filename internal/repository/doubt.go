@@ -305,7 +305,7 @@ func (ws *writes) sendOrHold(w *Write) {
 // add adds an op to a held write.
 func (w *Write) add(p Op) {
 	n := len(w.Ops)
-	if n == 0 || p.Kind != OpSet || !plain(p) || w.Ops[n-1].Kind != OpSet || !plain(w.Ops[n-1]) {
+	if n == 0 || p.Kind != OpSet || !p.isPlain() || w.Ops[n-1].Kind != OpSet || !w.Ops[n-1].isPlain() {
 		p.begin()
 		w.Ops = append(w.Ops, p)
 		return

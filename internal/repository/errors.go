@@ -3,7 +3,6 @@ package repository
 import (
 	"errors"
 	"fmt"
-	"reflect"
 	"regexp"
 	"runtime"
 	"strings"
@@ -102,17 +101,7 @@ func (a *Handler) failed(err error) *HandlerError {
 	return e
 }
 
-func (a *Handler) handlerName() string {
-	switch {
-	case a.Field != nil:
-		return "On" + a.Field.Name
-	case a.What == taskName && a.Task != nil:
-		return funcName(a.Task)
-	}
-	return a.What
-}
-
-func funcName(fn any) string { return runtime.FuncForPC(reflect.ValueOf(fn).Pointer()).Name() }
+func (a *Handler) handlerName() string { return HandlerName(a.Field, a.What, a.Task) }
 
 // name names the handler and its object.
 func (a *Handler) name() string {
@@ -121,9 +110,6 @@ func (a *Handler) name() string {
 	}
 	return a.handlerName() + " of " + a.Object.String()
 }
-
-// taskName marks functions that the game gave to Do, After or Every.
-const taskName = "task"
 
 // maxFrames is how much of a panic's stack is reported.
 const maxFrames = 32
@@ -153,22 +139,6 @@ func panicked(p any) error {
 		stack = stack[:needed]
 	}
 	return fmt.Errorf("%w: %v, in %s", ErrPanic, p, strings.Join(stack, ", called by "))
-}
-
-// SendQueued notes that the queued requests have left.
-func (r *requests) SendQueued() {
-	for _, request := range r.Open {
-		var d *loop.Delivery
-		switch w := request.(type) {
-		case *Write:
-			d = &w.Delivery
-		case *Asker:
-			d = &w.Delivery
-		}
-		if d != nil && *d == loop.Queued {
-			*d = loop.Sent
-		}
-	}
 }
 
 // notDoneError is the error of a request that has turned out not to be done. It matches all that its cause does, except

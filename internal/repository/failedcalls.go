@@ -23,7 +23,7 @@ type failedCall struct {
 // NoteFailure is told what such a call returns to the game, which may be nil. It returns the same.
 func (s *State) NoteFailure(of [16]byte, err error) error {
 	a := s.running()
-	if err == nil || a == nil || a.inTick() || !s.port.Bundles() {
+	if err == nil || a == nil || a.inTick() {
 		return err
 	}
 

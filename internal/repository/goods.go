@@ -133,7 +133,7 @@ func (o *Object) fullBacklog() *loop.Gate {
 
 // warnOfDropped logs that a Do has ended because it may not wake a zone.
 func (a *Handler) warnOfDropped() {
-	if a.What != taskName || a.timer != nil {
+	if a.What != TaskName || a.timer != nil {
 		return
 	}
 	a.s.warnSeldom(fmt.Sprintf("%s, started by repo.Do, has ended without effect: it needs a sleeping zone, and "+

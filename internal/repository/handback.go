@@ -165,7 +165,7 @@ func (s *State) ReturnUnbegun() {
 		case a.forAI:
 			a.returnEvent()
 		case a.Call != nil:
-			a.returnCall(errorReply(a.Call, &wire.Error{Code: wire.CodeNoAI}))
+			a.returnCall(wire.CallReply{Context: a.Call.Context, DO: a.Call.ID, Field: a.Call.Field, Code: wire.CodeNoAI})
 			a.replied = true
 		default:
 			a.refuse(&wire.Error{Code: wire.CodeNoAI})

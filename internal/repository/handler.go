@@ -11,7 +11,6 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/class/tracking"
 	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
@@ -25,12 +24,11 @@ type Handler struct {
 	s *State
 
 	// What it runs: the On method of Field with Arg, or else Task. These are set before Spawn.
-	Field     *do.Field
-	Arg       []byte
-	Task      func(ctx context.Context) error
-	What      string     // names a Task in errors and logs
-	Object    *Object    // whose handler it is; nil: none
-	OwnerView *ownerView // not nil: it is a handler of the owner view of Object
+	Field  *do.Field
+	Arg    []byte
+	Task   func(ctx context.Context) error
+	What   string  // names a Task in errors and logs
+	Object *Object // whose handler it is; nil: none
 
 	// What has started it. Call, timer and zone exclude each other.
 	Call      *Incoming       // the call that it answers
@@ -89,9 +87,9 @@ type Handler struct {
 
 // changeHandler returns the handler for a state field that has changed, or for an event. These come with every value of
 // every moving object, so those whose method takes no context, and cannot keep one, are reused.
-func (o *Object) changeHandler(f *do.Field, before []byte, n news) *Handler {
+func (o *Object) changeHandler(f *do.Field, before []byte, n News) *Handler {
 	if o.Behaviour.TakesContext(f.Number) {
-		return &Handler{Object: o, Field: f, Arg: bytes.Clone(before), missed: n == missed}
+		return &Handler{Object: o, Field: f, Arg: bytes.Clone(before), missed: n == Earlier}
 	}
 	var a *Handler
 	if n := len(o.s.Spare); n > 0 {
@@ -136,7 +134,6 @@ type Incoming struct {
 	ID       do.ID
 	Field    fields.Number
 	Deadline int64
-	Session  int  // in a client: how many sessions there were before that of the call
 	Acted    bool // its handler may have had an effect, so no other AI must run the call
 }
 
@@ -257,9 +254,6 @@ func (a *Handler) invoke() (reply []byte, err error) {
 	if a.Task != nil {
 		return nil, a.Task(ctx)
 	}
-	if a.OwnerView != nil {
-		return a.OwnerView.behaviour.Handle(ctx, a.OwnerView.inst, a.Field.Number, a.Arg)
-	}
 	return a.Object.Behaviour.HandleThrough(ctx, a.Object.Instance, a.Field.Number, a.Arg, a.around())
 }
 
@@ -345,7 +339,7 @@ func (a *Handler) lastWrite(does bool) *Write {
 
 // answersByState reports whether the handler's reply goes through its object's State.
 func (a *Handler) answersByState() bool {
-	return a.Call != nil && a.s.port.Bundles() && a.Object != nil && !a.Object.UberDOG
+	return a.Call != nil && a.Object != nil && !a.Object.UberDOG
 }
 
 // fail ends a run with an error. If the handler may have drawn that from a write that has no answer yet, its caller is
@@ -386,7 +380,7 @@ func (ws *writes) dependsOnChanges(w *Write) bool {
 // awaitDoomed lets the last handler of an object wait for the writes that changed it together with others. They are
 // likely to be refused, and the handler could not run again if it built on them.
 func (a *Handler) awaitDoomed() {
-	if a.deadline == 0 || a.Object == nil || !a.Object.Gone || !a.s.port.Bundles() {
+	if a.deadline == 0 || a.Object == nil || !a.Object.Gone {
 		return
 	}
 	var doomed []earlier
@@ -459,11 +453,6 @@ func (a *Handler) gatherAll() error {
 		return a.torn
 	}
 	a.findStrays()
-	if a.OwnerView != nil {
-		if err := a.OwnerView.checkUnchanged(); err != nil {
-			return err
-		}
-	}
 	if err := a.checkWhole(); err != nil {
 		return err
 	}
@@ -512,7 +501,7 @@ func (a *Handler) gather(o *Object) error {
 }
 
 // send sends the ops with the reply. The reply of an AI's object goes through the object's State, in one bundle with
-// the effects, so that it cannot overtake them. UberDOGs have no State, and clients cannot use it this way: they reply
+// the effects, so that it cannot overtake them. UberDOGs have no State, so they reply
 // when their writes are settled. So does a handler for whose rows that State cannot wait.
 func (a *Handler) send(reply []byte) {
 	ops := a.take()
@@ -523,7 +512,7 @@ func (a *Handler) send(reply []byte) {
 	}
 
 	idle := len(ops) == 0 && a.After == nil && !a.starts.awaitsOutcome()
-	if a.Call == nil && (idle || !a.s.port.Bundles()) {
+	if a.Call == nil && idle {
 		if len(ops) > 0 {
 			a.s.Writes.Emit(ops, nil)
 		}
@@ -594,10 +583,8 @@ func (a *Handler) refuse(err error) (concealed bool) {
 			err = errHandedOver
 		}
 		a.Call.Acted = a.HasActed(err)
-		reply := errorReply(a.Call, err)
-		if a.s.port.Bundles() { // a client answers the game, and has nothing to hide from it
-			reply, concealed = PublicReply(a.Call, err)
-		}
+		var reply wire.CallReply
+		reply, concealed = PublicReply(a.Call, err)
 		owner := a.Object
 		if isShed(err) && a.answersByState() {
 			owner = a.s.Absent(owner.ID) // or the answer would join the queue
@@ -621,7 +608,7 @@ func (a *Handler) HasActed(err error) bool { return a.sent || errors.Is(err, wir
 // isReplaced reports whether the handler answers a call to an object's AI, has done nothing yet, and this side is not
 // the AI any more.
 func (a *Handler) isReplaced() bool {
-	return a.Call != nil && !a.sent && a.s.port.Bundles() && a.followsObject() && a.lostObject()
+	return a.Call != nil && !a.sent && a.followsObject() && a.lostObject()
 }
 
 var errHandedOver = &wire.Error{
@@ -642,23 +629,6 @@ func (a *Handler) lostToAnotherAI(err error) bool {
 		}
 	}
 	return false
-}
-
-// errorReply makes the reply of a handler that failed. It does not contain the text of a panic.
-func errorReply(in *Incoming, err error) wire.CallReply {
-	r := wire.CallReply{Context: in.Context, DO: in.ID, Field: in.Field, Code: wire.CodeHandler, Text: err.Error()}
-	var coded *wire.Error
-	switch {
-	case errors.Is(err, ErrPanic):
-		r.Text = "handler panicked"
-	case errors.As(err, &coded):
-		r.Code, r.Text = coded.Code, coded.Text
-	case errors.Is(err, loop.ErrClosed):
-		r.Code, r.Text = wire.CodeClosed, ""
-	case errors.Is(err, wire.CodeUnknown):
-		r.Code, r.Text = wire.CodeUnknown, ""
-	}
-	return r
 }
 
 // take returns the ops in the order in which they leave, and removes them.
@@ -698,11 +668,7 @@ func (a *Handler) savePoint(gather func() error, request bool, to do.Channel) er
 		return err
 	}
 	ops := a.take()
-	switch {
-	case len(ops) == 0 && !request:
-		return nil
-	case !a.s.port.Bundles(): // a client does not wait for the answers to its sets
-		a.s.Writes.Emit(ops, nil)
+	if len(ops) == 0 && !request {
 		return nil
 	}
 	w := a.newWrite(true)
@@ -796,9 +762,6 @@ func (a *Handler) undoUnsaved() {
 			o.Instance.Undo()
 		}
 	}
-	if a.OwnerView != nil {
-		a.OwnerView.inst.Undo()
-	}
 }
 
 // Change names objects that the handler has kept from earlier, so that its changes there leave with the rest. Its own
@@ -829,7 +792,7 @@ func (s *State) Record(x *do.Object, verb string) (*Object, error) {
 		return nil, fmt.Errorf("repository: %s %s: %w", verb, x.ID(), err)
 	}
 	o := s.recordOf(x)
-	if o == nil || o.Instance == nil || o.isDeleting() || o.Instance.Object() != binding.InstanceOf(x).Object() {
+	if o == nil || !o.Holds(x) || o.isDeleting() {
 		return nil, fmt.Errorf("repository: %s %s: %w", verb, x.ID(), ErrNoObject)
 	}
 	o.checkNamed(false)
@@ -851,6 +814,3 @@ func (s *State) recordOf(x *do.Object) *Object {
 	}
 	return s.Objects[x.ID()]
 }
-
-// Equal compares encoded values. An unset value, nil, equals only itself.
-func Equal(a, b []byte) bool { return (a == nil) == (b == nil) && bytes.Equal(a, b) }

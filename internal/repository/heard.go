@@ -35,27 +35,21 @@ type FieldValue struct {
 	Value []byte
 }
 
-// ends are the turns at the end of a life.
-var ends = [...]Turn{Disable: Left, Delete: Deleted}
-
-// Tell reports an event to Config.Mirror and Config.Heard.
-func (o *Object) Tell(t Turn, f *do.Field, old, value []byte) {
-	if m := o.s.Config.Mirror; m != nil {
-		m.Hear(o, t, f, value)
-	}
-	if o.s.Config.Heard == nil || (t == Left || t == Deleted) && o.Version.IsZero() { // it has never entered
+// Tell reports an event to hear, which may be nil.
+func (r *Record) Tell(hear func(Heard), t Turn, f *do.Field, old, value []byte) {
+	if hear == nil || (t == Left || t == Deleted) && r.Version.IsZero() { // it has never entered
 		return
 	}
-	if o.UberDOG && f == nil || f != nil && value != nil && f.Check(value) != nil {
+	if r.UberDOG && f == nil || f != nil && value != nil && f.Check(value) != nil {
 		return
 	}
-	h := Heard{Turn: t, ID: o.ID, Class: o.Class, At: o.At, Field: f, Old: old, Value: value}
+	h := Heard{Turn: t, ID: r.ID, Class: r.Class, At: r.At, Field: f, Old: old, Value: value}
 	if t == Entered {
-		for _, f := range o.Class.Stored() {
-			if v := o.Values[f.Slot]; v != nil {
+		for _, f := range r.Class.Stored() {
+			if v := r.Values[f.Slot]; v != nil {
 				h.Fields = append(h.Fields, FieldValue{f, v})
 			}
 		}
 	}
-	o.s.Config.Heard(h)
+	hear(h)
 }

@@ -190,7 +190,7 @@ func (o *Object) scheduleInput() {
 		return
 	}
 	x.queued = true
-	o.runHandler(&o.newInputRun().a)
+	o.s.Spawn(&o.newInputRun().a)
 }
 
 // newInputRun returns a run for the object's next input. It uses the one that has ended last, if there is one.
@@ -291,7 +291,7 @@ func (r *inputRun) ended(err error) {
 		o.scheduleInputAt(o.s.Now() + o.inputPeriod()) // the predicted field will say whether it counted
 		return
 	}
-	if !errors.Is(err, ErrOffGrid) || errors.Is(err, errNotFinite) { // the edge of the grid is a wall
+	if !errors.Is(err, ErrOffGrid) || errors.Is(err, ErrNotFinite) { // the edge of the grid is a wall
 		o.s.Report(r.a.failed(err))
 	}
 	if r.idle {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
@@ -17,9 +16,6 @@ import (
 // An AI's unsaved changes of db fields are written when their object goes, so that a game need not save before
 // OnDisable or OnDelete (K6, K7). Until the last of these handlers has ended, the Go object can still be saved and
 // committed, and nothing else.
-
-// LastTime is how long OnDisable and OnDelete may wait for other things.
-const LastTime = 5 * time.Second
 
 // lastWriter writes the changes of objects that an AI ran and that are gone.
 type lastWriter interface {
@@ -49,7 +45,7 @@ func (a *Handler) gatherLast(o *Object) error {
 		a.stageLastWrite(o)
 	case writes && !late:
 		a.s.LastWriter.Take(o)()
-	case lastHandler && a.What == lifeNames[Disable] && o.wentToAnotherAI():
+	case lastHandler && a.What == Disable.String() && o.wentToAnotherAI():
 		return a.refuseAfterHandover(o)
 	case lastHandler && a.s.LastWriter != nil:
 		a.stageLastWrite(o)
@@ -259,8 +255,8 @@ func (a *Handler) checkWhole() error {
 	return fmt.Errorf("repository: save %s with other changes: %w: it is gone", gone.ID, ErrNoObject)
 }
 
-// HasTarget reports whether the Go object of a record that is gone is still that record's. It may have come back from
-// the cache for the next one.
+// HasTarget reports whether the Go object of a record that is gone is still that record's. The game may have created it
+// again.
 func (o *Object) HasTarget() bool {
 	next := o.s.Objects[o.ID]
 	return next == nil || next.Instance != o.Instance

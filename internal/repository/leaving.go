@@ -233,7 +233,6 @@ func (o *Object) AskedToLeave(from do.Channel) {
 		}
 
 		o.anyBelow(func(x *Object) bool {
-			x.GenerateNow()
 			return false
 		})
 		o.depart(o.s.leaveHooks.any)

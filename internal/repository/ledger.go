@@ -31,7 +31,7 @@ func CreditedTo(ctx context.Context, name string) context.Context {
 
 // CreditedToFunc is CreditedTo for a function of the game that otpd wraps in one of its own.
 func CreditedToFunc(ctx context.Context, fn any) context.Context {
-	return CreditedTo(ctx, shortName(funcName(fn)))
+	return CreditedTo(ctx, shortName(FuncName(fn)))
 }
 
 // shortName removes the package's path from the name of a function, and the suffix of a method value.
@@ -49,7 +49,7 @@ func (a *Handler) AsCause() wire.Cause {
 	if a.Object != nil && !strings.Contains(name, ".") {
 		name = a.Object.Class.Name() + "." + name
 	}
-	if a.What == taskName && a.routine.Parent != nil {
+	if a.What == TaskName && a.routine.Parent != nil {
 		credited, _ := a.routine.Parent.Value(creditKey{}).(string)
 		name = cmp.Or(credited, name)
 	}

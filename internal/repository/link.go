@@ -54,9 +54,6 @@ func (s *State) Commit(ctx context.Context, x *do.Object) error {
 	if err != nil {
 		return fmt.Errorf("repository: commit %s: %w", o.ID, err)
 	}
-	if !s.port.Bundles() {
-		return fmt.Errorf("repository: commit %s: %w: only AIs commit", o.ID, ErrDenied)
-	}
 	if a.tick != nil {
 		return fmt.Errorf("repository: commit %s: %w", o.ID, errTickWaits)
 	}
@@ -82,9 +79,6 @@ func (s *State) Delete(x *do.Object) error {
 	o, err := s.Record(x, "delete")
 	if err != nil {
 		return err
-	}
-	if !s.port.Bundles() {
-		return fmt.Errorf("repository: delete %s: %w: only AIs delete", o.ID, ErrDenied)
 	}
 	if o.Class.Traits().Persistent && s.running().inTick() {
 		return fmt.Errorf("repository: delete %s: %w", o.ID, s.NotInTick("delete persistent objects"))
@@ -133,9 +127,6 @@ func (s *State) Move(x *do.Object, to do.Location) error {
 	if err != nil {
 		return err
 	}
-	if !s.port.Bundles() && !o.Owned {
-		return fmt.Errorf("repository: move %s: %w: it is not owned", o.ID, ErrDenied)
-	}
 	if to.IsZero() {
 		to = do.Location{} // there are no zones without a parent
 	}
@@ -150,7 +141,7 @@ func (s *State) Move(x *do.Object, to do.Location) error {
 
 // move is Move for an object that may move, and has no hooks to run.
 func (s *State) move(o *Object, to do.Location) error {
-	if f := o.Class.Marked(fields.Position); f != nil && o.At != to && s.port.MaySet(o, f) {
+	if f := o.Class.Marked(fields.Position); f != nil && o.At != to {
 		o.Instance.Touch(f.Number) // the agent checks the move by the position, even if that has not changed
 	}
 	ops, err := o.takeMove(to)
@@ -191,9 +182,6 @@ func (s *State) SendEvent(x *do.Object, f *do.Field, arg []byte, to do.Channel) 
 	o, err := s.Record(x, "send "+f.Name+" of")
 	if err != nil {
 		return err
-	}
-	if !s.port.MaySet(o, f) {
-		return fmt.Errorf("repository: send %s of %s: %w", f, o.ID, ErrDenied)
 	}
 	m := fields.MapOf(fields.Pair{Number: f.Number, Value: arg})
 	if !to.IsZero() {
@@ -253,18 +241,13 @@ func (s *State) Call(ctx context.Context, x *do.Object, f *do.Field, arg []byte)
 	return s.CallObject(ctx, o, f, arg)
 }
 
-func callName(o *Object, f *do.Field) string { return "call " + f.String() + " of " + o.ID.String() }
-
 // callRequest returns the request of a call that is made now.
 func (s *State) callRequest(ctx context.Context, o *Object, f *do.Field, arg []byte) request {
-	deadline := s.Scheduler.Deadline(ctx)
-	if _, given := ctx.Deadline(); f.Timeout > 0 && (!given || deadline > s.Now()+int64(f.Timeout)) {
-		deadline = s.Now() + int64(f.Timeout)
-	}
+	deadline := CallDeadline(ctx, &s.Scheduler, s.Now(), f)
 	ask := func(context uint32) (bool, error) {
 		return false, s.port.SendCall(context, o, f, bytes.Clone(arg), deadline)
 	}
-	return request{what: callName(o, f), to: o.Channel(), deadline: deadline, ask: ask, isCall: true}
+	return request{what: o.CallName(f), to: o.Channel(), deadline: deadline, ask: ask, isCall: true}
 }
 
 // CallObject is Call for a record, which need not be in the table.
@@ -276,7 +259,7 @@ func (s *State) CallObject(ctx context.Context, o *Object, f *do.Field, arg []by
 	}
 	b, _ := reply.([]byte)
 	if err := o.admitAnswer(f, b); err != nil {
-		return nil, fmt.Errorf("repository: %s: %w", callName(o, f), err)
+		return nil, fmt.Errorf("repository: %s: %w", o.CallName(f), err)
 	}
 	return b, nil
 }

@@ -255,7 +255,7 @@ func (o *Object) locationNow() do.Location {
 	}
 
 	x, y, ok := fieldset.Position(f, o.valueNow(f))
-	if g, _ := o.s.gridAround(o); ok && finite(x, y) && g.Contains(at.Zone) && !g.Fits(at.Zone, x, y) {
+	if g, _ := o.s.gridAround(o); ok && Finite(x, y) && g.Contains(at.Zone) && !g.Fits(at.Zone, x, y) {
 		at.Zone = offgrid.Nearest(g, at.Zone, x, y)
 	}
 	return at

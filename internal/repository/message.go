@@ -42,17 +42,11 @@ var errMessageWaits = errors.New("the method of a message is one transaction, so
 
 // SendMessage implements messagekind.Sender for the objects of this side.
 func (s *State) SendMessage(to [16]byte, kind *messagekind.Kind, arg any, at time.Time) ([16]byte, error) {
-	if s.MessageSender == nil {
-		return do.ID{}, fmt.Errorf("repository: send %s: %w: only AIs send messages", kind, ErrDenied)
-	}
 	return s.MessageSender.SendMessage(to, kind, arg, at)
 }
 
 // ChangeAlarm implements messagekind.Sender.
 func (s *State) ChangeAlarm(of [16]byte, kind *messagekind.Kind, change messagekind.AlarmChange, at time.Time) error {
-	if s.MessageSender == nil {
-		return fmt.Errorf("repository: alarm %s: %w: only AIs set alarms", kind, ErrDenied)
-	}
 	return s.MessageSender.ChangeAlarm(of, kind, change, at)
 }
 

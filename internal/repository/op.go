@@ -2,8 +2,6 @@ package repository
 
 import (
 	"bytes"
-	"cmp"
-	"fmt"
 	"slices"
 
 	"github.com/otpd/otpd/do"
@@ -56,17 +54,11 @@ type Op struct {
 	behindEvent bool     // it must not join an earlier op of its object, which would take it past an event
 }
 
-// OldValue is the value of a field before an op.
-type OldValue struct {
-	Field *do.Field
-	Value []byte // nil: unset
-}
-
 // begin notes that the op's fields, or its object's location, have one more open write.
 func (p *Op) begin() {
 	switch p.Object.book(); p.Kind {
 	case OpSet, OpUnset:
-		for _, x := range first(p.Old) {
+		for _, x := range OncePerField(p.Old) {
 			p.Object.Pending.Begin(x.Field.Number, x.Value)
 		}
 	case OpMove:
@@ -169,16 +161,9 @@ func (o *Object) checkedChanges() (m fields.Map, removed []fields.Number, bad *d
 	}
 
 	o.stray.skimmed = false
-	o.s.Builder.Reset()
 	o.s.ordinary = o.s.ordinary[:0]
-	if err := o.Instance.Changed(&o.s.Builder); err != nil {
-		o.Instance.EachChanged(func(f *do.Field, _ []byte, refused error) {
-			if refused != nil {
-				bad = cmp.Or(bad, f)
-				o.Instance.UndoField(f.Number)
-			}
-		})
-		return nil, nil, bad, fmt.Errorf("repository: save: %w", err)
+	if bad, err := o.EncodeChanges(&o.s.Builder); err != nil {
+		return nil, nil, bad, err
 	}
 	removed = o.Instance.Removed(nil)
 	if o.s.Builder.Len() == 0 && len(removed) == 0 {
@@ -188,8 +173,10 @@ func (o *Object) checkedChanges() (m fields.Map, removed []fields.Number, bad *d
 	if len(removed) == 0 && o.Doubt == nil && o.splitOrdinary(m) {
 		return m, nil, nil, nil
 	}
-	if err := o.checkAllowed(m, removed); err != nil {
-		return nil, nil, nil, err
+	for it := m.Iter(); it.Next(); {
+		if err := o.CheckKnown(it.Number()); err != nil {
+			return nil, nil, nil, err
+		}
 	}
 	if err := o.checkDoubt(m, removed); err != nil {
 		if a == nil || !a.visit { // a visit is undone as a whole, and keeps its steps
@@ -209,7 +196,7 @@ func (o *Object) splitOrdinary(m fields.Map) bool {
 	s := o.s
 	tick := s.running().inTick()
 	for f, value := range fieldset.Entries(o.Class, m) {
-		if f == nil || f.Kind != do.FieldState || !f.Stored() || !s.port.MaySet(o, f) || tick && needsAtomic(f) {
+		if f == nil || f.Kind != do.FieldState || !f.Stored() || tick && needsAtomic(f) {
 			s.ordinary = s.ordinary[:0]
 			return false
 		}
@@ -222,9 +209,7 @@ func (o *Object) splitOrdinary(m fields.Map) bool {
 func (o *Object) saveField(old []OldValue, f *do.Field, value []byte) []OldValue {
 	o.noteReveal(f, value)
 	o.valueChanged(f)
-	old = slices.Grow(old, 1)[:len(old)+1]
-	x := &old[len(old)-1]
-	x.Field, x.Value, o.Values[f.Slot] = f, o.Values[f.Slot], append(x.Value[:0], value...)
+	old = o.SaveField(old, f, value)
 	if o.trail.isOf(f) {
 		o.addOwnSample()
 	}
@@ -253,36 +238,9 @@ func (o *Object) saveFields(m fields.Map) (old []OldValue) {
 	return old
 }
 
-// checkAllowed checks that this side may set everything that changed. A field that it may not set gets its saved value
-// again.
-func (o *Object) checkAllowed(m fields.Map, removed []fields.Number) error {
-	for it := m.Iter(); it.Next(); {
-		f := o.Class.Field(it.Number())
-		if f == nil {
-			// This process has a newer schema than the cluster.
-			o.Instance.UndoField(it.Number())
-			return fmt.Errorf("repository: save field %s of %s: %w in the cluster's class", it.Number(), o.ID, do.ErrNoField)
-		}
-		if !o.s.port.MaySet(o, f) {
-			o.Instance.UndoField(f.Number)
-			return fmt.Errorf("repository: save %s of %s: %w", f, o.ID, ErrDenied)
-		}
-	}
-	if len(removed) > 0 && !o.s.port.Bundles() {
-		for _, n := range removed {
-			o.Instance.UndoField(n)
-		}
-		return fmt.Errorf("repository: unset field %s of %s: %w", removed[0], o.ID, ErrDenied)
-	}
-	return nil
-}
-
-// Emit sends ops, and keeps their memory. An AI's ops leave together as the write w. Messages to other channels among them follow when it is
-// applied. A client's ops leave one by one, and are judged one by one. The result is valid until the next call.
+// Emit sends ops, and keeps their memory. They leave together as the write w. Messages to other channels among them follow when it is
+// applied. The result is valid until the next call.
 func (ws *writes) Emit(ops []Op, w *Write) []*Write {
-	if !ws.s.port.Bundles() {
-		return ws.emitSingly(ops)
-	}
 	var sends []Op
 	deletes := false
 	w.ejections = ejectionsOf(ops)
@@ -299,7 +257,7 @@ func (ws *writes) Emit(ops []Op, w *Write) []*Write {
 			w.Ops = append(w.Ops, p)
 		}
 	}
-	if w.Ops, w.sends = mergeSets(w.Ops, false), w.sends || len(sends) > 0; w.Lead() != nil {
+	if w.Ops, w.sends = mergeSets(w.Ops), w.sends || len(sends) > 0; w.Lead() != nil {
 		if deletes {
 			ws.expectDeleted(w)
 		}
@@ -315,70 +273,25 @@ func (ws *writes) Emit(ops []Op, w *Write) []*Write {
 	return []*Write{ws.post(w)}
 }
 
-// emitSingly sends each op as a write of its own, except that a move takes an adjacent set of the same object along (rule
-// 169).
-func (ws *writes) emitSingly(ops []Op) []*Write {
-	ops = mergeSets(ops, true)
-	var out []*Write
-	for i := 0; i < len(ops); i++ {
-		p := ops[i]
-		if p.Kind == OpSend {
-			p.Send()
-			continue
-		}
-		together := []Op{p}
-		if pairs(ops[i:]) {
-			together = append(together, ops[i+1])
-			i++
-		}
-		out = append(out, ws.send(&Write{Ops: together}))
-	}
-	return out
-}
-
-// pairs reports whether the first two ops are a move and a set of one object that leave together. A set between two moves
-// belongs to the later one.
-func pairs(ops []Op) bool {
-	if len(ops) < 2 || ops[0].Object != ops[1].Object {
-		return false
-	}
-	switch ops[0].Kind {
-	case OpSet:
-		return ops[1].Kind == OpMove
-	case OpMove:
-		return ops[1].Kind == OpSet && !pairs(ops[1:])
-	}
-	return false
-}
-
 // mergeSets joins sets of one object without another op of it in between. The last value of a state field wins; moleculars
-// are not joined. A set of a new object becomes part of its creation. The joined set takes the place of the first, or, if
-// ops leave one by one, that of the last if a move follows it.
-func mergeSets(ops []Op, single bool) []Op {
+// are not joined. A set of a new object becomes part of its creation. The joined set takes the place of the first.
+func mergeSets(ops []Op) []Op {
 	if apart(ops) {
 		return ops
 	}
 	out := make([]Op, 0, len(ops))
 	last := make(map[*Object]int) // where the last op of an object is
-	for i, p := range ops {
+	for _, p := range ops {
 		j, ok := last[p.Object]
-		if !ok || p.Kind != OpSet || p.behindEvent || !plain(p) || !out[j].joins() {
+		if !ok || p.Kind != OpSet || p.behindEvent || !p.isPlain() || !out[j].joins() {
 			last[p.Object] = len(out)
 			out = append(out, p)
 			continue
 		}
-		joined := out[j]
-		joined.Fields = fields.Merge(joined.Fields, p.Fields)
-		joined.Old = append(joined.Old, p.Old...)
-		if single && pairs(ops[i:]) {
-			out[j] = Op{Kind: opNone}
-			last[p.Object] = len(out)
-			out = append(out, joined)
-		} else {
-			out[j] = joined
-		}
+		out[j].Fields = fields.Merge(out[j].Fields, p.Fields)
+		out[j].Old = append(out[j].Old, p.Old...)
 	}
-	return slices.DeleteFunc(out, func(p Op) bool { return p.Kind == opNone })
+	return out
 }
 
 // apart reports whether there are few ops, and no two of them have the same object.
@@ -395,21 +308,14 @@ func apart(ops []Op) bool {
 }
 
 // joins reports whether a following set can become part of the op.
-func (p *Op) joins() bool { return p.Kind == OpSet && plain(*p) || p.Kind == OpCreate }
+func (p *Op) joins() bool { return p.Kind == OpSet && p.isPlain() || p.Kind == OpCreate }
 
-// plain reports whether a set contains no molecular.
-func plain(p Op) bool {
-	for it := p.Fields.Iter(); it.Next(); {
-		if f := p.Object.Class.Field(it.Number()); f != nil && f.Kind == do.FieldMolecular {
-			return false
-		}
-	}
-	return true
-}
+// isPlain reports whether a set contains no molecular.
+func (p *Op) isPlain() bool { return !p.Object.HasMolecular(p.Fields) }
 
 // EmitReply sends a reply to a call that is not the end of its handler, after ops: see Handler.send.
 func (ws *writes) EmitReply(ops []Op, in *Incoming, reply wire.CallReply, o *Object) {
-	if o != nil && !o.UberDOG && ws.s.port.Bundles() {
+	if o != nil && !o.UberDOG {
 		ws.Emit(ops, &Write{Call: in, Reply: &reply, Owner: o})
 		return
 	}

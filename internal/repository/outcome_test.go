@@ -12,5 +12,6 @@ import (
 
 // The caller of a handler learns that the handler does not know what became of its changes.
 func TestHandlerPassesAnUnknownOutcomeOn(t *testing.T) {
-	require.Equal(t, wire.CodeUnknown, errorReply(&Incoming{}, loop.OutcomeUnknown(context.Canceled)).Code)
+	code, _ := Failure(loop.OutcomeUnknown(context.Canceled))
+	require.Equal(t, wire.CodeUnknown, code)
 }

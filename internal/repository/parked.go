@@ -105,7 +105,7 @@ func (a *Handler) parkInCall(ctx context.Context, need *asleepError) error {
 }
 
 // isOnGenerate reports whether the handler is OnGenerate.
-func (a *Handler) isOnGenerate() bool { return a.Object != nil && a.What == lifeNames[Generate] }
+func (a *Handler) isOnGenerate() bool { return a.Object != nil && a.What == Generate.String() }
 
 // missing returns a zone that the handler needs and that is not awake, or the zero Location.
 func (p *parking) missing() do.Location {

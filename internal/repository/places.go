@@ -26,7 +26,7 @@ func (o *Object) reindexPlace() {
 	o.checkTransit()
 
 	now := placeEntry{}
-	if !o.Gone && !o.At.IsZero() && o.s.port.Bundles() {
+	if !o.Gone && !o.At.IsZero() {
 		if now.at = o.At; o.Instance != nil {
 			now.goType = o.Instance.GoType()
 		}
@@ -197,7 +197,7 @@ type zoneEntry struct {
 func (o *Object) ReindexZone() {
 	o.reindexPlace()
 	now := zoneEntry{}
-	if o.Visible && o.s.port.Bundles() {
+	if o.Visible {
 		now = zoneEntry{o.ConfirmedLocation(), true}
 	}
 	if now == o.zone {
@@ -224,35 +224,13 @@ func (s *State) VisibleIn(zones map[do.Location]bool) []*Object {
 	return sortByID(list)
 }
 
-// listing is a Go type that the game has asked for, with the Go type of some objects.
-type listing struct{ asked, has reflect.Type }
-
 // listed reports whether a list of T has the objects of a set, which all have the same Go type. That is so if do.As returns them as a *T,
 // unless they are of a subclass of T and T lacks the word subclasses.
 func listed[T any](s *State, set objectSet) bool {
 	for o := range set {
-		key := listing{reflect.TypeFor[T](), o.Instance.GoType()}
-		is, known := s.listings[key]
-		if !known {
-			_, is = do.As[T](o.Instance.Target())
-			if base := s.baseOf(new(T), o); base != nil {
-				is = is && base.Traits().Subclasses
-			}
-			s.listings[key] = is
-		}
-		return is
+		return Listed[T](&s.listings, &o.Record)
 	}
 	return false
-}
-
-// baseOf returns the class that target's type declares, if o is of a subclass of it. It returns nil for a behaviour.
-func (s *State) baseOf(target any, o *Object) *do.Class {
-	b, err := binding.BehaviourOf(s.Config.Registry, target)
-	if err != nil || b.Class().Name() == o.Class.Name() || !IsA(o.Class, b.Class().Name()) ||
-		binding.BehaviourFor(s.Config.Registry, b.Class().Name(), do.SideAny).GoType() != b.GoType() {
-		return nil
-	}
-	return b.Class()
 }
 
 // Declared returns the class that a Go object's type declares. Only the registry can tell a subclass without fields from a behaviour.
@@ -265,46 +243,28 @@ func (s *State) Declared(in *binding.Instance) *do.Class {
 	return in.Object().Class()
 }
 
-// IsA is do.Class.IsA for classes of different schemas.
-func IsA(c *do.Class, name string) bool {
-	return slices.ContainsFunc(c.Ancestors(), func(a *do.Class) bool { return a.Name() == name })
-}
-
-// OfSubclass reports whether target is an object of a subclass of T.
-func OfSubclass[T any](s *State, target any) bool {
-	in, err := binding.Bind(target)
-	if err != nil {
-		return false
-	}
-	o := s.Objects[in.Object().ID()]
-	return o != nil && s.baseOf(new(T), o) != nil
-}
-
 // CheckQuery refuses a query of a class that does not say whether it means its subclasses.
 func (s *State) CheckQuery(class *do.Class) error {
-	if len(s.ambiguous) == 0 {
+	if len(s.listings.Ambiguous) == 0 {
 		return nil
 	}
 
 	b := binding.BehaviourFor(s.Config.Registry, class.Name(), do.SideAny)
-	if b == nil || s.ambiguous[b.GoType()] == nil {
+	if b == nil || s.listings.Ambiguous[b.GoType()] == nil {
 		return nil
 	}
-	return s.Refuse(s.ambiguous[b.GoType()])
+	return s.Refuse(s.listings.Ambiguous[b.GoType()])
 }
 
 // checkList is CheckQuery for a list of T. A list has no error, so its handler fails. Where there is no transaction
 // to undo, the error is reported.
 func checkList[T any](s *State) {
-	if len(s.ambiguous) == 0 || s.ambiguous[reflect.TypeFor[T]()] == nil {
+	if len(s.listings.Ambiguous) == 0 || s.listings.Ambiguous[reflect.TypeFor[T]()] == nil {
 		return
 	}
 
-	err := fmt.Errorf("repository: list: %w", s.ambiguous[reflect.TypeFor[T]()])
+	err := fmt.Errorf("repository: list: %w", s.listings.Ambiguous[reflect.TypeFor[T]()])
 	switch a := s.running(); {
-	case !s.port.Bundles():
-		delete(s.ambiguous, reflect.TypeFor[T]()) // a client may ask in each frame
-		s.Report(err)
 	case a == nil:
 		s.Report(err)
 	case a.inTick():

@@ -48,9 +48,10 @@ func isOwn(err error) bool {
 // publicCodes have texts that are meant for players: the name of a unique field, or a limit.
 var publicCodes = []wire.Code{wire.CodeUnique, wire.CodeFull, wire.CodePlace, wire.CodeRate, wire.CodeOverload}
 
-// PublicReply is errorReply with a text that a player may read. concealed reports whether that leaves something out.
+// PublicReply makes the reply of a handler that failed, with a text that a player may read. concealed reports whether that leaves something out.
 func PublicReply(in *Incoming, err error) (r wire.CallReply, concealed bool) {
-	r = errorReply(in, err)
+	r = wire.CallReply{Context: in.Context, DO: in.ID, Field: in.Field}
+	r.Code, r.Text = Failure(err)
 	full := r.Text
 	r.Text = publicText(r, err)
 	concealed = r.Text != full

@@ -298,7 +298,7 @@ func (a *Handler) wanted() bool {
 	if (a.Object != nil && a.Object.Gone) || a.isReplaced() {
 		return false
 	}
-	return a.s.port.Bundles() && !a.s.Scheduler.Closed.Load() && (a.routine.Parent == nil || a.routine.Parent.Err() == nil)
+	return !a.s.Scheduler.Closed.Load() && (a.routine.Parent == nil || a.routine.Parent.Err() == nil)
 }
 
 // hasRunsLeft reports whether a conflict would make the handler run again.

@@ -127,8 +127,8 @@ func (w *Write) refusedPart(r Refusal) (*Object, []string) {
 		}
 
 		var contested []string
-		for _, old := range first(p.Old) {
-			if pending := p.Object.Pending.Field(old.Field.Number); pending != nil && pending.foreignSince {
+		for _, old := range OncePerField(p.Old) {
+			if pending := p.Object.Pending.Field(old.Field.Number); pending != nil && pending.ForeignSince {
 				contested = append(contested, old.Field.Name)
 			}
 			if p.Object == named {

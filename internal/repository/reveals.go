@@ -53,9 +53,9 @@ func (r *reveals) add(what revealed, by *Object) {
 // by returns the objects that have revealed something. Some may be there twice.
 func (r *reveals) by(what revealed) []*Object { return slices.Concat(r.older[what], r.newer[what]) }
 
-// hasSecrets reports whether this is the AI of a game with hidden objects or watched fields.
+// hasSecrets reports whether the game has hidden objects or watched fields.
 func (s *State) hasSecrets() bool {
-	return s.ClusterSchema != nil && s.ClusterSchema.Marks().Any(fields.Hidden|fields.Watched) && s.port.Bundles()
+	return s.ClusterSchema != nil && s.ClusterSchema.Marks().Any(fields.Hidden|fields.Watched)
 }
 
 // noteReveal is told of a value that is to replace the saved one.

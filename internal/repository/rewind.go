@@ -40,7 +40,7 @@ type sighting struct {
 // NearAt calls found with each Go object that is listed as a *T and was within a circle at a time, the nearest first.
 func NearAt[T any](s *State, at do.Location, x, y, radius float64, seen time.Time, found func(_ *T, x, y float64)) {
 	checkList[T](s)
-	if !finite(x, y) || !(radius >= 0) {
+	if !Finite(x, y) || !(radius >= 0) {
 		return
 	}
 

@@ -107,7 +107,7 @@ func (s *State) WriteRow(id do.ID, class *do.Class, p Op) error {
 		return clusterError{&wire.Error{Code: wire.CodeConflict, Text: "this handler has inserted or removed it already"}}
 	}
 	if p.Object = s.Writes.rows[id]; p.Object == nil || p.Object.Instance != nil {
-		p.Object = &Object{s: s, profile: profile{ID: id, Class: class}}
+		p.Object = &Object{s: s, Record: Record{ID: id, Class: class}}
 	}
 	if p.Kind == OpRemove && !s.InTransaction { // the function of a transaction may run again
 		a.copies.forget(func(x *do.Object) bool { return x.ID() == id })

@@ -44,7 +44,7 @@ func (a *Handler) joinSessionWork() {
 	if session.IsZero() {
 		session = s.sessions.setter
 	}
-	if session.Kind != do.KindSession || a.retries.total > 0 || !s.port.Bundles() {
+	if session.Kind != do.KindSession || a.retries.total > 0 {
 		return
 	}
 

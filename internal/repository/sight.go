@@ -178,7 +178,7 @@ func (l *lostSight) causes(o *Object) []*lossCauses {
 // sight become ops, and so leave ahead of the event. It reports false if the handler uses too many objects to look.
 func (s *State) saveWithdrawals(o *Object) bool {
 	a := s.running()
-	if a == nil || !s.port.Bundles() || s.ClusterSchema == nil || !s.ClusterSchema.Marks().Any(rights.Words) {
+	if a == nil || s.ClusterSchema == nil || !s.ClusterSchema.Marks().Any(rights.Words) {
 		return true
 	}
 	if len(a.used) > fewObjects {

@@ -150,7 +150,6 @@ func (s *State) ZoneChanged(b *wire.ZoneState, refused func()) {
 	}
 	if b.Turn != 0 && z.hooks[b.At.Zone] != b.Turn {
 		z.hooks[b.At.Zone] = b.Turn
-		parent.GenerateNow()
 		s.Spawn(s.zoneHook(parent, z, *b, refused))
 	}
 	if !b.Whole {
@@ -162,7 +161,7 @@ func (s *State) ZoneChanged(b *wire.ZoneState, refused func()) {
 // zoneHook returns the handler of a hook. Its answer leaves with what it does, so it counts once, whichever process runs it.
 func (s *State) zoneHook(parent *Object, z *parentZones, b wire.ZoneState, refused func()) *Handler {
 	a := &Handler{Object: parent, What: "OnZoneWake", zone: &b}
-	answer := Op{Kind: OpZone, Object: &Object{s: s, profile: profile{ID: b.DO, Class: parent.Class}}, Row: uint64(b.Turn), To: b.At, Class: wire.AnyClass}
+	answer := Op{Kind: OpZone, Object: &Object{s: s, Record: Record{ID: b.DO, Class: parent.Class}}, Row: uint64(b.Turn), To: b.At, Class: wire.AnyClass}
 	switch b.Phase {
 	case wire.ZoneGenerating:
 		a.What, answer.Class = "OnZoneGenerate", s.ClusterSchema.Class(decl.PlaceMark).Number()

@@ -35,9 +35,9 @@ type startingRun struct {
 	failures uint64    // strays.failures when those were last checked for untracked changes
 }
 
-// asStarter returns the record for what the run starts now, or nil if a is nil or belongs to a client.
+// asStarter returns the record for what the run starts now, or nil if a is nil.
 func (a *Handler) asStarter() *starter {
-	if a == nil || !a.s.port.Bundles() {
+	if a == nil {
 		return nil
 	}
 	if a.started == nil {

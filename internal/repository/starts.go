@@ -63,7 +63,7 @@ var errStarterUndone = fmt.Errorf("repository: the handler that has started it w
 // starting returns the running handler if what it starts has to wait for its transaction, and otherwise nil.
 func (s *State) starting() *Handler {
 	a := s.running()
-	if a == nil || s.inCallback || !s.port.Bundles() || a.inTick() || s.Scheduler.Closed.Load() {
+	if a == nil || s.inCallback || a.inTick() || s.Scheduler.Closed.Load() {
 		return nil
 	}
 	return a
@@ -103,7 +103,7 @@ func (s *State) beginTimer(t *Timer, at int64) {
 		return
 	}
 
-	startsItself := a.What == taskName && codeOf(a.Task) == t.code
+	startsItself := a.What == TaskName && codeOf(a.Task) == t.code
 	if a.isOnGenerate() || a.isOnRunHere() || startsItself {
 		x.ifUndone = runsAnyway
 	}
@@ -217,7 +217,7 @@ func (a *Handler) watchVariables() {
 }
 
 func (a *Handler) watchVariablesOf(o *Object) {
-	if o.Instance != nil && a.s.port.Bundles() && !a.inTick() {
+	if o.Instance != nil && !a.inTick() {
 		a.s.variables.Add(&o.Instance.Values)
 	}
 }

@@ -2,15 +2,12 @@ package repository
 
 import (
 	"context"
-	"fmt"
 	"reflect"
-	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/class/tracking"
 	"github.com/otpd/otpd/internal/messagekind"
 	"github.com/otpd/otpd/internal/repository/loop"
@@ -36,17 +33,10 @@ type Config struct {
 	Timeout time.Duration
 	// Recover makes a panic of a game's handler the handler's error (AIs). Otherwise it is not caught.
 	Recover bool
-	// Cache is how many Cacheable Go objects are kept when they leave the view (clients). 0: DefaultCache for a client;
-	// below 0: none.
-	Cache int
-	// GenerateEvery is the least time between two Deferrable objects' OnGenerate. 0: no limit.
-	GenerateEvery time.Duration
 	// Dev checks that objects are used on the loop only.
 	Dev bool
 	// Heard, if set, receives events of objects before their handlers run.
 	Heard func(h Heard)
-	// Mirror is set in a client without Go types.
-	Mirror Mirror
 	// Now is the loop's clock. With it, deadlines of contexts from elsewhere are converted. nil: they are used as they are.
 	Now func() int64
 	// OnMachine converts a deadline by Now for libraries, which compare it with time.Now. nil: it is used as it is.
@@ -82,9 +72,8 @@ type State struct {
 	// Indexes of objects.
 	byType    index[reflect.Type]        // those with a Go object
 	found     map[reflect.Type][]*Object // results of ofType since byType has changed, by its type
-	listings  map[listing]bool           // results of listed
-	ambiguous map[reflect.Type]error     // why lists of a type are refused
-	byZone    index[do.Location]         // those that an AI sees, by their confirmed location
+	listings  Listings
+	byZone    index[do.Location] // those that an AI sees, by their confirmed location
 	places    places
 	zones     map[do.ID]*parentZones // of those parents that have any which are not awake
 	transits  index[do.ID]           // those in transit by themselves, by their parent
@@ -94,8 +83,6 @@ type State struct {
 	reveals   reveals
 
 	SharedGrids map[do.ID]do.Grid // of the maps of which this AI has taken cells
-
-	EverOwned objectSet // those that a client owns or has owned
 
 	// Zones that sleep.
 	hasPaged    atomic.Bool // it has run a paged parent; any goroutine may read it
@@ -111,7 +98,7 @@ type State struct {
 	spareInputs   []*inputRun // the same
 	handlers      uint64      // number of handlers that began
 	attached      uint64      // number of Go objects so far
-	Arrivals      map[do.ID]*loop.Waitlist
+	Arrivals      Arrivals
 	Doubts        int  // objects in doubt
 	LinksLost     int  // of these, objects whose link was lost
 	inherited     int  // the sum of doubt.inherited
@@ -143,7 +130,7 @@ type State struct {
 	warned         throttle.Limiter // of warnSeldom, by text
 
 	// What was sent.
-	Requests   requests
+	Requests   Requests
 	Writes     writes
 	Shards     Shards // an AI's
 	followUps  followUps
@@ -151,11 +138,6 @@ type State struct {
 	LastWriter lastWriter // nil on clients
 
 	MessageSender messagekind.Sender // the same
-
-	// Go objects.
-	cache        targetCache
-	deferred     []*Object // wait to be generated, oldest first
-	nextGenerate int64     // when the next of them is generated
 }
 
 // port is what a State needs of the AI or Client around it.
@@ -166,10 +148,6 @@ type port interface {
 	SendCall(context uint32, o *Object, f *do.Field, arg []byte, deadline int64) error
 	// Delivery says how far a message to a channel gets if it is sent now.
 	Delivery(to do.Channel) loop.Delivery
-	// MaySet reports whether this side may set or send the field.
-	MaySet(o *Object, f *do.Field) bool
-	// Bundles reports whether changes of several objects can leave as one message. AIs can do that, clients cannot.
-	Bundles() bool
 	// AnswerCall answers a call from somebody else.
 	AnswerCall(in *Incoming, reply wire.CallReply)
 }
@@ -177,22 +155,21 @@ type port interface {
 // Setup initializes what AI and Client have in common.
 func (s *State) Setup(cfg Config, p port) {
 	if cfg.Timeout <= 0 {
-		cfg.Timeout = 10 * time.Second
+		cfg.Timeout = DefaultTimeout
 	}
 	if cfg.Report == nil {
 		cfg.Report = func(error) {}
 	}
-	s.Config, s.port, s.cache.size = cfg, p, cfg.Cache
+	s.Config, s.port = cfg, p
 	s.Objects, s.zones = make(map[do.ID]*Object), make(map[do.ID]*parentZones)
-	s.byType, s.byZone, s.EverOwned = make(index[reflect.Type]), make(index[do.Location]), make(objectSet)
+	s.byType, s.byZone = make(index[reflect.Type]), make(index[do.Location])
 	s.Writes.held, s.Writes.rows = make(objectSet), make(map[do.ID]*Object)
 	s.Writes.loans = loans{s: s, all: make(objectSet)}
 	s.Writes.loans.port, _ = p.(borrower)
 	s.Writes.turns.lines = make(map[line][]*Handler)
-	s.leaveHooks.any = p.Bundles() && hasLeaveHook(cfg.Registry, cfg.Side)
+	s.leaveHooks.any = hasLeaveHook(cfg.Registry, cfg.Side)
 	s.places, s.found = make(places), make(map[reflect.Type][]*Object)
-	s.listings, s.advised = make(map[listing]bool), make(map[string]bool)
-	s.ambiguous = binding.AmbiguousLists(s.Config.Registry)
+	s.listings, s.advised = NewListings(cfg.Registry), make(map[string]bool)
 	s.spills = make(spills)
 	s.sessions.bySession = make(map[do.Channel]*sessionWork)
 	s.parked = make(parkedHandlers)
@@ -200,7 +177,7 @@ func (s *State) Setup(cfg Config, p port) {
 	s.transits = make(index[do.ID])
 	s.strays.classes, s.strays.changedByTicks = make(map[string]bool), make(map[string]bool)
 	s.Requests.Open = make(map[uint32]any)
-	s.Arrivals = make(map[do.ID]*loop.Waitlist)
+	s.Arrivals = make(Arrivals)
 	s.health.s = s
 	s.Isolation.s = s
 	s.strays.s, s.Writes.s = s, s
@@ -242,7 +219,7 @@ func (s *State) do(parent context.Context, a *Handler) {
 	}
 
 	s.Writes.loans.reportAll() // a step may have started it, and must not be made again after a crash
-	a.What, a.routine.Parent = taskName, parent
+	a.What, a.routine.Parent = TaskName, parent
 	a.AtStart = parent.Value(atStartKey{}) != nil
 	s.Spawn(a)
 	s.Scheduler.Drain()
@@ -266,9 +243,6 @@ func (s *State) admit(a *Handler) loop.Runnable {
 	return start
 }
 
-// errLeft is the error of handlers whose last write has left when the repository is closed: its outcome stays unknown.
-var errLeft = fmt.Errorf("%w: %w", loop.ErrClosed, &wire.Error{Code: wire.CodeUnknown})
-
 // Close ends all waits with ErrClosed, and their handlers with that. Handlers that have not begun do not run.
 func (s *State) Close() {
 	var doubted []loop.Runnable
@@ -291,10 +265,7 @@ func (s *State) Close() {
 	for _, w := range RequestsOf[*Write](&s.Requests) {
 		run, done := w.Run, w.Done
 		w.Run, w.Done = nil, nil // a settled write has none
-		err := errLeft
-		if w.Delivery != loop.Sent {
-			err = loop.ErrClosed
-		}
+		err := ClosedError(w.Delivery)
 		for _, f := range done {
 			f(err)
 		}
@@ -307,18 +278,6 @@ func (s *State) Close() {
 	}
 }
 
-// ClassOf returns the class with a number of the cluster's schema.
-func (s *State) ClassOf(n uint32) (*do.Class, error) {
-	if s.ClusterSchema == nil {
-		return nil, fmt.Errorf("repository: class %d: %w", n, ErrSchema)
-	}
-	c := s.ClusterSchema.ByNumber(n)
-	if c == nil {
-		return nil, fmt.Errorf("repository: class %d: %w", n, ErrSchema)
-	}
-	return c, nil
-}
-
 // Find returns the Go object of id, or nil if it is not here, not generated yet, or has none.
 func (s *State) Find(id do.ID) any {
 	o := s.Objects[id]
@@ -326,7 +285,7 @@ func (s *State) Find(id do.ID) any {
 		s.missParent(id)
 		return nil
 	}
-	if o.Instance == nil || o.Deferred || o.hidden() || (o.hiddenFromTick() && !s.running().uses(o)) {
+	if o.Instance == nil || o.hidden() || (o.hiddenFromTick() && !s.running().uses(o)) {
 		return nil
 	}
 	o.use()
@@ -370,7 +329,7 @@ func useAs[T any](list []*Object) []*T {
 
 // findable reports whether the object has a Go object that the game may find, unless it is hidden.
 func (o *Object) findable() bool {
-	return !o.Gone && o.Instance != nil && !o.UberDOG && !o.Deferred && !o.hiddenFromTick()
+	return !o.Gone && o.Instance != nil && !o.UberDOG && !o.hiddenFromTick()
 }
 
 // useAll returns the Go objects of a list that the game may find and wants, and adds them to the running handler.
@@ -405,54 +364,6 @@ func (s *State) runs(id do.ID) bool {
 func (s *State) Owns(id do.ID) bool {
 	o := s.Objects[id]
 	return o != nil && o.Owned
-}
-
-// requests are the messages of this side that wait for an answer, by the context that the answer will carry. What a request is
-// about says what is to be done with its answer: a *write, a handler's *waiter, an *opening and so on.
-type requests struct {
-	Last uint32
-	Open map[uint32]any
-}
-
-// MaxContext is the highest context; 0 means that no answer is wanted.
-const MaxContext = 1<<30 - 1
-
-// Add returns the context for a new request.
-func (r *requests) Add(request any) (context uint32) { return r.AddMarked(request, 0) }
-
-// AddMarked is add for a context that also has the bits of mark, which are above MaxContext.
-func (r *requests) AddMarked(request any, mark uint32) (context uint32) {
-	r.Last = r.next(mark)
-	r.Open[r.Last|mark] = request
-	return r.Last | mark
-}
-
-// next returns the first number after Last that is free as a context with the bits of mark.
-func (r *requests) next(mark uint32) uint32 {
-	for n := r.Last; ; {
-		n = (n + 1) & MaxContext
-		if _, used := r.Open[n|mark]; n != 0 && !used {
-			return n
-		}
-	}
-}
-
-// Remove ends a request: it has its answer, or nobody waits for it any more.
-func (r *requests) Remove(context uint32) { delete(r.Open, context) }
-
-// RequestsOf returns the open requests of one kind, in the order of their contexts.
-func RequestsOf[T any](r *requests) (list []T) {
-	var contexts []uint32
-	for context, x := range r.Open {
-		if _, ok := x.(T); ok {
-			contexts = append(contexts, context)
-		}
-	}
-	slices.Sort(contexts)
-	for _, context := range contexts {
-		list = append(list, r.Open[context].(T))
-	}
-	return list
 }
 
 // Shards is what an AI knows about which partitions share a State. Until a State has answered, each of its partitions

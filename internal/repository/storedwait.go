@@ -57,10 +57,6 @@ func (p *Op) storedChange() string {
 
 // gatherForWait is gatherToSend before a wait that is not meant to commit.
 func (a *Handler) gatherForWait() error {
-	if !a.s.port.Bundles() {
-		return a.gatherToSend()
-	}
-
 	a.useInherited()
 	for o := range a.involved() { // gathering writes the changes of an object that is gone
 		if f := o.storedAfterEnd(); f != nil {
@@ -100,11 +96,11 @@ func (a *Handler) refusedWait(change string) error {
 		change, atGameLine(), manual+"messages.md#a-refund")
 }
 
-// checkWait is for a wait that is over before it begins. It is refused like any other, or a mistake would only show
+// CheckWait is for a wait that is over before it begins. It is refused like any other, or a mistake would only show
 // when the answer is late. It sends nothing.
-func (s *State) checkWait() error {
+func (s *State) CheckWait() error {
 	a := s.running()
-	if a == nil || a.tick != nil || !s.port.Bundles() || s.InTransaction || a.mayWait() != nil {
+	if a == nil || a.tick != nil || s.InTransaction || a.mayWait() != nil {
 		return nil
 	}
 	return a.undoUnless(a.gatherForWait)

@@ -14,7 +14,7 @@ import (
 // it. Only a comparison finds one, and comparing all objects would make a handler's cost depend on the size of the process.
 // So each object is in one of two queues:
 //
-//   - eager has the objects on which stray changes are expected: all objects in dev mode, a client's own objects, and otherwise
+//   - eager has the objects on which stray changes are expected: all objects in dev mode, and otherwise
 //     the classes that have had one. They are compared after each failed handler, and within a second after any other.
 //   - lazy has the rest. They are compared in turn, at a fixed cost per second.
 //
@@ -71,7 +71,7 @@ func (o *Object) Track() {
 	}
 	x := &o.s.strays
 	o.stray.failures, o.stray.changedByTicks = x.failures, x.changedByTicks[o.Class.Name()]
-	if o.s.Config.Dev || !o.s.port.Bundles() || x.classes[o.Class.Name()] {
+	if o.s.Config.Dev || x.classes[o.Class.Name()] {
 		x.eager.add(o)
 	} else {
 		x.lazy.add(o)
@@ -268,12 +268,11 @@ func (x *strays) undo(q *strayQueue) {
 	}
 }
 
-// findStrays adds changed objects to those of a successful handler that it did not name: for a client's task, and for an AI's
-// handler in dev mode, which is also reported.
+// findStrays adds changed objects to those of a successful handler that it did not name, and reports them. It does
+// so in dev mode only.
 func (a *Handler) findStrays() {
 	s := a.s
-	ai := s.port.Bundles()
-	if ai && !s.Config.Dev || !ai && a.Task == nil {
+	if !s.Config.Dev {
 		return
 	}
 	for range min(s.strays.eager.Len(), strayDev) {
@@ -286,9 +285,7 @@ func (a *Handler) findStrays() {
 			continue
 		}
 		a.involve(o)
-		if ai {
-			s.Report(a.strayError(o, changed))
-		}
+		s.Report(a.strayError(o, changed))
 	}
 }
 

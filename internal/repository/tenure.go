@@ -22,7 +22,7 @@ func (o *Object) BeginTenure() {
 	}
 
 	o.residence.tenure = &tenure{o: o, timers: make(map[*Timer]struct{})}
-	o.runHandler(&Handler{
+	o.s.Spawn(&Handler{
 		What: runHereName, Object: o, tenure: o.residence.tenure, cause: o.causeOfLife(Generate),
 		Task: func(ctx context.Context) error { return o.Behaviour.RunHere(ctx, o.Instance) },
 	})

@@ -192,7 +192,7 @@ func (t *terrain) insertions(wanted map[do.ID]bool) (ops []Op, err error) {
 		if parents[o.ID] {
 			row = fields.Merge(row, isParent)
 		}
-		record := &Object{s: o.s, profile: profile{ID: o.ID, Class: o.Class}}
+		record := &Object{s: o.s, Record: Record{ID: o.ID, Class: o.Class}}
 		ops = append(ops, Op{Kind: OpInsert, Object: record, Class: o.Class.Number(), Fields: row})
 	}
 	return ops, nil

@@ -93,7 +93,7 @@ func (r *Repeats) Admit(err error, now int64) error {
 
 // StartTicks runs fn as a tick each period. dt is the game time since the tick before, a multiple of period.
 func (s *State) StartTicks(period time.Duration, fn func(ctx context.Context, dt time.Duration) error) *Timer {
-	t := s.newTicker(funcName(fn), period)
+	t := s.newTicker(FuncName(fn), period)
 	task := func(ctx context.Context) error {
 		if dt := t.begin(); dt > 0 {
 			if t.takes {
@@ -193,7 +193,7 @@ func (t *ticker) refused(w *Write, r Refusal) {
 	}
 	for i := range w.Ops {
 		if p := &w.Ops[i]; p.Object == o {
-			for _, x := range first(p.Old) {
+			for _, x := range OncePerField(p.Old) {
 				names = append(names, x.Field.Name)
 			}
 		}
@@ -381,7 +381,7 @@ func (a *Handler) sendByObject(objects []*Object) {
 			return
 		}
 		a.noteSending(ops)
-		ops = mergeSets(ops, false)
+		ops = mergeSets(ops)
 		if !onlyMoves(ops) {
 			ws.loans.beforeEffect(a)
 		}

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository/loop"
 )
 
@@ -24,7 +23,6 @@ type Timer struct {
 	suspended int  // by so many transactions that start or stop it, and have no outcome yet: see starts.go
 	missed    bool // it was due meanwhile, and does not repeat
 
-	// Only in an AI.
 	code      uintptr  // of its function
 	startedBy uint64   // the arrival of the handler that has started it
 	starter   *starter // nil: no handler has
@@ -32,13 +30,13 @@ type Timer struct {
 
 // After runs fn as a handler once, d from now.
 func (s *State) After(d time.Duration, fn func(ctx context.Context) error) *Timer {
-	return s.gameTimer(int64(d), 0, fn, func() *Handler { return &Handler{What: taskName, Task: fn} })
+	return s.gameTimer(int64(d), 0, fn, func() *Handler { return &Handler{What: TaskName, Task: fn} })
 }
 
 // Every runs fn as a handler each d. Missed runs are not repeated, and a run is left out while the one before waits for its turn.
 func (s *State) Every(d time.Duration, fn func(ctx context.Context) error) *Timer {
 	every := int64(max(d, time.Millisecond))
-	return s.gameTimer(int64(d), every, fn, func() *Handler { return &Handler{What: taskName, Task: fn} })
+	return s.gameTimer(int64(d), every, fn, func() *Handler { return &Handler{What: TaskName, Task: fn} })
 }
 
 // gameTimer starts a timer for the game's function fn. run makes the handler for each of its runs.
@@ -125,7 +123,7 @@ func (t *Timer) For(obj *do.Object) *Timer {
 		delete(t.object.timers, t)
 	}
 	o := t.s.Objects[obj.ID()]
-	if o == nil || o.Instance == nil || o.Instance.Object() != binding.InstanceOf(obj).Object() {
+	if o == nil || !o.Holds(obj) {
 		t.s.StopTimer(t)
 		return t
 	}

@@ -9,7 +9,7 @@ import "slices"
 
 // tear notes that the present transaction of a handler has lost a change, so that it can only be undone. a may be nil.
 func (a *Handler) tear(err error) {
-	if a != nil && a.s.port.Bundles() && !a.inTick() && a.torn == nil {
+	if a != nil && !a.inTick() && a.torn == nil {
 		a.torn = err
 	}
 }
@@ -33,7 +33,7 @@ func (a *Handler) Abort(err error) error {
 // the last wait, as the refusal of a State does.
 func (a *Handler) undoUnless(gather func() error) error {
 	err := gather()
-	if err != nil && a.s.port.Bundles() {
+	if err != nil {
 		a.undo()
 		a.takes++ // an Atomic around the wait has no earlier ops to keep
 	}

@@ -508,7 +508,7 @@ func (a *Handler) checkLatestAbroad() error {
 
 // hasOtherAI reports whether another process may be the AI of the object.
 func (o *Object) hasOtherAI() bool {
-	return o.s.port.Bundles() && !o.Runs && !o.Gone && o.Creating == nil && (!o.Owned || !o.AI.IsZero())
+	return !o.Runs && !o.Gone && o.Creating == nil && (!o.Owned || !o.AI.IsZero())
 }
 
 // CheckLatest fails a handler that changes a stored latest field without being its object's AI.

@@ -61,7 +61,7 @@ func (ws *writes) untrack(w *Write) {
 		if o.Unanswered = without(o.Unanswered, w); len(o.Unanswered) == 0 && ws.rows[o.ID] == o {
 			delete(ws.rows, o.ID)
 		}
-		if w.err != nil && !w.doomed && ws.s.port.Bundles() && slices.ContainsFunc(o.Unanswered, func(x *Write) bool {
+		if w.err != nil && !w.doomed && slices.ContainsFunc(o.Unanswered, func(x *Write) bool {
 			return x.number > w.number && !x.doomed && len(x.Ops) > 0 && (x.by == nil || w.by == nil)
 		}) {
 			o.awaitWrites(w.number)

@@ -26,7 +26,7 @@ func (a *Handler) noteSavePoint() {
 	}
 
 	a.advisedOfWaits = true
-	if a.s.Config.Dev && a.s.port.Bundles() {
+	if a.s.Config.Dev {
 		a.s.Advise(fmt.Sprintf("%s keeps waiting%s after it has used hundreds of objects, and each wait "+
 			"compares all of them. Wait less often (Create does not wait), "+
 			"or give every 100 objects a handler of their own: see "+

@@ -17,12 +17,6 @@ import (
 // An object on a grid is in the cell of its position. A step (WalkOn) cannot leave the grid. A position that an AI's handler just sets may
 // be outside, and the object is then in the nearest cell.
 
-// ErrOffGrid is wrapped by errors about a position outside of the object's grid.
-var ErrOffGrid = errors.New("outside of the grid")
-
-// errNotFinite is the ErrOffGrid that is always a mistake of the game.
-var errNotFinite = fmt.Errorf("%w: a position must be finite; look for a division by zero", ErrOffGrid)
-
 // WalkOn saves an object, and moves it in the same bundle if its position has left its grid cell by more than the hysteresis
 // (rule 169). Outside the grid nothing is sent, unless the object was there before and has not gone further out.
 func (s *State) WalkOn(x *do.Object, gridOf func(parent do.ID) (do.Grid, bool)) error {
@@ -41,18 +35,10 @@ func (s *State) WalkOn(x *do.Object, gridOf func(parent do.ID) (do.Grid, bool)) 
 	}
 	zone, ok := g.Next(o.At.Zone, px, py)
 	if !ok {
-		if !finite(px, py) {
-			return fmt.Errorf("repository: walk %s: %s is %g, %g: %w", o.ID, f, px, py, errNotFinite)
+		if err := o.CheckStepOutside(g, f, o.valueBefore(f), px, py); err != nil {
+			return err
 		}
-		before := o.valueBefore(f)
-		value, _ := o.Instance.Value(f.Number)
-		bx, by, had := fieldset.Position(f, before)
-		if !had || bytes.Equal(before, value) || !offgrid.Returns(g, o.At.Zone, bx, by, px, py) {
-			return fmt.Errorf("repository: walk %s: %w: %g, %g", o.ID, ErrOffGrid, px, py)
-		}
-		if zone = o.At.Zone; s.port.Bundles() { // agents let a client move only to the cell that has its position
-			zone = offgrid.Nearest(g, zone, px, py)
-		}
+		zone = offgrid.Nearest(g, o.At.Zone, px, py)
 	}
 	if a := s.running(); zone == o.At.Zone && a.inPlainTick() && a.visit { // the end of the visit sends it, for less
 		a.involve(o)
@@ -94,30 +80,18 @@ func (o *Object) staysInCell() bool {
 	return ok && zone == o.At.Zone
 }
 
-func finite(x, y float64) bool { return x-x == 0 && y-y == 0 }
-
 // valueBefore returns the value that a field had before the running handler's unsent ops.
 func (o *Object) valueBefore(f *do.Field) []byte {
 	if a := o.s.running(); a != nil {
 		for i := range a.ops {
 			if p := &a.ops[i]; p.Object == o {
-				if old, ok := p.replaces(f); ok {
+				if old, ok := ValueBefore(p.Old, f); ok {
 					return old
 				}
 			}
 		}
 	}
 	return o.Values[f.Slot]
-}
-
-// replaces returns the value that a field had before the op, if the op changes it.
-func (p *Op) replaces(f *do.Field) (old []byte, ok bool) {
-	for _, x := range p.Old {
-		if x.Field.Number == f.Number {
-			return x.Value, true
-		}
-	}
-	return nil, false
 }
 
 // gatherToSend is gatherAll for ops that leave next.
@@ -158,9 +132,6 @@ func (a *Handler) checkOps() error {
 
 // followPositions adds a move for each object whose position the ops have taken out of its cell, unless the handler has moved it itself.
 func (a *Handler) followPositions() error {
-	if !a.s.port.Bundles() {
-		return nil
-	}
 	var done objectSet // moved by the handler, or looked at; made for the first object that is out of its cell
 	for i := range len(a.ops) {
 		p := &a.ops[i]
@@ -172,7 +143,7 @@ func (a *Handler) followPositions() error {
 		if f == nil || o.At.IsZero() {
 			continue
 		}
-		old, sets := p.replaces(f)
+		old, sets := ValueBefore(p.Old, f)
 		x, y, has := fieldset.Position(f, o.Values[f.Slot])
 		oldX, oldY, had := fieldset.Position(f, old)
 		if !sets || !has || had && same(x, oldX) && same(y, oldY) {
@@ -185,7 +156,7 @@ func (a *Handler) followPositions() error {
 		if done == nil {
 			done = a.movedByGame()
 		}
-		if _, is := done[o]; is && finite(x, y) {
+		if _, is := done[o]; is && Finite(x, y) {
 			continue
 		}
 		done[o] = struct{}{}
@@ -206,9 +177,9 @@ func (a *Handler) cellFor(o *Object, x, y float64) (do.Location, error) {
 	if !g.Contains(o.At.Zone) || g.Fits(o.At.Zone, x, y) || o.Gone || o.isDeleting() {
 		return o.At, nil
 	}
-	if !finite(x, y) {
+	if !Finite(x, y) {
 		f := o.Class.Marked(fields.Position)
-		return o.At, fmt.Errorf("repository: save %s of %s: %g, %g: %w", f, o.ID, x, y, errNotFinite)
+		return o.At, fmt.Errorf("repository: save %s of %s: %g, %g: %w", f, o.ID, x, y, ErrNotFinite)
 	}
 
 	to := do.Location{Parent: o.At.Parent, Zone: offgrid.Nearest(g, o.At.Zone, x, y)}
@@ -250,7 +221,7 @@ func (o *Object) FollowPosition() {
 		}
 		f := o.Class.Marked(fields.Position)
 		x, y, ok := fieldset.Position(f, o.Values[f.Slot])
-		if g, _ := o.s.gridAround(o); ok && finite(x, y) && g.Contains(at.Zone) {
+		if g, _ := o.s.gridAround(o); ok && Finite(x, y) && g.Contains(at.Zone) {
 			if zone := offgrid.Nearest(g, at.Zone, x, y); zone != at.Zone {
 				o.s.AddOps(o, o.walkTo(do.Location{Parent: at.Parent, Zone: zone}))
 			}
@@ -322,11 +293,11 @@ func (o *Object) recoverPosition() {
 	if !f.Keywords.Has(fields.Position) {
 		return
 	}
-	if x, y, ok := o.Instance.Position(f); ok && finite(x, y) {
+	if x, y, ok := o.Instance.Position(f); ok && Finite(x, y) {
 		return
 	}
 	x, y, ok := fieldset.Position(f, o.Values[f.Slot])
-	if !ok || finite(x, y) {
+	if !ok || Finite(x, y) {
 		return
 	}
 	g, _ := o.s.gridAround(o)
@@ -337,12 +308,12 @@ func (o *Object) recoverPosition() {
 	cx, cy := g.Centre(o.At.Zone)
 	replaced := false
 	for i, centre := range [...]float64{cx, cy} {
-		if v := value.FieldByName("XY"[i : i+1]); v.CanFloat() && v.CanSet() && !finite(v.Float(), 0) {
+		if v := value.FieldByName("XY"[i : i+1]); v.CanFloat() && v.CanSet() && !Finite(v.Float(), 0) {
 			v.SetFloat(centre)
 			replaced = true
 		}
 	}
 	if replaced {
-		o.s.Report(fmt.Errorf("repository: %s of %s was %g, %g, so it continues from the middle of its cell: %w", f, o.ID, x, y, errNotFinite))
+		o.s.Report(fmt.Errorf("repository: %s of %s was %g, %g, so it continues from the middle of its cell: %w", f, o.ID, x, y, ErrNotFinite))
 	}
 }

@@ -37,7 +37,7 @@ type writes struct {
 	turns   turns
 
 	lane     lane
-	lanePort laneSender // nil in a client
+	lanePort laneSender
 	loans    loans
 }
 
@@ -53,8 +53,7 @@ type Write struct {
 	Reply    *wire.CallReply
 	Owner    *Object // with call: the object whose State gets the bundle
 	Done     []func(error)
-	Waited   bool   // a handler waits for it and learns why it was refused
-	Release  func() // called when it is settled
+	Waited   bool // a handler waits for it and learns why it was refused
 	Settled  bool
 	Delivery loop.Delivery
 	Slow     bool    // it was not answered when askAgain last looked
@@ -106,13 +105,10 @@ func (w *Write) OfTick() bool { return w.tick != nil }
 
 // Refusal is an error with the present values, as far as the answer has them.
 type Refusal struct {
-	Err     error
-	ID      do.ID
-	Fields  fields.Map
-	At      do.Location
-	Located bool   // at is known
-	lost    bool   // the answer was lost with a link: the write may be done all the same, and its answer may still come
-	Now     uint16 // the object's counter of latest values after fields; 0: not told
+	Err    error
+	ID     do.ID
+	Fields fields.Map
+	lost   bool // the answer was lost with a link: the write may be done all the same, and its answer may still come
 }
 
 // send registers a write and hands it to the port.
@@ -127,7 +123,7 @@ func (ws *writes) send(w *Write) *Write {
 // transmit is send for a write whose ops have begun.
 func (ws *writes) transmit(w *Write) *Write {
 	ws.loans.beforeWrite(w)
-	if ws.s.port.Bundles() && !w.Lead().UberDOG {
+	if !w.Lead().UberDOG {
 		ws.follow(w, ws.predecessorsOf(w))
 		ws.awaitParents(w)
 	}
@@ -144,9 +140,7 @@ func (ws *writes) register(w *Write) {
 func (ws *writes) post(w *Write) *Write {
 	ws.register(w)
 	ws.track(w)
-	if ws.s.port.Bundles() {
-		ws.enlist(w)
-	}
+	ws.enlist(w)
 	if !w.Queued() {
 		w.Delivery = ws.s.port.Delivery(w.Lead().Channel())
 	} else {
@@ -160,20 +154,6 @@ func (ws *writes) post(w *Write) *Write {
 		ws.s.port.SendWrite(w)
 	}
 	return w
-}
-
-// first leaves out the later of several values of one field, since an op counts once for each field.
-func first(old []OldValue) []OldValue {
-	if len(old) < 2 {
-		return old
-	}
-	out := old[:0:0]
-	for _, x := range old {
-		if !slices.ContainsFunc(out, func(y OldValue) bool { return y.Field == x.Field }) {
-			out = append(out, x)
-		}
-	}
-	return out
 }
 
 // Acknowledge settles a write that was applied. v is the version of the object id after it, and now its counter of latest
@@ -247,12 +227,10 @@ func (ws *writes) recordOf(p *Op, id do.ID, v do.Version) *Object {
 	switch p.Kind {
 	case OpSet:
 		o.EachValue(p.Fields, func(f *do.Field, value []byte) {
-			if ws.s.port.Bundles() || !f.Keywords.Has(fields.Review) { // the AI sends the reviewed value as its own
-				o.ApplyRemote(f, value, Live)
-			}
+			o.ApplyRemote(f, value, Live)
 		})
 	case OpUnset:
-		for _, x := range first(p.Old) {
+		for _, x := range OncePerField(p.Old) {
 			if f := o.Class.Field(x.Field.Number); f != nil {
 				o.ApplyRemote(f, f.Default, Live)
 			}
@@ -267,27 +245,19 @@ func (ws *writes) recordOf(p *Op, id do.ID, v do.Version) *Object {
 // answer to a commit may come after newer values of others, or of this side; these stay.
 func (o *Object) confirmFields(p *Op, number uint64, v do.Version, now uint16) {
 	if p.Kind == OpUnset {
-		for _, x := range first(p.Old) {
-			if pd := o.Pending.Field(x.Field.Number); pd != nil && !pd.after(v) && number >= pd.lastOwn {
-				pd.lastOwn, pd.Confirmed, pd.at = number, bytes.Clone(x.Field.Default), v
+		for _, x := range OncePerField(p.Old) {
+			if pd := o.Pending.Field(x.Field.Number); pd != nil && !pd.After(v) && number >= pd.LastOwn {
+				pd.LastOwn, pd.Confirmed, pd.At = number, bytes.Clone(x.Field.Default), v
 			}
 		}
 	} else {
 		o.EachValue(p.Fields, func(f *do.Field, value []byte) {
 			pd := o.Pending.Field(f.Number)
-			if pd == nil || f.Keywords.Has(fields.Review) && pd.foreignSince && (!o.s.port.Bundles() || pd.at == v) {
+			if pd == nil || f.Keywords.Has(fields.Review) && pd.ForeignSince && pd.At == v {
 				// The reviewed value has arrived before this acknowledgement.
 				return
 			}
-			if pd.after(v) || number < pd.lastOwn {
-				return
-			}
-			serial := now
-			if number == pd.lastOwn { // an earlier step of the bundle has used the serial up
-				serial = 0
-			}
-			pd.lastOwn, pd.at = number, v
-			o.SetTruth(pd, f, value, serial)
+			o.Confirm(pd, f, value, number, v, now)
 		})
 	}
 	o.endWrites(p)
@@ -337,18 +307,15 @@ func (w *Write) revert(r Refusal) {
 			if p.Object.ID == r.ID {
 				p.Object.EachValue(r.Fields, func(f *do.Field, value []byte) {
 					if pd := p.Object.Pending.Field(f.Number); pd != nil {
-						p.Object.SetTruth(pd, f, value, r.Now)
+						p.Object.SetTruth(pd, f, value, 0)
 					}
 				})
 			}
 			p.Object.endWrites(p)
-			for _, x := range first(p.Old) {
+			for _, x := range OncePerField(p.Old) {
 				p.Object.uncoverValue(w, x.Field)
 			}
 		case OpMove:
-			if r.Located {
-				p.Object.moving.confirmed = r.At
-			}
 			p.Object.endMove()
 			if x, q := p.Object.uncovered(w, func(q *Op) bool { return q.Kind == OpMove }); x != nil && p.Object.moving.count > 0 {
 				if p.Object.At = q.To; x.number < p.Object.moving.lastOwn { // a commit, which is answered after later moves
@@ -364,7 +331,7 @@ func (w *Write) revert(r Refusal) {
 
 // uncovered returns the last open op of a kind on an AI's object, if it is earlier than the refused write w, and so counts again.
 func (o *Object) uncovered(w *Write, is func(*Op) bool) (*Write, *Op) {
-	if !o.s.port.Bundles() || o.held != nil && slices.ContainsFunc(o.held.Ops, func(p Op) bool { return is(&p) }) {
+	if o.held != nil && slices.ContainsFunc(o.held.Ops, func(p Op) bool { return is(&p) }) {
 		return nil, nil
 	}
 	for _, x := range slices.Backward(o.Unanswered) {
@@ -393,7 +360,7 @@ func (o *Object) uncoverValue(w *Write, f *do.Field) {
 		return
 	}
 	value := f.Default
-	if x.number < pd.lastOwn { // a commit, which is answered after later writes
+	if x.number < pd.LastOwn { // a commit, which is answered after later writes
 		value = pd.Confirmed
 	} else {
 		o.EachValue(p.Fields, func(g *do.Field, v []byte) {
@@ -410,9 +377,6 @@ func (o *Object) uncoverValue(w *Write, f *do.Field) {
 // Settle tells everything that waits for a write about its end.
 func (ws *writes) Settle(w *Write, err error) {
 	w.Settled, w.err = true, err
-	if w.Release != nil {
-		w.Release()
-	}
 	ws.dequeue(w)
 	ws.untrack(w)
 	if len(ws.held) > 0 {
@@ -466,14 +430,6 @@ func (ws *writes) newOps(n int) (ops []Op) {
 	return ops
 }
 
-// Size returns the number of bytes of its values.
-func (w *Write) Size() (n int) {
-	for i := range w.Ops {
-		n += len(w.Ops[i].Fields)
-	}
-	return n
-}
-
 // verbs name a write by its first op. Any other is a set.
 var verbs = map[opKind]string{OpCreate: "create", OpDelete: "delete", OpMove: "move", OpInsert: "insert", OpRemove: "remove"}
 
@@ -486,7 +442,7 @@ func (w *Write) describe() string {
 
 // endWrites ends the field writes of a settled op. Fields without other writes get their confirmed values.
 func (o *Object) endWrites(p *Op) {
-	for _, x := range first(p.Old) {
+	for _, x := range OncePerField(p.Old) {
 		if truth, last := o.Pending.End(x.Field.Number); last && !Equal(truth, o.Values[x.Field.Slot]) {
 			o.Apply(x.Field, truth, Live)
 		}

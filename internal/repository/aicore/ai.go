@@ -578,7 +578,6 @@ func (a *AI) receiveCall(b *wire.Call) {
 		}
 		return
 	}
-	o.GenerateNow()
 	f := o.Class.Field(b.Field)
 	o.Tell(repository.Called, f, nil, b.Args)
 	a.Spawn(&repository.Handler{
@@ -592,13 +591,8 @@ func (a *AI) AnswerCall(in *repository.Incoming, reply wire.CallReply) { a.send(
 
 // What follows makes an AI the port of its State.
 
-func (a *AI) Bundles() bool { return true }
-
 // TraceCommit tells the database role the span of a commit.
 func (a *AI) TraceCommit(b *wire.TraceCommit) { a.send(wire.TraceChannel(), b) }
-
-// MaySet returns true: AIs may set every field (rule 40), and States check the values.
-func (a *AI) MaySet(*repository.Object, *do.Field) bool { return true }
 
 // Close ends the AI. It saves the objects that the AI runs, ends the waits of handlers, and sends the queued last writes. It
 // waits for no answer: States write what they have.

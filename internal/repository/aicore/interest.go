@@ -1,6 +1,8 @@
 package aicore
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -79,7 +81,7 @@ func (a *AI) watch(parent do.ID, zones []do.Zone, takes bool) (*Watch, error) {
 	if a.failure != nil {
 		return nil, a.failure
 	}
-	w := &Watch{BaseInterest: repository.BaseInterest{State: &a.State}, a: a, takes: takes}
+	w := &Watch{BaseInterest: repository.BaseInterest{Scheduler: &a.Scheduler}, a: a, takes: takes}
 	a.view.watches.Add(w)
 	w.cover(parent, zones)
 	return w, nil
@@ -481,4 +483,12 @@ func (w *Watch) Remove() error {
 	w.a.view.checkOpenings()
 	w.a.Scheduler.Drain()
 	return nil
+}
+
+// Wait waits until the newest operation is complete. It is a save point.
+func (w *Watch) Wait(ctx context.Context) error {
+	if w.Completed {
+		return cmp.Or(w.a.CheckWait(), w.Err)
+	}
+	return w.BaseInterest.Wait(ctx)
 }

@@ -281,7 +281,7 @@ func (a *AI) Arrived(ctx context.Context, id do.ID) (any, error) {
 	if a.Objects[id] == nil {
 		err := a.Scheduler.SavePoint("await " + id.String())
 		for end := a.Scheduler.Deadline(ctx); err == nil && a.Objects[id] == nil; {
-			err = a.WaitFor(ctx, id, end)
+			err = a.Arrivals.WaitFor(ctx, &a.Scheduler, id, end)
 		}
 		if err != nil {
 			return nil, err

@@ -202,10 +202,11 @@ func TestListsHaveSubclassesOnlyIfTheClassSaysSo(t *testing.T) {
 	require.Equal(t, []string{"crab"}, namesOf(x, repository.In[Crab](s, at.Parent, nil)))
 	require.Empty(t, x.Errs)
 
-	require.True(t, repository.OfSubclass[Crab](s, hermit))
-	require.False(t, repository.OfSubclass[Crab](s, crab))
-	require.False(t, repository.OfSubclass[Crab](s, kelp))
-	require.False(t, repository.OfSubclass[Crab](s, "no object"))
+	listings := repository.NewListings(s.Config.Registry)
+	baseOf := func(id do.ID) *do.Class { return listings.BaseOf(new(Crab), &s.Objects[id].Record) }
+	require.Equal(t, "Crab", baseOf(hermit.ID()).Name())
+	require.Nil(t, baseOf(crab.ID()))
+	require.Nil(t, baseOf(kelp.ID()))
 	require.Equal(t, "Hermit", s.Declared(binding.InstanceOf(&do.New[Hermit]().Object)).Name())
 }
 

@@ -134,7 +134,7 @@ func TestOwnerCallsAreNotForClients(t *testing.T) {
 // The numbers of calls begin again in each session, so a late answer would be taken for that of another call.
 func TestAnswerStaysInItsSession(t *testing.T) {
 	x := newClientTest(t)
-	x.c.cc.Login = func(context.Context) error { return nil }
+	x.c.Config.Login = func(context.Context) error { return nil }
 	x.enter(1, 1, true, "Name", "Flippy")
 	x.Duel = func(ctx context.Context, _ *coretest.Avatar, _ string) (coretest.Answer, error) {
 		return coretest.Answer{Text: "late"}, x.c.Sleep(ctx, time.Second)

@@ -22,9 +22,9 @@ type clientTest struct {
 
 func newClientTest(t testing.TB) *clientTest {
 	w := &coretest.World{}
-	cfg := w.Config(t)
-	cfg.Side = do.SideClient
-	x := &clientTest{World: w, t: t, c: NewClient(cfg, ClientConfig{Version: "1", Datagrams: true}), now: coretest.Second}
+	cfg := configOf(t, w)
+	cfg.Version, cfg.Datagrams = "1", true
+	x := &clientTest{World: w, t: t, c: NewClient(cfg), now: coretest.Second}
 	x.class = cfg.Registry.Schema().Class("Avatar")
 	x.c.Start(x.now)
 	sum := cfg.Registry.Schema().Fingerprint()
@@ -102,4 +102,10 @@ func (x *clientTest) do(fn func(ctx context.Context) error) *error {
 	*result = coretest.ErrPending
 	x.c.Do(context.Background(), fn, func(err error) { *result = err })
 	return result
+}
+
+// configOf returns the Config of a client in a world.
+func configOf(t testing.TB, w *coretest.World) Config {
+	cfg := w.Config(t)
+	return Config{Registry: cfg.Registry, Report: cfg.Report}
 }

@@ -1,7 +1,6 @@
 package clientcore
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -16,8 +15,27 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// ClientConfig is what a Client is made with, besides Config.
-type ClientConfig struct {
+// Config configures a Client.
+type Config struct {
+	// Registry has the game's classes and behaviours. Objects of unknown classes are kept as values, without a Go object.
+	Registry *do.Registry
+	// Mirror is set in a client without Go types.
+	Mirror Mirror
+	// Report receives errors that nobody waits for: of handlers, refused sets, and malformed values. It may be nil.
+	Report func(err error)
+	// Heard, if set, receives events of objects before their handlers run.
+	Heard func(h repository.Heard)
+	// Timeout limits calls and requests whose context has no deadline. 0: 10 s.
+	Timeout time.Duration
+	// Cache is how many Cacheable Go objects are kept when they leave the view. 0: DefaultCache; below 0: none.
+	Cache int
+	// GenerateEvery is the least time between two Deferrable objects' OnGenerate. 0: no limit.
+	GenerateEvery time.Duration
+	// Dev checks that objects are used on the loop only.
+	Dev bool
+	// Now is the loop's clock. With it, deadlines of contexts from elsewhere are converted. nil: they are used as they are.
+	Now func() int64
+
 	Version   string // of the game, compared by the agent when it has one
 	Meta      string // free text: platform, build
 	Datagrams bool   // the connection carries datagrams
@@ -43,14 +61,31 @@ type ClientConfig struct {
 // and exchanges frames by its link. It is driven by Receive and Tick, and TakeOutput returns what it wants to send, so it works in a
 // simulation as well as behind a real connection.
 type Client struct {
-	repository.State
-	GameSchema *do.Schema // of a game without Go types; nil: that of the Registry counts
+	loop.Timers
+	Scheduler     loop.Scheduler
+	Config        Config
+	ClusterSchema *do.Schema // nil before the welcome
+	GameSchema    *do.Schema // of a game without Go types; nil: that of the Registry counts
 
-	cc      ClientConfig
 	link    *agentLink
 	small   wire.SmallDecoder
 	latest  latestSender
 	traffic Traffic
+
+	// Objects.
+	Objects   map[do.ID]*Object
+	everOwned objectSet
+	types     types
+	cache     targetCache
+	deferred  deferredObjects
+	arrivals  repository.Arrivals
+
+	// Handlers, and what they have sent.
+	spare     []*handler // to be used again
+	untracked untracked
+	builder   fields.MapBuilder
+	Requests  repository.Requests
+	lastWrite uint64 // the number of the last write
 
 	// The session.
 	cluster *do.Schema // as the agent told it, if it differs from the game's
@@ -63,13 +98,13 @@ type Client struct {
 	lastWords bool // see LastWords
 
 	beforeLogin beforeLogin
-	loginRun    *repository.Handler // of this session's Login, whose own requests do not wait
+	loginRun    *handler // of this session's Login, whose own requests do not wait
 	failover
 
 	firstLoginUntil int64 // when the first Login is no longer repeated; 0: no outage has failed it
 
 	// What the session sees.
-	byAlias map[uint32]*repository.Object
+	byAlias map[uint32]*Object
 	handles
 	owned
 
@@ -92,23 +127,68 @@ func (e *EjectError) Error() string {
 }
 
 // NewClient makes a Client. Start sends its first message.
-func NewClient(cfg repository.Config, cc ClientConfig) *Client {
-	c := &Client{cc: cc, byAlias: make(map[uint32]*repository.Object)}
-	c.handles, c.owned.c = handles{c: c, interests: make(map[uint16]*Handle)}, c
-	c.begin()
-	cfg.Cache = cmp.Or(cfg.Cache, repository.DefaultCache)
-	c.Setup(cfg, c)
+func NewClient(cfg Config) *Client {
+	if cfg.Timeout <= 0 {
+		cfg.Timeout = repository.DefaultTimeout
+	}
 	if cfg.Registry != nil {
 		binding.ExpectClients(cfg.Registry)
 	}
+
+	c := &Client{
+		Config: cfg, Objects: make(map[do.ID]*Object), byAlias: make(map[uint32]*Object), everOwned: make(objectSet),
+		types: newTypes(cfg.Registry), cache: targetCache{size: cmp.Or(cfg.Cache, DefaultCache)},
+		arrivals: make(repository.Arrivals), Requests: repository.Requests{Open: make(map[uint32]any)},
+	}
+	c.Scheduler.Init(&c.Timers, loop.Config{Timeout: cfg.Timeout, Dev: cfg.Dev, Now: cfg.Now})
+	c.handles = handles{c: c, interests: make(map[uint16]*Handle)}
+	c.owned.c = c
+	c.untracked.c = c
+	c.begin()
 	return c
+}
+
+// Report passes on an error that nobody waits for. It ignores nil.
+func (c *Client) Report(err error) {
+	if err != nil && c.Config.Report != nil {
+		c.Config.Report(err)
+	}
+}
+
+// Schema returns the cluster's schema, nil before it is known.
+func (c *Client) Schema() *do.Schema { return c.ClusterSchema }
+
+// Next returns when Tick has to be called at the latest, unix nanoseconds, or 0.
+func (c *Client) Next() int64 { return c.Scheduler.Next() }
+
+// Quiet reports whether no write is open, and no handler waits.
+func (c *Client) Quiet() bool {
+	return len(repository.RequestsOf[*write](&c.Requests)) == 0 &&
+		!c.Scheduler.Waits(func(loop.Handler) bool { return true })
+}
+
+// Close ends all waits with ErrClosed, and their handlers with that. Handlers that have not begun do not run.
+func (c *Client) Close() {
+	for _, r := range c.Scheduler.Close() {
+		if h, _ := r.Start.Handler().(*handler); h != nil && h.after != nil {
+			h.after(loop.ErrClosed)
+		}
+	}
+	c.Timers = loop.Timers{}
+
+	for _, w := range repository.RequestsOf[*write](&c.Requests) {
+		if done := w.done; done != nil {
+			w.done = nil
+			done(repository.ClosedError(w.delivery))
+		}
+	}
 }
 
 // begin makes what each session has anew.
 func (c *Client) begin() {
 	c.beforeLogin, c.loginRun, c.unanswered = beforeLogin{}, nil, nil
-	c.latest = latestSender{c: c, departed: make(map[do.ID]*repository.Object), formerAliases: make(map[uint32]*repository.Object)}
-	c.link = &agentLink{timers: &c.Timers, take: c.takeFrame, answers: c.tellConnected, datagrams: c.cc.Datagrams, traffic: &c.traffic}
+	c.latest = latestSender{c: c, departed: make(map[do.ID]*Object), formerAliases: make(map[uint32]*Object)}
+	c.link = &agentLink{timers: &c.Timers, take: c.takeFrame, answers: c.tellConnected, datagrams: c.Config.Datagrams, traffic: &c.traffic}
 }
 
 // Start says hello.
@@ -124,31 +204,29 @@ func (c *Client) hello(early bool) {
 	}
 	sum := s.Fingerprint()
 	reads := wire.ReadsAll | wire.ReadsPatches | wire.ReadsLatestBatch | wire.ReadsTiming | wire.ReadsRest
-	if c.cc.Small {
+	if c.Config.Small {
 		reads |= wire.ReadsSmall
 	}
-	if c.cc.Returns {
+	if c.Config.Returns {
 		reads |= wire.ReadsToken | wire.ReadsMoving | wire.ReadsTo | wire.ReadsHeirs
 	}
-	if c.cc.Draining != nil {
+	if c.Config.Draining != nil {
 		reads |= wire.ReadsDraining
 	}
-	if c.cc.Returns && c.cc.Visit != nil {
+	if c.Config.Returns && c.Config.Visit != nil {
 		reads |= wire.ReadsInvite
 	}
-	if c.cc.Maintenance {
+	if c.Config.Maintenance {
 		reads |= wire.ReadsMaintenance
 	}
-	c.link.send(&wire.ClientHello{Version: c.cc.Version, Schema: sum[:], Meta: c.cc.Meta, Early: early, Enters: true, Reads: reads})
+	c.link.send(&wire.ClientHello{Version: c.Config.Version, Schema: sum[:], Meta: c.Config.Meta, Early: early, Enters: true, Reads: reads})
 }
 
 // Goodbye ends the session, after what the running handler has changed so far. The connection is to be closed after the
 // next output was written.
 func (c *Client) Goodbye() {
-	if _, err := c.CurrentHandler(); err == nil && c.failure == nil {
-		if err := c.SendTransaction("goodbye"); err != nil {
-			c.Report(err)
-		}
+	if h, err := c.Scheduler.Handler(); err == nil && c.failure == nil {
+		c.Report(h.SavePoint())
 	}
 
 	if c.failure == nil {
@@ -165,7 +243,7 @@ func (c *Client) Goodbye() {
 
 // awaitsAgent reports whether a request or a latest value has no answer yet.
 func (c *Client) awaitsAgent() bool {
-	inFlight := func(o *repository.Object) bool { return len(o.LatestOut.Sent) > 0 }
+	inFlight := func(o *Object) bool { return len(o.latestOut.Sent) > 0 }
 	return len(c.Requests.Open) > 0 || slices.ContainsFunc(c.latest.unacknowledged, inFlight)
 }
 
@@ -219,11 +297,11 @@ func (c *Client) Tick(now int64) {
 }
 
 // ref returns the reference by which the agent knows an object.
-func (c *Client) ref(o *repository.Object) wire.Ref {
+func (c *Client) ref(o *Object) wire.Ref {
 	if o.UberDOG {
 		return wire.UberDOGRef(o.ID.Number())
 	}
-	return wire.AliasRef(o.Alias)
+	return wire.AliasRef(o.alias)
 }
 
 // UberDOG returns the Go object of an UberDOG, of the class that the schema binds to the id.
@@ -236,18 +314,30 @@ func (c *Client) UberDOG(id do.ID) (any, error) {
 }
 
 // ReachUberDOG returns the record of an UberDOG.
-func (c *Client) ReachUberDOG(id do.ID) (*repository.Object, error) {
-	o, err := c.UberDOGRecord(id, c.Config.Side)
-	if err != nil {
-		return nil, err
+func (c *Client) ReachUberDOG(id do.ID) (*Object, error) {
+	o := c.Objects[id]
+	if o == nil || !o.UberDOG {
+		class, err := repository.UberDOGClass(c.ClusterSchema, id)
+		if err != nil {
+			return nil, err
+		}
+
+		o = &Object{c: c, Record: repository.NewRecord(id, class)}
+		o.UberDOG = true
+		o.createTarget()
+		if o.Instance == nil && c.Config.Mirror == nil {
+			return nil, o.ErrNoGoType()
+		}
+		c.Objects[id] = o
 	}
+
 	c.byAlias[wire.UberDOGAlias(id)] = o // it can send events to this client (rule 171)
 	return o, nil
 }
 
-// Allow notes that the client may set fields of an object beyond their keywords (rule 90). The agent checks that.
+// Allow is that of the record, for fields by their names.
 func (c *Client) Allow(x *do.Object, names ...string) error {
-	o, err := c.Record(x, "allow")
+	o, err := c.recordOf(x, "allow")
 	if err != nil {
 		return err
 	}
@@ -256,76 +346,13 @@ func (c *Client) Allow(x *do.Object, names ...string) error {
 		if f == nil {
 			return fmt.Errorf("repository: allow %s of %s: %w", n, o.ID, do.ErrNoField)
 		}
-		o.Grants = append(o.Grants, f.Number)
+		o.Allow(f.Number)
 	}
 	return nil
 }
 
-// What follows makes a Client the port of its State.
-
-func (c *Client) Bundles() bool { return false }
-
-func (c *Client) MaySet(o *repository.Object, f *do.Field) bool {
-	if f.OwnerAnswers() {
-		return false // AIs call it
-	}
-	return f.Keywords.SettableBy(o.Relation()) || slices.Contains(o.Grants, f.Number)
-}
-
-func (c *Client) SendWrite(w *repository.Write) {
-	if c.failure != nil {
-		c.Writes.Refuse(w, repository.Refusal{Err: c.failure})
-		return
-	}
-	if err := fits(w.Size()); err != nil {
-		c.Writes.Refuse(w, repository.Refusal{Err: err})
-		return
-	}
-	if onlyLatest(w) {
-		c.latest.send(w)
-		return
-	}
-	var m fields.Map
-	var to *do.Location
-	o := w.Ops[0].Object
-	for i := range w.Ops {
-		switch p := &w.Ops[i]; p.Kind {
-		case repository.OpMove:
-			to = &p.To
-		default:
-			m = p.Fields
-		}
-	}
-	c.latest.useStream(o)
-	o.SetsOnStream++
-	w.Release = func() { o.SetsOnStream-- }
-	if to != nil {
-		c.link.send(&wire.ClientMove{Context: w.Context, Ref: c.ref(o), Location: *to, Fields: m})
-		return
-	}
-	c.sendAbout(o, &wire.ClientSet{Context: w.Context, Ref: c.ref(o), Fields: m})
-}
-
-func (c *Client) SendCall(context uint32, o *repository.Object, f *do.Field, arg []byte, deadline int64) error {
-	if c.failure != nil {
-		return c.failure
-	}
-	if o.Gone {
-		return fmt.Errorf("repository: call %s of %s: %w", f, o.ID, repository.ErrNoObject)
-	}
-	if !c.MaySet(o, f) {
-		return fmt.Errorf("repository: call %s of %s: %w", f, o.ID, repository.ErrDenied)
-	}
-	if err := fits(len(arg)); err != nil {
-		return fmt.Errorf("repository: call %s of %s: %w", f, o.ID, err)
-	}
-	left := max(1, (deadline-c.Now())/int64(time.Millisecond))
-	c.sendAbout(o, &wire.ClientCall{Call: context, Ref: c.ref(o), Field: f.Number, Timeout: uint32(min(left, 1<<31)), Args: arg})
-	return nil
-}
-
-// Delivery implements port. Between two sessions, Connected drops what was to be sent.
-func (c *Client) Delivery(do.Channel) loop.Delivery {
+// delivery says how far a request gets if it is sent now. Between two sessions, Connected drops what was to be sent.
+func (c *Client) delivery() loop.Delivery {
 	switch {
 	case c.failure != nil, c.link.away() && c.link.token == nil:
 		return loop.NotSent
@@ -381,7 +408,7 @@ type beforeLogin struct {
 // sendAfterLogin sends a frame that needs a login, or holds it until Login has got that far.
 func (c *Client) sendAfterLogin(f wire.Frame) {
 	betweenSessions := c.link.away() && c.link.token == nil // Connected fails what is sent then
-	if c.cc.Login == nil || c.beforeLogin.done || betweenSessions || c.inLogin() {
+	if c.Config.Login == nil || c.beforeLogin.done || betweenSessions || c.inLogin() {
 		c.link.send(f)
 		return
 	}
@@ -390,12 +417,12 @@ func (c *Client) sendAfterLogin(f wire.Frame) {
 
 // inLogin reports whether the running handler is the game's Login.
 func (c *Client) inLogin() bool {
-	run, _ := c.CurrentHandler()
-	return run != nil && run == c.loginRun
+	h := c.running()
+	return h != nil && h == c.loginRun
 }
 
 // sendAbout sends a frame about an object. Of the UberDOGs, only anonymous ones can be reached before the login.
-func (c *Client) sendAbout(o *repository.Object, f wire.Frame) {
+func (c *Client) sendAbout(o *Object, f wire.Frame) {
 	if c.beforeLogin.done || !o.UberDOG || slices.ContainsFunc(c.ClusterSchema.UberDOGs(), func(b do.Binding) bool { return b.ID == o.ID && b.Anonymous }) {
 		c.link.send(f)
 		return
@@ -409,167 +436,4 @@ func (c *Client) loggedIn() {
 		c.link.send(f)
 	}
 	c.beforeLogin = beforeLogin{done: true}
-}
-
-// Clock estimates a server's clock, and how wrong the estimate may be. Each exchange of four timestamps gives an interval
-// for the difference of the clocks: NTP's formula gives the middle (RFC 5905, section 8), half of the round trip extends to
-// either side. Intervals are intersected, so the shortest round trips decide, and they widen with time by Drift. If the
-// intersection is empty, one of the clocks has jumped, and the newest sample counts (rule 166, with tighter numbers: a tenth
-// of a millisecond on a local link, not a second).
-type Clock struct {
-	lo, hi int64 // bounds of the server's clock minus the local one, at time at
-	at     int64 // local
-	known  bool
-	trip   int64 // of the newest sample
-}
-
-// Drift is how far two clocks may drift apart, in nanoseconds per second (50 ppm, the worst of a quartz).
-const Drift = 50_000
-
-// Sample adds an exchange: the request was sent at t1 and its answer received at t4 by our clock, received at t2 and
-// answered at t3 by the server's. Impossible values are ignored.
-func (c *Clock) Sample(t1, t2, t3, t4 int64) {
-	if t4 < t1 || t3 < t2 || t4-t1 < t3-t2 {
-		return
-	}
-	// Neither request nor answer can take less than no time: t2-t1 >= offset >= t3-t4.
-	lo, hi := t3-t4, t2-t1
-	if c.known {
-		wide := c.widened(t4)
-		a, b := max(lo, c.lo-wide), min(hi, c.hi+wide)
-		if a <= b {
-			lo, hi = a, b
-		}
-	}
-	c.lo, c.hi, c.at, c.known = lo, hi, t4, true
-	c.trip = t4 - t1 - (t3 - t2)
-}
-
-// widened returns by how much the bounds have grown at a local time.
-func (c *Clock) widened(local int64) int64 {
-	return max(0, local-c.at) / 1000 * Drift / 1_000_000
-}
-
-// Time returns the server's time at a local time, and the bound of its error, both in nanoseconds. Before the first sample
-// known is false.
-func (c *Clock) Time(local int64) (server, bound int64, known bool) {
-	if !c.known {
-		return local, 0, false
-	}
-	return local + c.lo + (c.hi-c.lo)/2, (c.hi-c.lo)/2 + c.widened(local) + 1, true
-}
-
-// RoundTrip returns the nanoseconds that the newest exchange took, without the time at the server. Before the first sample known is false.
-func (c *Clock) RoundTrip() (ns int64, known bool) { return c.trip, c.known }
-
-// owned lets handlers wait for objects that this client owns.
-type owned struct {
-	c       *Client
-	waiting loop.Waitlist // handlers in AwaitOwned
-}
-
-// AwaitOwned waits until this client owns an object for whose Go object wanted returns true. Of several it returns the one with
-// the lowest id. It is a save point.
-func (ow *owned) AwaitOwned(ctx context.Context, what string, wanted func(target any) bool) (found any, err error) {
-	err = ow.waiting.Until(&ow.c.Scheduler, ctx, "wait for "+what, func() bool {
-		if found = ow.FindOwned(wanted); found == nil {
-			ow.generate(wanted)
-		}
-		return found != nil
-	})
-	return found, err
-}
-
-// FindOwned returns the wanted own object with the lowest id, or nil.
-func (ow *owned) FindOwned(wanted func(target any) bool) any {
-	for _, o := range ow.c.EverOwned.Sorted() {
-		if o.Owned && o.Generated && o.Instance != nil && !o.Deferred && wanted(o.Instance.Target()) {
-			return o.Instance.Target()
-		}
-	}
-	return nil
-}
-
-// generate generates deferred objects at once that a handler waits for.
-func (ow *owned) generate(wanted func(target any) bool) {
-	for _, o := range ow.c.EverOwned.Sorted() {
-		if o.Owned && o.Deferred && wanted(o.Instance.Target()) {
-			o.GenerateNow()
-			ow.wake()
-		}
-	}
-}
-
-// wake wakes the handlers in AwaitOwned, after the fields of a new object were applied.
-func (ow *owned) wake() {
-	ow.c.Scheduler.Enqueue(loop.Runnable{Step: func() { ow.waiting.Wake(&ow.c.Scheduler) }})
-}
-
-// receiveCalled runs the handler of a call to an object's owner. Every call gets exactly one answer, after what the handler
-// set.
-func (c *Client) receiveCalled(f *wire.ClientCalled) {
-	in := &repository.Incoming{Context: f.Call, Field: f.Field, Session: c.sessions}
-	if f.Timeout > 0 {
-		in.Deadline = c.Now() + int64(f.Timeout)*int64(time.Millisecond)
-	}
-	o := c.byAlias[f.Alias]
-	if code, text := c.Answerable(o, f.Field, f.Args, in.Deadline); code != wire.CodeOK {
-		c.AnswerCall(in, wire.CallReply{Context: f.Call, Code: code, Text: text})
-		return
-	}
-	o.GenerateNow()
-	o.Tell(repository.Called, o.Class.Field(f.Field), nil, f.Args)
-	in.ID = o.ID
-	if m := c.Config.Mirror; m != nil {
-		m.Answer(o, in, f.Args)
-		return
-	}
-	c.Spawn(&repository.Handler{
-		Object: o, OwnerView: o.Answering(f.Field), Field: o.Class.Field(f.Field), Arg: bytes.Clone(f.Args),
-		Call: in,
-	})
-}
-
-// AnswerCall answers a call. After the end of the session the agent does that, and in a later one the number means another call.
-func (c *Client) AnswerCall(in *repository.Incoming, r wire.CallReply) {
-	if c.failure == nil && in.Session == c.sessions {
-		if err := fits(len(r.Text) + len(r.Result)); err != nil {
-			r.Code, r.Text, r.Result = wire.CodeHandler, err.Error(), nil
-		}
-		c.link.send(&wire.ClientAnswer{Call: in.Context, Code: r.Code, Text: r.Text, Result: r.Result})
-	}
-}
-
-// The agent may send a patch in the place of a map or list. Its base is the last value of the field that came on the stream, whatever
-// the client has written since.
-
-// keepBases keeps the values of an entry that can be the bases of patches.
-func keepBases(o *repository.Object, entry fields.Map) {
-	for it := entry.Iter(); o.Class.Patchable() && it.Next(); {
-		if f := o.Class.Field(it.Number()); f != nil && f.Patchable() {
-			keepBase(o, f, it.Value())
-		}
-	}
-}
-
-func keepBase(o *repository.Object, f *do.Field, value []byte) {
-	if len(value) < fields.MinPatchBase {
-		delete(o.Bases, f.Number)
-		return
-	}
-	if o.Bases == nil {
-		o.Bases = make(map[fields.Number][]byte)
-	}
-	o.Bases[f.Number] = append(o.Bases[f.Number][:0], value...)
-}
-
-// wholeValue returns the value that an update has for a patchable field, which is the next base.
-func wholeValue(o *repository.Object, f *do.Field, value []byte) (_ []byte, err error) {
-	if f.Type.IsPatch(value) {
-		if value, err = f.Type.Patch(o.Bases[f.Number], value); err != nil {
-			return nil, fmt.Errorf("%s of %s: %w", f, o.ID, err)
-		}
-	}
-	keepBase(o, f, value)
-	return value, nil
 }

@@ -49,7 +49,7 @@ func TestRule157SecondEnterUpdates(t *testing.T) {
 	x.Heard()
 	x.feed(&wire.ClientLeave{Alias: 2, Reason: wire.LeaveDeleted})
 	require.Equal(t, []string{"delete Flippy"}, x.Heard())
-	require.Zero(t, x.c.Len())
+	require.Zero(t, len(x.c.Objects))
 }
 
 // rules 55, 122: an owned object that leaves view stays; it goes when the ownership goes, too.
@@ -561,7 +561,7 @@ func TestRule97Eject(t *testing.T) {
 	require.ErrorAs(t, *called, &eject)
 	require.ErrorAs(t, *waited, &eject)
 	require.Equal(t, []string{"hp 3 -> 100", "disable Flippy"}, x.Heard())
-	require.Zero(t, x.c.Len())
+	require.Zero(t, len(x.c.Objects))
 	_, err := x.c.AddInterest(coretest.Street, 20)
 	require.ErrorAs(t, err, &eject)
 }
@@ -577,9 +577,8 @@ func TestSchemaIsCompared(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := &coretest.World{}
-			cfg := w.Config(t)
-			cfg.Side = do.SideClient
-			cl := NewClient(cfg, ClientConfig{})
+			cfg := configOf(t, w)
+			cl := NewClient(cfg)
 			defer cl.Close()
 			cl.Start(1)
 			decode(t, cl.TakeOutput().Stream)
@@ -782,5 +781,5 @@ func TestHandlersHearTheValueBefore(t *testing.T) {
 		}, x.Heard())
 	}
 	require.Empty(t, x.Errs)
-	require.Len(t, x.c.Spare, 2)
+	require.Len(t, x.c.spare, 2)
 }

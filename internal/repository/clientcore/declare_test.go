@@ -91,7 +91,7 @@ func TestRule89DeclaredInView(t *testing.T) {
 	x.feed(declare)
 	x.feed(&wire.ClientLeave{Alias: 1, Reason: wire.LeaveDeleted})
 	require.Equal(t, []string{"delete Flippy"}, x.Heard())
-	require.Equal(t, 1, x.c.Len())
+	require.Equal(t, 1, len(x.c.Objects))
 	x.feed(&wire.ClientUndeclare{Alias: 1})
-	require.Zero(t, x.c.Len())
+	require.Zero(t, len(x.c.Objects))
 }

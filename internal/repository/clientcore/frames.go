@@ -107,7 +107,7 @@ func (c *Client) receiveUpdate(alias uint32, n fields.Number, value []byte) erro
 }
 
 // senderOf returns the object that an update is about. An UberDOG may send before the game has asked for it.
-func (c *Client) senderOf(alias uint32) *repository.Object {
+func (c *Client) senderOf(alias uint32) *Object {
 	if o := c.byAlias[alias]; o != nil || alias < wire.UberDOGAliases {
 		return o
 	}
@@ -118,7 +118,7 @@ func (c *Client) senderOf(alias uint32) *repository.Object {
 
 // receiveField applies one field of an update. It skips latest fields: they follow the update a second time with their
 // serial, which shows whether a datagram has brought a newer value.
-func (c *Client) receiveField(o *repository.Object, n fields.Number, value []byte) (err error) {
+func (c *Client) receiveField(o *Object, n fields.Number, value []byte) (err error) {
 	f := o.Class.Field(n)
 	if f == nil || (f.Kind == do.FieldState || f.Kind == do.FieldMolecular) && f.Keywords.Has(fields.Latest) {
 		return nil
@@ -128,7 +128,7 @@ func (c *Client) receiveField(o *repository.Object, n fields.Number, value []byt
 			return err
 		}
 	}
-	o.UpdateField(n, value, repository.Caller{})
+	o.updateField(n, value)
 	return nil
 }
 
@@ -163,14 +163,14 @@ func (c *Client) receiveSmall(f *wire.ClientSmall, datagram bool) error {
 
 // updateLatest applies a latest value if it is newer than the present one. The parts of a molecular are compared one by one,
 // since they are also sent alone.
-func (c *Client) updateLatest(o *repository.Object, n fields.Number, serial uint16, value []byte) bool {
+func (c *Client) updateLatest(o *Object, n fields.Number, serial uint16, value []byte) bool {
 	if m := o.Class.Field(n); m != nil && m.Kind == do.FieldMolecular {
-		return o.UpdateMolecular(m, value, repository.Caller{}, func(part *do.Field) bool { return o.Serials.Accept(part.Number, serial) })
+		return o.updateMolecular(m, value, func(part *do.Field) bool { return o.Serials.Accept(part.Number, serial) })
 	}
 	if !o.Serials.Accept(n, serial) {
 		return false
 	}
-	o.UpdateField(n, value, repository.Caller{})
+	o.updateField(n, value)
 	return true
 }
 
@@ -184,15 +184,15 @@ func (c *Client) receiveFrame(f wire.Frame) error {
 	case *wire.ClientToken:
 		c.link.token, c.link.linger = slices.Clone(f.Token), int64(f.Linger)*int64(time.Millisecond)
 	case *wire.ClientReturned:
-		c.Requests.SendQueued()
+		c.noteQueuedSent()
 		return c.receiveReturned(f)
 	case *wire.ClientAdopted:
 		return c.receiveAdopted(f)
 	case *wire.ClientHeirs:
 		c.heirs, c.link.hasHeir = f.To, len(f.To) > 0
 	case *wire.ClientInvite:
-		if c.cc.Returns && c.cc.Visit != nil {
-			c.cc.Visit(f)
+		if c.Config.Returns && c.Config.Visit != nil {
+			c.Config.Visit(f)
 		}
 	case *wire.ClientMoving:
 		c.receiveMoving(f)
@@ -214,16 +214,16 @@ func (c *Client) receiveFrame(f wire.Frame) error {
 		return c.receiveEnterOwner(f)
 	case *wire.ClientLeave:
 		c.small.Forget(f.Alias)
-		c.receiveLeave(f.Alias, f.Reason, func(o *repository.Object) { o.Visible = false })
+		c.receiveLeave(f.Alias, f.Reason, func(o *Object) { o.Visible = false })
 	case *wire.ClientLeaveOwner:
 		if o := c.byAlias[f.Alias]; o != nil {
-			o.OwnerView.End(lifeOf(f.Reason))
+			o.ownerView.end(lifeOf(f.Reason))
 		}
 		c.receiveLeave(f.Alias, f.Reason, c.disown)
 	case *wire.ClientDeclare:
 		return c.receiveDeclare(f.Alias, f.DO, f.Class)
 	case *wire.ClientUndeclare:
-		c.receiveLeave(f.Alias, wire.LeaveMoved, func(o *repository.Object) { o.Declared = false })
+		c.receiveLeave(f.Alias, wire.LeaveMoved, func(o *Object) { o.Declared = false })
 	case *wire.ClientUpdates:
 		if o := c.senderOf(f.Alias); o != nil {
 			c.traffic.Updates++
@@ -237,12 +237,12 @@ func (c *Client) receiveFrame(f wire.Frame) error {
 		if o := c.byAlias[f.Alias]; o != nil {
 			o.Serials.Reset(f.Serial, false)
 			keepBases(o, f.Fields)
-			o.ApplyEntry(repository.Entry{Fields: f.Fields, As: fields.Views, Again: true})
+			o.applyEntry(repository.Entry{Fields: f.Fields, As: fields.Views, Again: true})
 		}
 	case *wire.ClientLocation:
 		if o := c.byAlias[f.Alias]; o != nil {
-			o.SetLocation(f.Location)
-			o.Tell(repository.Moved, nil, nil, nil)
+			o.setLocation(f.Location)
+			o.tell(repository.Moved, nil, nil, nil)
 		}
 	case *wire.ClientDone:
 		c.receiveDone(f)
@@ -253,7 +253,7 @@ func (c *Client) receiveFrame(f wire.Frame) error {
 	case *wire.ClientRefused:
 		c.receiveRefused(f)
 	case *wire.ClientReply:
-		c.Answer(f.Call, bytes.Clone(f.Result), repository.CallError(f.Code, f.Text))
+		c.answer(f.Call, bytes.Clone(f.Result), repository.CallError(f.Code, f.Text))
 	case *wire.ClientCalled:
 		c.receiveCalled(f)
 	case *wire.ClientInterestDone:
@@ -283,15 +283,9 @@ func (c *Client) receiveFrame(f wire.Frame) error {
 }
 
 func (c *Client) receiveDone(f *wire.ClientDone) {
-	w, ok := c.Requests.Open[f.Context].(*repository.Write)
-	if !ok {
-		return
+	if w, ok := c.Requests.Open[f.Context].(*write); ok {
+		c.acknowledge(w, f)
 	}
-	id := do.ID{}
-	if len(w.Ops) > 0 {
-		id = w.Ops[0].Object.ID
-	}
-	c.Writes.Acknowledge(w, id, f.Version, f.Now, nil)
 }
 
 func (c *Client) receiveRefused(f *wire.ClientRefused) {
@@ -305,19 +299,16 @@ func (c *Client) receiveRefused(f *wire.ClientRefused) {
 		c.Report(fmt.Errorf("repository: set latest: %w", repository.RequestError(f.Code, f.Text)))
 		return
 	}
-	r := repository.Refusal{Err: f.Code.Err(f.Text), Fields: f.Fields, Now: f.Now, At: f.Location, Located: !f.Location.IsZero()}
-	if r.Err == nil {
-		r.Err = errors.New("refused without a reason")
+
+	err := f.Code.Err(f.Text)
+	if err == nil {
+		err = errors.New("refused without a reason")
 	}
-	w, ok := c.Requests.Open[f.Context].(*repository.Write)
-	if !ok {
-		c.Answer(f.Context, nil, r.Err)
-		return
+	if w, ok := c.Requests.Open[f.Context].(*write); ok {
+		c.refuse(w, err, f)
+	} else {
+		c.answer(f.Context, nil, err)
 	}
-	if len(w.Ops) > 0 {
-		r.ID = w.Ops[0].Object.ID
-	}
-	c.Writes.Refuse(w, r)
 }
 
 // receiveWelcome begins the session, if the schemas fit.
@@ -372,11 +363,8 @@ func (c *Client) receiveSchema(f *wire.ClientSchema) error {
 func (c *Client) receiveCaughtUp(f *wire.ClientCaughtUp) {
 	c.loseUnanswered()
 	switch {
-	case c.cc.CaughtUp != nil:
-		c.Spawn(&repository.Handler{
-			What: "caught up",
-			Task: func(ctx context.Context) error { return c.cc.CaughtUp(ctx, f.Missed) },
-		})
+	case c.Config.CaughtUp != nil:
+		c.Spawn("caught up", func(ctx context.Context) error { return c.Config.CaughtUp(ctx, f.Missed) })
 	case f.Missed > 0:
 		c.Report(fmt.Errorf("repository: %d events were missed while nothing was read", f.Missed))
 	}
@@ -385,17 +373,14 @@ func (c *Client) receiveCaughtUp(f *wire.ClientCaughtUp) {
 // receiveDraining tells the game that the server will end, or goes on after all.
 func (c *Client) receiveDraining(f *wire.ClientDraining) {
 	c.moveTo = f.To
-	if c.cc.Draining == nil {
+	if c.Config.Draining == nil {
 		return
 	}
 	until := time.Time{}
 	if f.Until != 0 {
 		until = time.Unix(0, f.Until)
 	}
-	c.Spawn(&repository.Handler{
-		What: "draining",
-		Task: func(ctx context.Context) error { return c.cc.Draining(ctx, until, f.To) },
-	})
+	c.Spawn("draining", func(ctx context.Context) error { return c.Config.Draining(ctx, until, f.To) })
 }
 
 // receiveEnter takes an object into view.
@@ -404,7 +389,7 @@ func (c *Client) receiveEnter(f *wire.ClientEnter) error {
 		ID: f.DO, Class: f.Class, At: f.Location, Version: f.Version, Serial: f.Serial, Fields: f.Fields,
 		As: fields.Views, Again: true,
 	}
-	return c.entered(e, f.Alias, func(o *repository.Object) {
+	return c.entered(e, f.Alias, func(o *Object) {
 		o.Visible = true
 		o.Owned = o.Owned || f.Owned
 		o.Timing.Interval = 0
@@ -430,29 +415,29 @@ func (c *Client) receiveEnterOwner(f *wire.ClientEnterOwner) error {
 		ID: f.DO, Class: f.Class, At: f.Location, Version: f.Version, Serial: f.Serial, Fields: f.Fields,
 		Owner: do.Session(c.session.id), As: fields.Owns, Again: c.Owns(f.DO),
 	}
-	if err := c.entered(e, f.Alias, func(o *repository.Object) { o.Owned = true }); err != nil {
+	if err := c.entered(e, f.Alias, func(o *Object) { o.Owned = true }); err != nil {
 		return err
 	}
 	if o := c.Objects[e.ID]; o != nil {
-		o.EnterOwnerView(e)
+		o.enterOwnerView(e)
 	}
 	return nil
 }
 
-func (c *Client) entered(e repository.Entry, alias uint32, mark func(*repository.Object)) error {
+func (c *Client) entered(e repository.Entry, alias uint32, mark func(*Object)) error {
 	if c.ClusterSchema != nil && c.ClusterSchema.ByNumber(e.Class) == nil {
 		return nil // the class is newer than this session, which ignores its objects
 	}
 	told := c.Objects[e.ID] != nil && c.Objects[e.ID].Declared
-	o, err := c.Enter(e, mark)
+	o, err := c.enter(e, mark)
 	if err != nil {
 		return err
 	}
 	o.Declared = told // also in its next life
 	keepBases(o, e.Fields)
 	if o.Owned {
-		o.Track()
-		c.EverOwned[o] = struct{}{}
+		c.untracked.add(o)
+		c.everOwned[o] = struct{}{}
 	}
 	c.setAlias(o, alias)
 	c.traffic.Entered++
@@ -463,12 +448,12 @@ func (c *Client) entered(e repository.Entry, alias uint32, mark func(*repository
 }
 
 // setAlias notes the alias by which the agent refers to an object.
-func (c *Client) setAlias(o *repository.Object, alias uint32) {
-	if o.Alias != alias {
-		if c.byAlias[o.Alias] == o {
-			delete(c.byAlias, o.Alias)
+func (c *Client) setAlias(o *Object, alias uint32) {
+	if o.alias != alias {
+		if c.byAlias[o.alias] == o {
+			delete(c.byAlias, o.alias)
 		}
-		o.Alias = alias
+		o.alias = alias
 	}
 	c.byAlias[alias] = o
 	delete(c.latest.formerAliases, alias)
@@ -480,26 +465,25 @@ func (c *Client) setAlias(o *repository.Object, alias uint32) {
 func (c *Client) receiveDeclare(alias uint32, id do.ID, class uint32) error {
 	o := c.Objects[id]
 	if o == nil {
-		k, err := c.ClassOf(class)
+		k, err := repository.ClassOf(c.ClusterSchema, class)
 		if err != nil && c.ClusterSchema != nil {
 			return nil // as in entered
 		}
 		if err != nil {
 			return err
 		}
-		o = c.NewObject(id, k)
-		c.Objects[id] = o
-		o.CreateTarget()
+		o = c.newObject(id, k)
+		o.createTarget()
 	}
 	o.Declared = true
-	o.UpdateTarget()
+	o.updateTarget()
 	c.setAlias(o, alias)
 	return nil
 }
 
 // receiveLeave takes back the visibility, ownership or declaration of an object, which ends with the last of them. A
 // declared object that was seen begins again, unseen.
-func (c *Client) receiveLeave(alias uint32, reason wire.LeaveReason, mark func(*repository.Object)) {
+func (c *Client) receiveLeave(alias uint32, reason wire.LeaveReason, mark func(*Object)) {
 	if o := c.byAlias[alias]; o != nil {
 		mark(o)
 		c.leave(o, reason)
@@ -507,21 +491,21 @@ func (c *Client) receiveLeave(alias uint32, reason wire.LeaveReason, mark func(*
 }
 
 // leave ends an object unless it is still seen or owned.
-func (c *Client) leave(o *repository.Object, reason wire.LeaveReason) {
+func (c *Client) leave(o *Object, reason wire.LeaveReason) {
 	if o.Related() {
 		return
 	}
-	if o.Declared && !o.Generated {
+	if o.Declared && !o.generated {
 		o.Deferred = false // OnGenerate has not run
 		return
 	}
-	if o.Generated {
+	if o.generated {
 		c.traffic.Left++
 	}
-	told, alias := o.Declared, o.Alias
+	told, alias := o.Declared, o.alias
 	delete(c.byAlias, alias)
 	c.latest.rememberDeparted(o)
-	o.End(lifeOf(reason))
+	o.end(lifeOf(reason))
 	if told && c.failure == nil {
 		_ = c.receiveDeclare(alias, o.ID, o.Class.Number()) // its class is known
 	}
@@ -536,7 +520,7 @@ func lifeOf(reason wire.LeaveReason) repository.Life {
 }
 
 // disown ends the ownership. Values that only owners see are not known any more.
-func (c *Client) disown(o *repository.Object) {
+func (c *Client) disown(o *Object) {
 	o.Owned = false
 	o.Owner = do.Channel{}
 	for _, f := range o.Class.Stored() {
@@ -545,8 +529,8 @@ func (c *Client) disown(o *repository.Object) {
 		}
 		o.Pending = slices.DeleteFunc(o.Pending, func(p repository.Pending) bool { return p.Number == f.Number })
 		if o.Values[f.Slot] != nil {
-			o.Store(f, nil)
+			o.store(f, nil)
 		}
 	}
-	o.UpdateTarget()
+	o.updateTarget()
 }

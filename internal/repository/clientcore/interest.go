@@ -97,7 +97,7 @@ func (hs *handles) newHandle(same func(*Handle) bool) (*Handle, error) {
 	for range serverHandle {
 		hs.last = (hs.last + 1) & (serverHandle - 1)
 		if hs.last != 0 && hs.interests[hs.last] == nil {
-			h := &Handle{interest: repository.BaseInterest{State: &hs.c.State}, c: hs.c, id: hs.last}
+			h := &Handle{interest: repository.BaseInterest{Scheduler: &hs.c.Scheduler}, c: hs.c, id: hs.last}
 			hs.interests[h.id] = h
 			return h, nil
 		}
@@ -229,7 +229,7 @@ func (hs *handles) opened(f *wire.ClientInterestOpened) {
 		return
 	}
 	if h == nil {
-		h = &Handle{interest: repository.BaseInterest{State: &hs.c.State}, c: hs.c, id: f.Handle, server: f.Handle&serverHandle != 0, session: hs.c.sessions}
+		h = &Handle{interest: repository.BaseInterest{Scheduler: &hs.c.Scheduler}, c: hs.c, id: f.Handle, server: f.Handle&serverHandle != 0, session: hs.c.sessions}
 		hs.interests[f.Handle] = h
 	}
 	h.interest.Parent, h.interest.Zones, h.interest.Completed = f.Parent, slices.Clone(f.Zones), false
@@ -257,7 +257,7 @@ func (hs *handles) Handles() []*Handle {
 // Follow opens an interest around an object that this client owns: in its zone, on a grid also in the cells around it, and
 // with outer around so many of the parents above (rule 164). The agent moves the interest with the object.
 func (hs *handles) Follow(x *do.Object, outer int) (*Handle, error) {
-	o, err := hs.c.Record(x, "follow")
+	o, err := hs.c.recordOf(x, "follow")
 	if err != nil {
 		return nil, err
 	}
@@ -265,7 +265,7 @@ func (hs *handles) Follow(x *do.Object, outer int) (*Handle, error) {
 }
 
 // FollowRecord is Follow for a record, which needs no Go object.
-func (hs *handles) FollowRecord(o *repository.Object, outer int) (*Handle, error) {
+func (hs *handles) FollowRecord(o *Object, outer int) (*Handle, error) {
 	switch {
 	case hs.c.failure != nil:
 		return nil, hs.c.failure
@@ -283,7 +283,7 @@ func (hs *handles) FollowRecord(o *repository.Object, outer int) (*Handle, error
 	return h, nil
 }
 
-func (h *Handle) follow(o *repository.Object, mark uint32) {
+func (h *Handle) follow(o *Object, mark uint32) {
 	h.send(&wire.ClientFollow{Context: h.operate(false, mark), Handle: h.id, Ref: h.c.ref(o), Outer: uint8(h.outer)})
 }
 
@@ -309,6 +309,3 @@ func (hs *handles) GridOf(parent do.ID) (g do.Grid, ok bool) {
 	g, ok = hs.grids[parent]
 	return g, ok
 }
-
-// Walk saves an owned object and moves it to the grid cell of its position.
-func (c *Client) Walk(x *do.Object) error { return c.WalkOn(x, c.GridOf) }

@@ -75,19 +75,19 @@ type petTest struct {
 	cache, late bool
 }
 
-func newPetTest(t *testing.T, edit func(*repository.Config)) *petTest {
+func newPetTest(t *testing.T, edit func(*Config)) *petTest {
 	w := &coretest.World{}
 	x := &petTest{}
 	r := do.NewRegistry()
 	require.NoError(t, r.Class(Pet{}))
 	require.NoError(t, r.BehaveAs(do.SideClient, func() *PetCL { return &PetCL{w: w, cache: x.cache, late: x.late} }))
 	require.NoError(t, r.Behave(func() *PetOV { return &PetOV{w: w} }))
-	cfg := w.Config(t)
-	cfg.Registry, cfg.Side = r, do.SideClient
+	cfg := configOf(t, w)
+	cfg.Registry = r
 	if edit != nil {
 		edit(&cfg)
 	}
-	x.clientTest = clientTest{World: w, t: t, c: NewClient(cfg, ClientConfig{}), now: coretest.Second}
+	x.clientTest = clientTest{World: w, t: t, c: NewClient(cfg), now: coretest.Second}
 	x.class = r.Schema().Class("Pet")
 	x.c.Start(x.now)
 	sum := r.Schema().Fingerprint()
@@ -151,7 +151,7 @@ func TestRule159Cache(t *testing.T) {
 }
 
 func TestRule159CacheKeepsTheNewest(t *testing.T) {
-	x := newPetTest(t, func(c *repository.Config) { c.Cache = 2 })
+	x := newPetTest(t, func(c *Config) { c.Cache = 2 })
 	x.cache = true
 	var pets []*PetCL
 	for n := 1; n <= 3; n++ {
@@ -192,9 +192,9 @@ func TestRule158OwnerView(t *testing.T) {
 
 	require.NoError(t, v.Bark.Send("sit"))
 	require.IsType(t, &wire.ClientSet{}, x.sent()[0])
-	require.ErrorIs(t, v.Save(), repository.ErrOwnerView)
-	require.ErrorIs(t, v.Commit(t.Context()), repository.ErrOwnerView)
-	require.ErrorIs(t, v.XY.Send(), repository.ErrOwnerView)
+	require.ErrorIs(t, v.Save(), ErrOwnerView)
+	require.ErrorIs(t, v.Commit(t.Context()), ErrOwnerView)
+	require.ErrorIs(t, v.XY.Send(), ErrOwnerView)
 	require.NoError(t, v.Move(do.Location{Parent: coretest.Street, Zone: 21}))
 	require.Equal(t, do.Zone(21), p.Location().Zone)
 	require.ErrorIs(t, v.Delete(), repository.ErrDenied)
@@ -220,14 +220,14 @@ func TestRule158OwnerView(t *testing.T) {
 // rule 161: of deferrable objects one is generated in each interval, in their order. What is heard of one meanwhile is in
 // its fields, its handlers run after its OnGenerate, and one that leaves first was never there.
 func TestRule161LateObjects(t *testing.T) {
-	x := newPetTest(t, func(c *repository.Config) { c.GenerateEvery = 100 * time.Millisecond })
+	x := newPetTest(t, func(c *Config) { c.GenerateEvery = 100 * time.Millisecond })
 	x.late = true
 	for n, name := range []string{"Ann", "Bob", "Cid", "Dan"} {
 		p := x.enterPet(n+1, "Name", name)
 		require.Equal(t, n == 0, p != nil, "it is not found before it is generated")
 	}
 	require.Equal(t, []string{`generate Ann "" visit 1`}, x.Heard())
-	require.Equal(t, []any{x.c.Find(coretest.PetID(1))}, x.c.FindAll(func(any) bool { return true }))
+	require.Equal(t, []*PetCL{x.c.Find(coretest.PetID(1)).(*PetCL)}, FindAll[PetCL](x.c))
 	require.Len(t, x.c.View(), 4, "the values are there")
 	x.feed(&wire.ClientUpdate{Alias: 2, Field: x.number("Trick"), Value: coretest.Encode(t, "roll")})
 	x.feed(&wire.ClientUpdate{Alias: 2, Field: x.number("Bark"), Value: coretest.Encode(t, "wuff")})
@@ -262,10 +262,10 @@ func TestRule161LateObjects(t *testing.T) {
 	x.late = true
 	require.Nil(t, x.enterPet(6, "Name", "Fay"))
 	x.Heard()
-	for range repository.MaxDeferredHandlers + 1 {
+	for range maxDeferredHandlers + 1 {
 		x.feed(&wire.ClientUpdate{Alias: 6, Field: x.number("Bark"), Value: coretest.Encode(t, "wuff")})
 	}
-	require.Len(t, x.Heard(), repository.MaxDeferredHandlers+2)
+	require.Len(t, x.Heard(), maxDeferredHandlers+2)
 	x.tick(coretest.Second)
 	require.Empty(t, x.Heard())
 }
@@ -297,7 +297,7 @@ func TestRule170RelatedObjects(t *testing.T) {
 	x.tick(11 * coretest.Second)
 	require.ErrorIs(t, *result, loop.ErrUnanswered)
 	require.Equal(t, []any{x.c.Find(coretest.PetID(1)), nil}, got, "the partial list")
-	require.Empty(t, x.c.Arrivals)
+	require.Empty(t, x.c.arrivals)
 
 	ctx, cancel := context.WithCancel(t.Context())
 	result = new(error)
@@ -393,7 +393,7 @@ func gridValue(g do.Grid) []byte {
 
 // rules 89, 161: a declared object that entered, and left before its turn, never entered: it is still declared.
 func TestRule161DeclaredObjectLeavesBeforeItsTurn(t *testing.T) {
-	x := newPetTest(t, func(c *repository.Config) { c.GenerateEvery = 100 * time.Millisecond })
+	x := newPetTest(t, func(c *Config) { c.GenerateEvery = 100 * time.Millisecond })
 	x.late = true
 	x.enterPet(1, "Name", "Ann")
 	x.feed(&wire.ClientDeclare{Alias: 2, DO: coretest.PetID(2), Class: x.class.Number()})

@@ -71,7 +71,7 @@ func TestCaughtUp(t *testing.T) {
 	require.ErrorContains(t, x.Errs[0], "3 events were missed")
 
 	var missed []uint64
-	x.c.cc.CaughtUp = func(_ context.Context, n uint64) error {
+	x.c.Config.CaughtUp = func(_ context.Context, n uint64) error {
 		missed = append(missed, n)
 		return nil
 	}
@@ -87,7 +87,7 @@ func TestDraining(t *testing.T) {
 	require.Empty(t, x.Errs, "a game that does not care is not bothered")
 
 	var heard []string
-	x.c.cc.Draining = func(_ context.Context, until time.Time, to string) error {
+	x.c.Config.Draining = func(_ context.Context, until time.Time, to string) error {
 		heard = append(heard, fmt.Sprint(until.IsZero(), " ", to))
 		require.True(t, until.IsZero() || until.Equal(time.Unix(0, 7)))
 		return nil

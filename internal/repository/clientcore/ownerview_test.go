@@ -6,7 +6,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
 )
@@ -27,7 +26,7 @@ func (p *DutyOV) OnFood(int16) { p.Name = "Fatty" }
 
 // owning gives a client a pet with a DutyOV.
 func owning(t *testing.T) (*petTest, *DutyOV) {
-	x := newPetTest(t, func(c *repository.Config) {
+	x := newPetTest(t, func(c *Config) {
 		c.Registry = do.NewRegistry()
 		require.NoError(t, c.Registry.Class(Pet{}))
 		require.NoError(t, c.Registry.Behave(func() *DutyOV { return &DutyOV{} }))
@@ -59,7 +58,7 @@ func TestRule158OwnerViewIsNotSet(t *testing.T) {
 	require.EqualValues(t, 9, v.Food)
 	require.Empty(t, x.sent())
 	require.Len(t, x.Errs, 1)
-	require.ErrorIs(t, x.Errs[0], repository.ErrOwnerView)
+	require.ErrorIs(t, x.Errs[0], ErrOwnerView)
 }
 
 // rule 53: what only an owner sees is not known any more when the object is not owned, though a write of it was in flight.

@@ -65,18 +65,18 @@ type parrotTest struct {
 	broken bool // Go objects cannot be made
 }
 
-func newParrotTest(t *testing.T, edit ...func(*repository.Config)) *parrotTest {
+func newParrotTest(t *testing.T, edit ...func(*Config)) *parrotTest {
 	x, w, r := new(parrotTest), new(coretest.World), do.NewRegistry()
 	require.NoError(t, errors.Join(
 		r.Class(Aviary{}), r.UberDOG(coretest.AuthID, coretest.Auth{}, true),
 		r.BehaveAs(do.SideClient, func() *ParrotCL { return unlessBroken(x, &ParrotCL{x: x}) }),
 		r.Behave(func() *ParrotOV { return unlessBroken(x, &ParrotOV{x: x}) }),
 	))
-	cfg := repository.Config{Registry: r, Side: do.SideClient, Report: func(err error) { w.Errs = append(w.Errs, err) }}
+	cfg := Config{Registry: r, Report: func(err error) { w.Errs = append(w.Errs, err) }}
 	for _, e := range edit {
 		e(&cfg)
 	}
-	x.clientTest = clientTest{World: w, t: t, c: NewClient(cfg, ClientConfig{}), class: r.Schema().Class("Parrot"), now: coretest.Second}
+	x.clientTest = clientTest{World: w, t: t, c: NewClient(cfg), class: r.Schema().Class("Parrot"), now: coretest.Second}
 	t.Cleanup(x.c.Close)
 	x.c.Start(x.now)
 	sum := r.Schema().Fingerprint()
@@ -157,14 +157,14 @@ func TestMalformedValuesAreReportedAndReachNoHandler(t *testing.T) {
 	}
 	require.Equal(t, []int16{0, 0}, []int16{p.Y, v.Y})
 
-	x = newParrotTest(t, func(c *repository.Config) { c.Report = nil })
+	x = newParrotTest(t, func(c *Config) { c.Report = nil })
 	x.own(1)
 	require.NotPanics(t, func() { x.update("Squawk", fields.AppendBool(nil, true)) })
 }
 
 func TestListenerHearsTheLifeOfAnObject(t *testing.T) {
 	var heard []string
-	x := newParrotTest(t, func(c *repository.Config) {
+	x := newParrotTest(t, func(c *Config) {
 		c.Heard = func(h repository.Heard) {
 			text := map[repository.Turn]string{
 				repository.Entered: "entered", repository.Changed: "changed", repository.Happened: "happened", repository.Left: "left", repository.Deleted: "deleted",
@@ -192,7 +192,7 @@ func TestListenerHearsTheLifeOfAnObject(t *testing.T) {
 }
 
 func TestObjectWhoseGoObjectsCannotBeMadeIsKeptAsValues(t *testing.T) {
-	x := newParrotTest(t, func(c *repository.Config) { c.GenerateEvery = time.Second })
+	x := newParrotTest(t, func(c *Config) { c.GenerateEvery = time.Second })
 	x.broken = true
 	p, v := x.own(1)
 	require.Nil(t, p)
@@ -203,11 +203,11 @@ func TestObjectWhoseGoObjectsCannotBeMadeIsKeptAsValues(t *testing.T) {
 	x.update("X", fields.AppendNil(nil))
 	require.NoError(t, *x.do(func(context.Context) error { return nil }))
 	x.feed(&wire.ClientLeaveOwner{Alias: 1, Reason: wire.LeaveMoved})
-	require.Zero(t, x.c.Len())
+	require.Zero(t, len(x.c.Objects))
 }
 
 func TestCacheCanBeTurnedOff(t *testing.T) {
-	x := newParrotTest(t, func(c *repository.Config) { c.Cache = -1 })
+	x := newParrotTest(t, func(c *Config) { c.Cache = -1 })
 	p := x.see(1)
 	x.feed(&wire.ClientLeave{Alias: 1, Reason: wire.LeaveMoved})
 	require.NotSame(t, p, x.see(1))
@@ -287,7 +287,7 @@ func TestUberDOGGetsTheClassOfTheNextSession(t *testing.T) {
 }
 
 func TestNothingEntersBeforeTheWelcome(t *testing.T) {
-	c := NewClient(new(coretest.World).Config(t), ClientConfig{})
+	c := NewClient(configOf(t, new(coretest.World)))
 	c.Start(coretest.Second)
 	enter := &wire.ClientEnter{Alias: 1, DO: coretest.PetID(1), Version: do.Version{Inc: 1, N: 1}, Fields: fields.EmptyMap()}
 	require.ErrorIs(t, c.Receive(wire.AppendFrame(nil, enter), false, coretest.Second), repository.ErrSchema)

@@ -12,7 +12,7 @@ import (
 // TestRefusals: a client that is not let in asks less and less often; one whose session ended asks at once.
 func TestRefusals(t *testing.T) {
 	x := newClientTest(t)
-	x.c.cc.Login = func(context.Context) error { return nil }
+	x.c.Config.Login = func(context.Context) error { return nil }
 	sum := x.c.Config.Registry.Schema().Fingerprint()
 	for range 2 {
 		x.feed(&wire.ClientEject{Reason: wire.ReasonSessionObject})

@@ -93,7 +93,7 @@ const elsewhereAfter = int64(3 * time.Second)
 // Elsewhere reports whether the client may ask any server, and begin a new session there, because it cannot reach its own.
 func (c *Client) Elsewhere() bool {
 	l := c.link
-	return c.cc.Login != nil && (l.away() || l.doubtful) && c.Now()-cmp.Or(l.awayFrom, l.waiting) >= elsewhereAfter
+	return c.Config.Login != nil && (l.away() || l.doubtful) && c.Now()-cmp.Or(l.awayFrom, l.waiting) >= elsewhereAfter
 }
 
 // MoveTo is the address at which a new session can begin, as the server said that was about to end; empty: it named none.
@@ -171,7 +171,7 @@ func (c *Client) receiveAliases(f *wire.ClientAliases) error {
 		return fmt.Errorf("%w: aliases without a pair", wire.ErrMalformed)
 	}
 	old := c.byAlias
-	c.byAlias = make(map[uint32]*repository.Object, len(f.Aliases)/2)
+	c.byAlias = make(map[uint32]*Object, len(f.Aliases)/2)
 	for alias, o := range old {
 		if o.UberDOG {
 			c.byAlias[alias] = o
@@ -179,8 +179,8 @@ func (c *Client) receiveAliases(f *wire.ClientAliases) error {
 	}
 	for pair := range slices.Chunk(f.Aliases, 2) {
 		if o := old[pair[0]]; o != nil {
-			o.Alias = pair[1]
-			c.byAlias[o.Alias] = o
+			o.alias = pair[1]
+			c.byAlias[o.alias] = o
 		}
 	}
 	c.latest.forgetAllAliases()
@@ -222,11 +222,8 @@ func (c *Client) tellConnected(connected bool) {
 	if c.connected == connected {
 		return
 	}
-	if c.connected = connected; c.cc.Connected != nil {
-		c.Spawn(&repository.Handler{
-			What: "connected",
-			Task: func(ctx context.Context) error { return c.cc.Connected(ctx, connected) },
-		})
+	if c.connected = connected; c.Config.Connected != nil {
+		c.Spawn("connected", func(ctx context.Context) error { return c.Config.Connected(ctx, connected) })
 	}
 }
 
@@ -234,7 +231,7 @@ func (c *Client) tellConnected(connected bool) {
 func (c *Client) end(err error) {
 	var eject *EjectError
 	first := !c.ready && c.sessions == 0
-	if c.failure != nil || c.cc.Login == nil || first || errors.As(err, &eject) && eject.Reason.Info().Advice == wire.AdviceStay {
+	if c.failure != nil || c.Config.Login == nil || first || errors.As(err, &eject) && eject.Reason.Info().Advice == wire.AdviceStay {
 		c.fail(err)
 		return
 	}
@@ -264,8 +261,8 @@ func (c *Client) loseSession(err error) {
 	}
 	for _, o := range c.Sorted() {
 		if c.failure != nil || !o.UberDOG {
-			delete(c.byAlias, o.Alias)
-			o.End(repository.Disable)
+			delete(c.byAlias, o.alias)
+			o.end(repository.Disable)
 		}
 	}
 	c.grids = nil
@@ -274,7 +271,7 @@ func (c *Client) loseSession(err error) {
 // loseRequests answers all that waits for an answer of the agent.
 func (c *Client) loseRequests(err error) {
 	c.beforeLogin.held = nil
-	c.Writes.LoseAll(err)
+	c.lose(err, func(any) bool { return true })
 	for _, context := range repository.SortedKeys(c.Requests.Open) {
 		if op, ok := c.Requests.Open[context].(*interestOp); ok && op.remove {
 			c.finishOp(context, nil) // as wished
@@ -332,11 +329,11 @@ func (c *Client) login() { c.tryLogin(restoreTries) }
 
 // tryLogin is login. tries is how often an object may still be missing.
 func (c *Client) tryLogin(tries int) {
-	if c.cc.Login == nil {
+	if c.Config.Login == nil {
 		return
 	}
 	l := c.link
-	c.loginRun = &repository.Handler{What: "login", Task: c.cc.Login, After: func(err error) {
+	c.loginRun = &handler{what: "login", task: c.Config.Login, after: func(err error) {
 		if c.link != l || c.failure != nil { // that session is over
 			return
 		}
@@ -359,7 +356,7 @@ func (c *Client) tryLogin(tries int) {
 			c.reopen()
 		}
 	}}
-	c.Spawn(c.loginRun)
+	c.spawn(c.loginRun)
 }
 
 // reopen opens the interests of the session before. One that followed an object which is not owned now is closed, and so is one
@@ -434,27 +431,27 @@ func (c *Client) keepObjects(list []wire.KeptObject) {
 	for _, k := range list {
 		kept[k.DO] = k
 	}
-	var all []*repository.Object
+	var all []*Object
 	for _, o := range c.Sorted() {
 		if !o.UberDOG {
 			all = append(all, o)
-			delete(c.byAlias, o.Alias)
+			delete(c.byAlias, o.alias)
 		}
 	}
 	c.latest.forgetAllAliases()
 	for _, o := range all {
-		if o.Alias = kept[o.ID].Alias; o.Alias != 0 {
-			c.byAlias[o.Alias] = o
+		if o.alias = kept[o.ID].Alias; o.alias != 0 {
+			c.byAlias[o.alias] = o
 		}
 	}
 	for _, o := range all {
 		k := kept[o.ID]
 		if o.Owned && !k.Owned {
-			o.OwnerView.End(repository.Disable)
+			o.ownerView.end(repository.Disable)
 			c.disown(o)
 		}
 		o.Visible, o.Declared = o.Visible && k.Seen, o.Declared && k.Declared
-		if !o.Declared || o.Generated {
+		if !o.Declared || o.generated {
 			c.leave(o, wire.LeaveMoved)
 		}
 	}
@@ -483,5 +480,5 @@ func (c *Client) loseUnanswered() {
 	if c.unanswered = nil; lost == nil {
 		return
 	}
-	c.Writes.Lose(errAgentDied, func(w *repository.Write) bool { return lost[w] }, func(w *repository.Asker) bool { return lost[w] })
+	c.lose(errAgentDied, func(request any) bool { return lost[request] })
 }

@@ -28,7 +28,7 @@ func (x *clientTest) newSession() {
 // The game's own interests are opened again in a new session. What the cluster opens there while the game logs in is not asked for.
 func TestOnlyOwnInterestsAreOpenedAgain(t *testing.T) {
 	x := newClientTest(t)
-	x.c.cc.Login = func(ctx context.Context) error { return x.c.Sleep(ctx, time.Second) }
+	x.c.Config.Login = func(ctx context.Context) error { return x.c.Sleep(ctx, time.Second) }
 	h, err := x.c.AddInterest(coretest.StreetAt.Parent, 1, 2)
 	require.NoError(t, err)
 	x.newSession()
@@ -43,7 +43,7 @@ func TestOnlyOwnInterestsAreOpenedAgain(t *testing.T) {
 func TestLoginOpensItsInterestAgain(t *testing.T) {
 	x := newClientTest(t)
 	var view *Handle
-	x.c.cc.Login = func(context.Context) (err error) {
+	x.c.Config.Login = func(context.Context) (err error) {
 		view, err = x.c.AddInterest(coretest.StreetAt.Parent, 2, 1)
 		return err
 	}
@@ -65,7 +65,7 @@ func TestLoginWaitsForTheCluster(t *testing.T) {
 	x := newClientTest(t)
 	runs := 0
 	answer := error(&wire.Error{Code: wire.CodeNoAI})
-	x.c.cc.Login = func(context.Context) error { runs++; return answer }
+	x.c.Config.Login = func(context.Context) error { runs++; return answer }
 	x.newSession()
 	require.Equal(t, 1, runs)
 	x.tick(coretest.Second)
@@ -83,7 +83,7 @@ func TestFirstLoginWaitsForAWhile(t *testing.T) {
 	x := newClientTest(t)
 	x.tick(60 * coretest.Second)
 	answer := wire.CodeTimeout.Err("")
-	x.c.cc.Login = func(context.Context) error { return answer }
+	x.c.Config.Login = func(context.Context) error { return answer }
 	x.c.login() // as the first welcome does
 	x.tick(1)
 
@@ -100,7 +100,7 @@ func TestFirstLoginIsRefusedAtOnce(t *testing.T) {
 		wire.CodeDenied, wire.CodeUnique, wire.CodeHandler, wire.CodeNoObject, wire.CodeRate, wire.CodeOverload,
 	} {
 		x := newClientTest(t)
-		x.c.cc.Login = func(context.Context) error { return code.Err("") }
+		x.c.Config.Login = func(context.Context) error { return code.Err("") }
 		x.c.login()
 		x.tick(1)
 		require.ErrorIs(t, x.c.Err(), code)
@@ -112,7 +112,7 @@ func TestLoginWaitsForTheRoot(t *testing.T) {
 	x := newClientTest(t)
 	runs := 0
 	answer := wire.CodeNoParent.Err("")
-	x.c.cc.Login = func(context.Context) error { runs++; return answer }
+	x.c.Config.Login = func(context.Context) error { runs++; return answer }
 	x.newSession()
 	for i, err := range []error{wire.CodeClosed.Err("the parent was deleted"), wire.CodeNoObject.Err(""), loop.ErrClosed, nil} {
 		answer = err
@@ -132,7 +132,7 @@ func TestLoginWaitsForTheRoot(t *testing.T) {
 
 func TestInterestIsOpenedAgainWhenItsParentIsRestored(t *testing.T) {
 	x := newClientTest(t)
-	x.c.cc.Login = func(context.Context) error { return nil }
+	x.c.Config.Login = func(context.Context) error { return nil }
 	h, err := x.c.AddInterest(coretest.StreetAt.Parent, 1)
 	require.NoError(t, err)
 	x.newSession()
@@ -150,7 +150,7 @@ func TestInterestIsOpenedAgainWhenItsParentIsRestored(t *testing.T) {
 
 func TestReopenedInterestIsClosedIfItIsNoLongerAllowed(t *testing.T) {
 	x := newClientTest(t)
-	x.c.cc.Login = func(context.Context) error { return nil }
+	x.c.Config.Login = func(context.Context) error { return nil }
 	h, err := x.c.AddInterest(coretest.StreetAt.Parent, 1)
 	require.NoError(t, err)
 	require.Zero(t, h.newest&wire.ContextReopening, "the game has opened it")

@@ -12,7 +12,7 @@ import (
 
 func TestEntryEndsAnIntervalAndANewSessionKnowsNone(t *testing.T) {
 	x := newClientTest(t)
-	x.c.cc.Login = func(context.Context) error { return nil }
+	x.c.Config.Login = func(context.Context) error { return nil }
 	o := x.c.Objects[x.enter(1, 1, false, "Name", "Flippy").ID()]
 	require.False(t, x.c.KnowsIntervals())
 

@@ -51,7 +51,7 @@ func TestRule98TooLargeIsNotSent(t *testing.T) {
 	require.ErrorIs(t, late, wire.CodeOverload)
 	require.Zero(t, len(x.sent()))
 
-	x.c.AnswerCall(&repository.Incoming{Context: 7}, wire.CallReply{Result: []byte(long)})
+	x.c.AnswerCall(&Incoming{context: 7}, wire.CallReply{Result: []byte(long)})
 	answer := x.sent()[0].(*wire.ClientAnswer)
 	require.Equal(t, wire.CodeHandler, answer.Code)
 	require.Empty(t, answer.Result)

@@ -5,8 +5,6 @@ import (
 	"crypto/tls"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/loop"
 )
 
@@ -38,14 +36,6 @@ func (c *Client) gameSchema() *do.Schema {
 		return c.GameSchema
 	}
 	return c.Config.Registry.Schema()
-}
-
-// SendEncoded is that of the record, which also refuses values that do not fit into a frame.
-func (c *Client) SendEncoded(o *repository.Object, set fields.Map, to do.Location) error {
-	if err := fits(len(set)); err != nil {
-		return err
-	}
-	return o.SendEncoded(set, to)
 }
 
 // OpenedByLogin has an interest treated as one that Login itself has opened.

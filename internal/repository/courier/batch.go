@@ -89,7 +89,6 @@ func (b *batch) deliver(ctx context.Context) error {
 	if b.gone {
 		b.handler.Task = b.runWithoutTarget
 	} else if b.at.whereabouts == inProcess {
-		b.at.object.GenerateNow()
 		b.handler.Object = b.at.object
 		b.handler.Task = b.runInMemory
 		b.handler.Refused = end // like a call, it waits for a change of map, and does not start if its object goes

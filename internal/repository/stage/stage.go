@@ -22,9 +22,9 @@ type Shape interface {
 	// Between is a playback.Between for the values of samples.
 	Between(a, b any, f float64) any
 	// Present returns the position that the game has given an object.
-	Present(o *repository.Object) any
+	Present(o *clientcore.Object) any
 	// Origin returns the value of the object's field Origin, or zero.
-	Origin(o *repository.Object) Origin
+	Origin(o *clientcore.Object) Origin
 }
 
 // Mix returns the number at f on the way from a to b. An angle that wraps at mod turns the short way; 0: it is none.
@@ -47,7 +47,7 @@ type Stage struct {
 	Actors map[do.ID]*Actor  // the objects with a position that have not left
 
 	client  *clientcore.Client
-	shapeOf func(o *repository.Object, position *do.Field) Shape
+	shapeOf func(o *clientcore.Object, position *do.Field) Shape
 }
 
 // Actor is what a Stage knows about a track.
@@ -55,7 +55,7 @@ type Actor struct {
 	Track *playback.Track
 
 	// Either these three are set, or Projectile while the server has not made the object yet.
-	Record     *repository.Object
+	Record     *clientcore.Object
 	Field      *do.Field // the position, as the server declares it
 	Shape      Shape
 	Projectile *Projectile
@@ -67,7 +67,7 @@ type Actor struct {
 }
 
 // New starts a stage. shapeOf returns nil for an object that the game cannot draw.
-func New(c *clientcore.Client, shapeOf func(o *repository.Object, position *do.Field) Shape) *Stage {
+func New(c *clientcore.Client, shapeOf func(o *clientcore.Object, position *do.Field) Shape) *Stage {
 	s := &Stage{Actors: map[do.ID]*Actor{}, client: c, shapeOf: shapeOf}
 	for _, o := range c.Sorted() {
 		s.enter(o)
@@ -130,7 +130,7 @@ func (s *Stage) Place(a *Actor) (parent, value any) {
 type Projectile struct {
 	Origin Origin
 	Class  any                             // the caller's name for it, which is comparable
-	Fits   func(o *repository.Object) bool // whether an object has that class
+	Fits   func(o *clientcore.Object) bool // whether an object has that class
 }
 
 // Launch draws a projectile below the parent of its shooter, which is at the given location.
@@ -146,7 +146,7 @@ func (s *Stage) Launch(p *Projectile, at do.Location, flight playback.Flight) {
 }
 
 // launched returns the track that Launch has started for an object, or nil.
-func (s *Stage) launched(o *repository.Object, from Origin) *playback.Track {
+func (s *Stage) launched(o *clientcore.Object, from Origin) *playback.Track {
 	if from == (Origin{}) {
 		return nil
 	}
@@ -178,12 +178,12 @@ func (s *Stage) catchUp() {
 		return
 	}
 
-	s.client.Spawn(&repository.Handler{What: "timeline", Task: func(context.Context) error {
+	s.client.Spawn("timeline", func(context.Context) error {
 		if s.Play.Overdue(s.clock()) {
 			s.Advance()
 		}
 		return nil
-	}})
+	})
 }
 
 // hear learns of an entry after the game's handler, and of a leave before it. So what those give to Later surrounds
@@ -208,14 +208,14 @@ func (s *Stage) hear(h repository.Heard) {
 	}
 }
 
-func (s *Stage) enter(o *repository.Object) {
+func (s *Stage) enter(o *clientcore.Object) {
 	if f := o.Class.Marked(fields.Position); f != nil && o.Values[f.Slot] != nil {
 		s.start(o, f, o.Values[f.Slot])
 	}
 }
 
 // start begins the track of an object, unless the game cannot draw it.
-func (s *Stage) start(o *repository.Object, f *do.Field, encoded []byte) {
+func (s *Stage) start(o *clientcore.Object, f *do.Field, encoded []byte) {
 	if o == nil || !o.Related() {
 		return
 	}

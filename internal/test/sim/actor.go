@@ -124,7 +124,7 @@ func (a *actor) later(mean int64, alive func() bool, act func()) {
 }
 
 // config is the configuration of the repositories.
-func (a *actor) config(side do.Side) repository.Config {
+func (a *actor) config() repository.Config {
 	var borrowing repository.Borrowing
 	if a.w.opts.Bypass {
 		borrowing = repository.EagerBorrowing()
@@ -133,10 +133,15 @@ func (a *actor) config(side do.Side) repository.Config {
 	return repository.Config{
 		PartLeast: 1,
 		Borrowing: borrowing,
-		Registry:  a.w.game, Side: side, Random: a.w.rand.Uint64, Timeout: 3 * time.Second,
-		Report: func(err error) { a.w.note(a.name, "report: %v", err) },
+		Registry:  a.w.game, Side: do.SideAI, Random: a.w.rand.Uint64, Timeout: actorTimeout,
+		Report: a.report,
 	}
 }
+
+// actorTimeout limits the calls of AIs and clients.
+const actorTimeout = 3 * time.Second
+
+func (a *actor) report(err error) { a.w.note(a.name, "report: %v", err) }
 
 // startAI starts an AI process.
 func (w *world) startAI(i int) {
@@ -150,7 +155,7 @@ func (w *world) startAI(i int) {
 	a := &process{actor: actor{w: w, place: i, sight: newSight()}, instance: do.NewID(0, w.now/ms, w.rand.Uint64())}
 	a.process, a.openings.a, a.passed = a, a, map[string]int{}
 	a.name = w.name(a.instance, fmt.Sprint("ai", i+1, "."))
-	cfg := a.config(do.SideAI)
+	cfg := a.config()
 	if w.chance(30) {
 		cfg.Registry = w.tickedGame
 	}
@@ -328,7 +333,9 @@ func (c *player) come() {
 		c.w.after(c.w.within(500*ms), c.dial) // there is no agent now
 		return
 	}
-	config := clientcore.ClientConfig{Datagrams: c.w.chance(80), Returns: c.w.chance(85)}
+	config := clientcore.Config{
+		Registry: c.w.game, Timeout: actorTimeout, Report: c.report, Datagrams: c.w.chance(80), Returns: c.w.chance(85),
+	}
 	config.Small = c.w.opts.Crowds && c.w.chance(80)
 	if c.w.opts.Handovers {
 		config.Visit = c.visit
@@ -336,7 +343,7 @@ func (c *player) come() {
 	if c.w.playing && c.w.chance(50) {
 		config.Login = c.login
 	}
-	c.client = clientcore.NewClient(c.config(do.SideClient), config)
+	c.client = clientcore.NewClient(config)
 	c.handles, c.follows = nil, map[*clientcore.Handle]followed{}
 	c.generated, c.ended, c.tasks = 0, 0, 0
 	c.dialling, c.busy = false, 0
@@ -439,13 +446,21 @@ func (a *actor) checkQuiet() {
 	}
 }
 
+// engine is what an AI and a client can both do.
+type engine interface {
+	viewer
+	loop.Driver
+	Quiet() bool
+	ViewOf(do.ID) (repository.ObjectView, bool)
+}
+
 // state returns the actor's repository, or nil if it has none now.
-func (a *actor) state() *repository.State {
+func (a *actor) state() engine {
 	switch {
 	case a.process != nil:
-		return &a.process.ai.State
+		return a.process.ai
 	case a.player.client != nil:
-		return &a.player.client.State
+		return a.player.client
 	}
 	return nil
 }

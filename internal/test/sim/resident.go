@@ -10,7 +10,6 @@ import (
 
 	"github.com/otpd/otpd/clientagent"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/clientcore"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
@@ -53,9 +52,10 @@ func (r *resident) come() {
 		w.after(dialEvery, r.come)
 		return
 	}
-	r.client = clientcore.NewClient(repository.Config{
-		Registry: w.game, Side: do.SideClient, Random: w.rand.Uint64, Report: func(err error) { w.note(r.name, "report: %v", err) },
-	}, clientcore.ClientConfig{Returns: true, Login: r.login})
+	r.client = clientcore.NewClient(clientcore.Config{
+		Registry: w.game, Report: func(err error) { w.note(r.name, "report: %v", err) },
+		Returns: true, Login: r.login,
+	})
 	r.dialling = false
 	r.connect(a)
 	r.run(func() { r.client.Start(w.now) })

@@ -9,9 +9,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/internal/repository/clientcore"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/rig/cluster"
 	"github.com/otpd/otpd/wire"
 )
@@ -38,9 +40,9 @@ func (w *world) newProgram(name string) *program {
 	return p
 }
 
-func (p *program) config(side do.Side) repository.Config {
+func (p *program) config() repository.Config {
 	return repository.Config{
-		Registry: p.w.game, Side: side, Random: p.w.random, Timeout: 5 * time.Second,
+		Registry: p.w.game, Side: do.SideAI, Random: p.w.random, Timeout: 5 * time.Second,
 		Report: func(err error) { p.say("reports: %v", err) },
 	}
 }
@@ -51,7 +53,7 @@ func (p *program) say(format string, args ...any) { p.w.say(p.name+": "+format, 
 func (w *world) startAI(name string) {
 	p := w.newProgram(name)
 	p.id = w.names.ID(name)
-	p.ai = aicore.NewAI(p.config(do.SideAI), aicore.AIConfig{Instance: p.id})
+	p.ai = aicore.NewAI(p.config(), aicore.AIConfig{Instance: p.id})
 	p.part = w.Join(name, func(m wire.Message) []wire.Message {
 		p.on(func() { p.ai.Step(m, w.Now()) })
 		return p.ai.TakeOutput()
@@ -71,7 +73,8 @@ func (w *world) startClient(name string) *program {
 	p := w.newProgram(name)
 	p.id = do.NewID(0, w.Now()/int64(time.Millisecond), w.random())
 	w.names.Printer.Names[p.id] = name + "'s session"
-	p.client = clientcore.NewClient(p.config(do.SideClient), clientcore.ClientConfig{Datagrams: true})
+	cfg := p.config()
+	p.client = clientcore.NewClient(clientcore.Config{Registry: cfg.Registry, Timeout: cfg.Timeout, Report: cfg.Report, Datagrams: true})
 	p.conn = w.Connect(name, p.id, p)
 	p.run(func() { p.client.Start(w.Now()) })
 	return p
@@ -93,11 +96,19 @@ func (p *program) run(f func()) {
 	}
 }
 
-func (p *program) state() *repository.State {
+// engine is what an AI and a client can both do.
+type engine interface {
+	binding.Link
+	loop.Driver
+	Find(do.ID) any
+	View() []repository.ObjectView
+}
+
+func (p *program) state() engine {
 	if p.ai != nil {
-		return &p.ai.State
+		return p.ai
 	}
-	return &p.client.State
+	return p.client
 }
 
 // task runs f as a handler, and reports its result when it has ended.

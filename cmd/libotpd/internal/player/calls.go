@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/clientcore"
 	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
@@ -36,13 +36,13 @@ const answerTime = time.Hour
 
 // incomingCall is a call to an owned object, which the game has not answered yet.
 type incomingCall struct {
-	*repository.Incoming
+	*clientcore.Incoming
 	field  field
 	expiry *loop.Timer
 }
 
-// Answer implements repository.Mirror.
-func (p *player) Answer(record *repository.Object, call *repository.Incoming, arg []byte) {
+// Answer implements clientcore.Mirror.
+func (p *player) Answer(record *clientcore.Object, call *clientcore.Incoming, arg []byte) {
 	served := record.Class.Field(call.Field)
 	f, known := p.fieldOf(record, served)
 	if !known {

@@ -195,7 +195,7 @@ const forever = 100 * 365 * 24 * time.Hour
 func (p *player) awaitGame(ctx context.Context, what string, start func(done func(error))) error {
 	ctx, cancel := context.WithTimeout(ctx, forever)
 	defer cancel()
-	return p.core.State.Elsewhere(ctx, what, start)
+	return p.core.AwaitElsewhere(ctx, what, start)
 }
 
 func (p *player) answer(c *command, result any, err error) {

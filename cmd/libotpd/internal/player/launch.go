@@ -7,7 +7,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/clientcore"
 	"github.com/otpd/otpd/internal/repository/playback"
 	"github.com/otpd/otpd/internal/repository/stage"
 	"github.com/otpd/otpd/wire"
@@ -90,7 +90,7 @@ func (p *player) launch(shooter *object, f flight) {
 	projectile := &stage.Projectile{
 		Origin: stage.Origin{By: shooter.record.ID, Input: input},
 		Class:  f.class.Name(),
-		Fits:   func(o *repository.Object) bool { return slices.Contains(lineage(o.Class), f.class.Name()) },
+		Fits:   func(o *clientcore.Object) bool { return slices.Contains(lineage(o.Class), f.class.Name()) },
 	}
 
 	p.timeline().Launch(projectile, shooter.record.At, playback.Flight{

@@ -18,7 +18,6 @@ import (
 	"github.com/otpd/otpd/cmd/libotpd/internal/mailbox"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/do/dc"
-	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/clientcore"
 	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/repository/stage"
@@ -148,7 +147,7 @@ func (p *player) dial() (*client.Repository, error) {
 func (p *player) Attach(c *clientcore.Client, l *loop.Loop) {
 	p.core = c
 	p.loop = l
-	p.view = view{objects: map[*repository.Object]*object{}}
+	p.view = view{objects: map[*clientcore.Object]*object{}}
 
 	c.GameSchema = p.schema
 	c.Config.Mirror = p

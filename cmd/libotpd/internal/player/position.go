@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/clientcore"
 	"github.com/otpd/otpd/internal/repository/playback"
 	"github.com/otpd/otpd/internal/repository/stage"
 )
@@ -108,9 +108,9 @@ func (s shape) Sample(encoded []byte) playback.Sample {
 
 func (shape) Between(a, b any, f float64) any { return a.(position).towards(b.(position), f) }
 
-func (s shape) Present(o *repository.Object) any { return s.decode(o.Values[s.served.Slot]) }
+func (s shape) Present(o *clientcore.Object) any { return s.decode(o.Values[s.served.Slot]) }
 
-func (shape) Origin(o *repository.Object) (origin stage.Origin) {
+func (shape) Origin(o *clientcore.Object) (origin stage.Origin) {
 	f := o.Class.FieldByName("Origin")
 	if f == nil || f.Slot < 0 {
 		return origin

@@ -6,7 +6,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/clientcore"
 	"github.com/otpd/otpd/internal/repository/stage"
 )
 
@@ -18,7 +18,7 @@ func (p *player) timeline() *stage.Stage {
 	return p.stage
 }
 
-func (p *player) shapeOf(record *repository.Object, served *do.Field) stage.Shape {
+func (p *player) shapeOf(record *clientcore.Object, served *do.Field) stage.Shape {
 	f, known := p.fieldOf(record, served)
 	if !known {
 		return nil

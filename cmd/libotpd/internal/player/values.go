@@ -9,7 +9,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/clientcore"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -17,7 +17,7 @@ import (
 type field struct{ declared, served *do.Field }
 
 // fieldOf looks up a field of the server in the game's schema.
-func (p *player) fieldOf(record *repository.Object, served *do.Field) (f field, known bool) {
+func (p *player) fieldOf(record *clientcore.Object, served *do.Field) (f field, known bool) {
 	if class := p.classOf(record); class != nil {
 		f = field{class.Field(served.Number), served}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/clientcore"
 	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
@@ -16,14 +17,14 @@ import (
 // view is what the game has been told about objects. Updates are the differences between it and the core's records,
 // so the game's copy is right whatever has caused a change.
 type view struct {
-	objects map[*repository.Object]*object
+	objects map[*clientcore.Object]*object
 	touched []*object     // may differ from their records
 	owning  loop.Waitlist // the commands own
 }
 
 // object is a record as the game knows it.
 type object struct {
-	record *repository.Object
+	record *clientcore.Object
 	class  *do.Class // in the game's schema
 
 	unseen bool // it is only declared
@@ -37,15 +38,15 @@ type object struct {
 }
 
 // classOf returns nil for an object that the game does not know, and therefore never hears of.
-func (p *player) classOf(record *repository.Object) *do.Class {
+func (p *player) classOf(record *clientcore.Object) *do.Class {
 	if p.schema == nil {
 		return record.Class
 	}
 	return p.schema.Class(record.Class.Name())
 }
 
-// Touch implements repository.Mirror.
-func (p *player) Touch(record *repository.Object) {
+// Touch implements clientcore.Mirror.
+func (p *player) Touch(record *clientcore.Object) {
 	switch o := p.objects[record]; {
 	case o == nil && record.Declared && !record.Related():
 		p.afterFrame(func() { p.introduce(record, "declare") })
@@ -56,8 +57,8 @@ func (p *player) Touch(record *repository.Object) {
 	}
 }
 
-// Hear implements repository.Mirror.
-func (p *player) Hear(record *repository.Object, turn repository.Turn, f *do.Field, value []byte) {
+// Hear implements clientcore.Mirror.
+func (p *player) Hear(record *clientcore.Object, turn repository.Turn, f *do.Field, value []byte) {
 	switch turn {
 	case repository.Entered:
 		p.introduce(record, "enter")
@@ -79,7 +80,7 @@ func (p *player) Hear(record *repository.Object, turn repository.Turn, f *do.Fie
 }
 
 // nameOf returns how messages name an object: an UberDOG by its class, if no other UberDOG has that.
-func (p *player) nameOf(record *repository.Object) string {
+func (p *player) nameOf(record *clientcore.Object) string {
 	if record.UberDOG && len(p.uberDOGsOf(record.Class.Name())) == 1 {
 		return record.Class.Name()
 	}
@@ -115,7 +116,7 @@ func (p *player) find(name string) (*object, error) {
 }
 
 // introduce reports an object with all its values.
-func (p *player) introduce(record *repository.Object, saw string) {
+func (p *player) introduce(record *clientcore.Object, saw string) {
 	class := p.classOf(record)
 	if class == nil || record.Gone {
 		return
@@ -160,7 +161,7 @@ func (o *object) value(declared *do.Field) []byte {
 	return field{declared, served}.narrow(o.record.Values[served.Slot])
 }
 
-func (p *player) forget(record *repository.Object, saw string) {
+func (p *player) forget(record *clientcore.Object, saw string) {
 	if p.objects[record] != nil {
 		delete(p.objects, record)
 		p.say(message{"saw": saw, "id": record.ID})
@@ -285,7 +286,7 @@ func (p *player) own(ctx context.Context, c *command) (any, error) {
 
 	var found do.ID
 	err = p.owning.Until(&p.core.Scheduler, ctx, "wait for an own "+class.Name(), func() bool {
-		for _, record := range p.core.EverOwned.Sorted() {
+		for _, record := range p.core.EverOwned() {
 			switch o := p.objects[record]; {
 			case o == nil || !record.Owned:
 			case o.class.Name() == class.Name():

@@ -26,7 +26,7 @@ func (p *player) set(c *command) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return nil, p.core.SendEncoded(o.record, set, to)
+	return nil, o.record.SendEncoded(set, to)
 }
 
 // cellAfter returns where an object is after a set.
@@ -67,10 +67,10 @@ func (p *player) move(c *command) (any, error) {
 	}
 
 	// The agent checks a move by the position, even if that has not changed.
-	if f := o.record.Class.Marked(fields.Position); f != nil && p.core.MaySet(o.record, f) {
+	if f := o.record.Class.Marked(fields.Position); f != nil && o.record.MaySet(f) {
 		set = fields.Merge(fields.MapOf(fields.Pair{Number: f.Number, Value: o.served(f)}), set)
 	}
-	return nil, p.core.SendEncoded(o.record, set, do.Location{Parent: parent, Zone: c.Zone})
+	return nil, o.record.SendEncoded(set, do.Location{Parent: parent, Zone: c.Zone})
 }
 
 func (c *command) parent() (do.ID, error) {
@@ -173,7 +173,7 @@ func (p *player) sendOne(o *object, f *do.Field, value []byte) error {
 	if err != nil {
 		return err
 	}
-	return p.core.SendEncoded(o.record, set, to)
+	return o.record.SendEncoded(set, to)
 }
 
 func (p *player) allow(c *command) (any, error) {
@@ -182,8 +182,6 @@ func (p *player) allow(c *command) (any, error) {
 		return nil, err
 	}
 
-	if !slices.Contains(o.record.Grants, f.served.Number) {
-		o.record.Grants = append(o.record.Grants, f.served.Number)
-	}
+	o.record.Allow(f.served.Number)
 	return nil, nil
 }

@@ -1,4 +1,4 @@
-package repository
+package clientcore
 
 import (
 	"fmt"
@@ -6,6 +6,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/class/fieldset"
+	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -15,13 +16,13 @@ type Mirror interface {
 	// Touch says that a record's values, location or ownership may be changing.
 	Touch(o *Object)
 	// Hear is called where a handler of the game would be queued. f and value are as in Heard.
-	Hear(o *Object, t Turn, f *do.Field, value []byte)
+	Hear(o *Object, t repository.Turn, f *do.Field, value []byte)
 	// Answer takes a call to an object's owner, which it answers once, now or later.
 	Answer(o *Object, call *Incoming, arg []byte)
 }
 
 func (o *Object) touchMirror() {
-	if m := o.s.Config.Mirror; m != nil {
+	if m := o.c.Config.Mirror; m != nil {
 		m.Touch(o)
 	}
 }
@@ -29,31 +30,36 @@ func (o *Object) touchMirror() {
 // SendEncoded is Save, Move and SendEvent for a client's record without a Go object. The fields are its class's, and
 // are either values or one event. After an error nothing has changed.
 func (o *Object) SendEncoded(set fields.Map, to do.Location) error {
+	if err := fits(len(set)); err != nil {
+		return err
+	}
 	if to != o.At && !o.Owned {
-		return fmt.Errorf("move %s: %w: it is not owned", o, ErrDenied)
+		return fmt.Errorf("move %s: %w: it is not owned", o, repository.ErrDenied)
 	}
 
-	kind := OpSet
+	kind := opSet
 	for f, value := range fieldset.Entries(o.Class, set) {
-		if !o.s.port.MaySet(o, f) {
-			return fmt.Errorf("%s of %s: %w", f, o.ID, ErrDenied)
+		if !o.MaySet(f) {
+			return fmt.Errorf("%s of %s: %w", f, o.ID, repository.ErrDenied)
 		}
 		if err := f.Check(value); err != nil {
 			return fmt.Errorf("%s of %s: %w", f, o.ID, &wire.Error{Code: wire.CodeValue, Text: err.Error()})
 		}
 		if !f.HasValue() {
-			kind = OpEvent
+			kind = opEvent
 		}
 	}
 
-	var ops []Op
+	var ops []op
 	if set.Len() > 0 {
-		ops = append(ops, Op{Kind: kind, Object: o, Fields: set, Old: o.saveFields(set)})
+		p := o.setOf(set)
+		p.kind = kind
+		ops = append(ops, p)
 	}
 	if to != o.At {
-		ops = append(ops, o.walkTo(to))
+		ops = append(ops, o.moveTo(to))
 	}
 	o.touchMirror()
-	o.s.AddOps(o, ops...)
+	o.addOps(ops)
 	return nil
 }

@@ -1,4 +1,4 @@
-package repository
+package clientcore
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/class/binding"
+	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/loop"
 )
 
@@ -25,13 +26,13 @@ type ownerView struct {
 	generated bool
 }
 
-// EnterOwnerView applies the entry of an owned object to its owner view, which is made if the game has a type for it. The order is:
+// enterOwnerView applies the entry of an owned object to its owner view, which is made if the game has a type for it. The order is:
 // required fields, OnGenerate, other fields (rule 156).
-func (o *Object) EnterOwnerView(e Entry) {
-	if o.OwnerView == nil {
-		o.OwnerView = newOwnerView(o)
+func (o *Object) enterOwnerView(e repository.Entry) {
+	if o.ownerView == nil {
+		o.ownerView = newOwnerView(o)
 	}
-	v := o.OwnerView
+	v := o.ownerView
 	if v == nil {
 		return
 	}
@@ -42,9 +43,9 @@ func (o *Object) EnterOwnerView(e Entry) {
 		return
 	}
 	v.generated = true
-	v.runLifeHandler(Generate)
-	o.s.Scheduler.Enqueue(loop.Runnable{Step: func() {
-		if o.OwnerView == v {
+	v.runLifeHandler(repository.Generate)
+	o.c.Scheduler.Enqueue(loop.Runnable{Step: func() {
+		if o.ownerView == v {
 			v.applyFields(e, false)
 		}
 	}})
@@ -52,16 +53,13 @@ func (o *Object) EnterOwnerView(e Entry) {
 
 // newOwnerView returns nil if the game has no type for owners of the class.
 func newOwnerView(o *Object) *ownerView {
-	if o.s.Config.Registry == nil {
-		return nil
-	}
-	b := binding.BehaviourFor(o.s.Config.Registry, o.Class.Name(), do.SideOwner)
+	b := o.behaviourFor(do.SideOwner)
 	if b == nil || b.Side() != do.SideOwner {
 		return nil
 	}
-	in, err := o.s.newInstance(b)
+	in, err := b.New()
 	if err != nil {
-		o.s.Report(fmt.Errorf("repository: owner view of %s: %w", o, err))
+		o.c.Report(fmt.Errorf("repository: owner view of %s: %w", o, err))
 		return nil
 	}
 	v := &ownerView{o: o, inst: in, behaviour: b}
@@ -69,22 +67,22 @@ func newOwnerView(o *Object) *ownerView {
 	return v
 }
 
-// ApplyFields applies an entry's required fields, or the others.
-func (v *ownerView) applyFields(e Entry, required bool) {
+// applyFields applies an entry's required fields, or the others.
+func (v *ownerView) applyFields(e repository.Entry, required bool) {
 	for _, f := range v.o.Class.Stored() {
 		if f.Keywords.Has(fields.Required) == required {
 			value, ok := e.Fields.Get(f.Number)
 			if !ok {
 				value = nil
 			}
-			v.apply(f, value, Snapshot)
+			v.apply(f, value, repository.Snapshot)
 		}
 	}
 }
 
 // apply sets a field, or unsets it if value is nil, and runs its On handler.
-func (v *ownerView) apply(f *do.Field, value []byte, n news) {
-	s := v.o.s
+func (v *ownerView) apply(f *do.Field, value []byte, n repository.News) {
+	c := v.o.c
 	old, had := v.inst.Saved(f.Number)
 	if !had {
 		old = f.Initial()
@@ -93,36 +91,35 @@ func (v *ownerView) apply(f *do.Field, value []byte, n news) {
 	if value == nil {
 		v.inst.Forget(f.Number)
 	} else if _, _, err := v.inst.Apply(f.Number, value); err != nil {
-		s.Report(fmt.Errorf("repository: apply %s of the owner view of %s: %w", f.Name, v.o, err))
+		c.Report(fmt.Errorf("repository: apply %s of the owner view of %s: %w", f.Name, v.o, err))
 		return
 	}
-	if n != Snapshot && v.behaviour.HandlesEntries(f.Number) {
-		a := v.o.entriesHandler(v.behaviour, v.inst, f, old, value, n)
-		a.OwnerView = v
-		s.Spawn(a)
+	if n != repository.Snapshot && v.behaviour.HandlesEntries(f.Number) {
+		h := &handler{object: v.o, ownerView: v, missed: n == repository.Earlier}
+		h.what, h.task = repository.EntriesTask(v.behaviour, v.inst, f, old, value)
+		c.spawn(h)
 	}
-	if n != Snapshot && v.behaviour.Handles(f.Number) {
-		s.Spawn(&Handler{Object: v.o, OwnerView: v, Field: f, Arg: old, missed: n == missed})
+	if n != repository.Snapshot && v.behaviour.Handles(f.Number) {
+		c.spawn(&handler{object: v.o, ownerView: v, field: f, arg: old, missed: n == repository.Earlier})
 	}
 }
 
-// End ends the view with the ownership. v may be nil.
-func (v *ownerView) End(l Life) {
+// hears reports whether the view has a handler for an event or a molecular. v may be nil.
+func (v *ownerView) hears(f *do.Field) bool {
+	return v != nil && f.Keywords.Audience().Any(fields.Owns) && v.behaviour.Handles(f.Number)
+}
+
+// end ends the view with the ownership. v may be nil.
+func (v *ownerView) end(l repository.Life) {
 	if v != nil {
-		v.o.OwnerView = nil
+		v.o.ownerView = nil
 		v.runLifeHandler(l)
 		v.inst.Detach()
 	}
 }
 
-func (v *ownerView) runLifeHandler(l Life) {
-	run := [...]func(context.Context, *binding.Instance) error{
-		Generate: v.behaviour.Generate, Disable: v.behaviour.Disable, Delete: v.behaviour.Delete,
-	}[l]
-	v.o.s.Spawn(&Handler{
-		What: lifeNames[l], Object: v.o, OwnerView: v,
-		Task: func(ctx context.Context) error { return run(ctx, v.inst) },
-	})
+func (v *ownerView) runLifeHandler(l repository.Life) {
+	v.o.c.spawn(&handler{what: l.String(), object: v.o, ownerView: v, task: l.Task(v.behaviour, v.inst)})
 }
 
 // checkUnchanged is the error of a handler that set fields of an owner view, which are never sent.
@@ -138,16 +135,14 @@ func (v *ownerView) checkUnchanged() error {
 // update updates location, owner and version in the Go object. v may be nil.
 func (v *ownerView) update() {
 	if v != nil {
-		v.inst.SetLocation(v.o.At)
-		v.inst.SetOwner(v.o.Owner)
-		v.inst.SetVersion(v.o.Version)
+		v.o.CopyTo(v.inst)
 	}
 }
 
 // FindOwner is the owner view of an object, nil if it is not owned here or has none.
-func (s *State) FindOwner(id do.ID) any {
-	if o := s.Objects[id]; o != nil && o.OwnerView != nil {
-		return o.OwnerView.inst.Target()
+func (c *Client) FindOwner(id do.ID) any {
+	if o := c.Objects[id]; o != nil && o.ownerView != nil {
+		return o.ownerView.inst.Target()
 	}
 	return nil
 }
@@ -163,20 +158,20 @@ func (v *ownerView) Save(*do.Object) error {
 func (v *ownerView) Commit(_ context.Context, x *do.Object) error { return v.Save(x) }
 
 // Delete deletes the object.
-func (v *ownerView) Delete(*do.Object) error { return v.o.s.Delete(v.self()) }
+func (v *ownerView) Delete(*do.Object) error { return v.o.c.Delete(v.self()) }
 
 // Move moves the object.
-func (v *ownerView) Move(_ *do.Object, to do.Location) error { return v.o.s.Move(v.self(), to) }
+func (v *ownerView) Move(_ *do.Object, to do.Location) error { return v.o.c.Move(v.self(), to) }
 
 // SendEvent sends an event of the object. A molecular is a set of values, and fails.
 func (v *ownerView) SendEvent(_ *do.Object, f *do.Field, arg []byte, to do.Channel) error {
 	if f.HasValue() {
 		return fmt.Errorf("repository: send %s of the owner view of %s: %w", f, v.o.ID, ErrOwnerView)
 	}
-	return v.o.s.SendEvent(v.self(), f, arg, to)
+	return v.o.c.SendEvent(v.self(), f, arg, to)
 }
 
 // Call calls a field of the object.
 func (v *ownerView) Call(ctx context.Context, _ *do.Object, f *do.Field, req []byte) ([]byte, error) {
-	return v.o.s.Call(ctx, v.self(), f, req)
+	return v.o.c.Call(ctx, v.self(), f, req)
 }
