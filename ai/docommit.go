@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 )
 
 // Commit sends what the running handler has done since its last wait, and waits until the database has it. A call needs
@@ -17,8 +17,8 @@ func (r *Repository) Commit(ctx context.Context) error { return r.core.CommitTra
 //
 // If the error matches [CodeUnknown], the changes may have been applied, and may or may not survive a crash.
 func (r *Repository) DoCommit(ctx context.Context, fn func(ctx context.Context) error) error {
-	var used repository.Footprint
-	err := r.DoWait(repository.CreditedToFunc(ctx, fn), func(ctx context.Context) (err error) {
+	var used aicore.Footprint
+	err := r.DoWait(aicore.CreditedToFunc(ctx, fn), func(ctx context.Context) (err error) {
 		used, err = r.core.RunForCommit(ctx, fn)
 		return err
 	})
@@ -28,7 +28,7 @@ func (r *Repository) DoCommit(ctx context.Context, fn func(ctx context.Context) 
 
 	err = r.DoWait(ctx, func(ctx context.Context) error { return r.core.AwaitStored(ctx, used) })
 	if err != nil {
-		return fmt.Errorf("ai: %w", repository.NotStored(err))
+		return fmt.Errorf("ai: %w", aicore.NotStored(err))
 	}
 	return nil
 }

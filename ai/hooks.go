@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -37,7 +37,7 @@ type Next = func(ctx context.Context, arg any) (reply any, err error)
 // handler does. It may replace the argument and the reply by others of the same Go type. Any other type fails the handler. When next returns,
 // the method's changes have not been sent yet, and can still be refused.
 func (r *Repository) Use(middleware func(ctx context.Context, in Invocation, next Next) (reply any, err error)) {
-	r.core.Use(func(ctx context.Context, in repository.Invocation, next Next) (any, error) {
+	r.core.Use(func(ctx context.Context, in aicore.Invocation, next Next) (any, error) {
 		return middleware(ctx, Invocation(in), next)
 	})
 }
@@ -56,7 +56,7 @@ func (r *Repository) Use(middleware func(ctx context.Context, in Invocation, nex
 //
 // A caller's calls keep their order only if they go to the same name and choose does not wait. Events still reach all processes.
 func (r *Repository) Route(id do.ID, name string, choose func(ctx context.Context, call Invocation) (name string, err error)) error {
-	return r.core.Route(id, name, func(ctx context.Context, in repository.Invocation) (string, error) {
+	return r.core.Route(id, name, func(ctx context.Context, in aicore.Invocation) (string, error) {
 		return choose(ctx, Invocation(in))
 	})
 }

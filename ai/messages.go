@@ -10,7 +10,7 @@ import (
 	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/aicore"
-	"github.com/otpd/otpd/internal/repository/courier"
+	"github.com/otpd/otpd/internal/repository/aicore/courier"
 	"github.com/otpd/otpd/internal/stored/messagerow"
 )
 
@@ -36,13 +36,13 @@ func To[T any](r *Repository, id do.ID) *T {
 // undone, and runs again or fails with [CodeConflict]. So keep the id in a field, and let the message's method clear
 // that. Never take the id from a player, who could then cancel any message.
 func Cancel(r *Repository, message do.ID) error {
-	return r.core.NoteFailure(do.ID{}, r.core.CancelMessage(message))
+	return r.core.NoteFailure(do.ID{}, r.courier.Cancel(message))
 }
 
 // Pending reports whether a message has been neither delivered nor cancelled, nor dropped by an operator. It waits, as
 // [Load] does.
 func Pending(ctx context.Context, r *Repository, message do.ID) (bool, error) {
-	return r.core.HasMessage(ctx, message)
+	return r.courier.Has(ctx, message)
 }
 
 // prefersRows reports whether the world of a test wants messages delivered to rows wherever they can be.
@@ -79,7 +79,7 @@ func (r *Repository) logUndelivered(e *courier.UndeliveredError) {
 
 // messageMetrics returns the numbers of durable messages.
 func (r *Repository) messageMetrics() []Metric {
-	n := r.core.MessageCounts()
+	n := &r.courier.Counts
 	return []Metric{
 		{
 			Name: "otpd_ai_messages_delivered_total", Counter: true, Value: float64(n.Delivered.Load()),

@@ -99,7 +99,7 @@ func Find[T any](r *Repository, id do.ID) *T {
 // FindAll returns all objects of a type, or of a class whatever their type, in the order of their ids. Its cost depends on the
 // number of results, not on the number of other objects. Objects of subclasses are included if the class has the word subclasses: see
 // [do.Traits].
-func FindAll[T any](r *Repository) []*T { return repository.FindAll[T](&r.core.State) }
+func FindAll[T any](r *Repository) []*T { return aicore.FindAll[T](r.core) }
 
 // AddInterest makes the objects in zones below a parent visible here, whatever process runs them.
 func (r *Repository) AddInterest(parent do.ID, zones ...do.Zone) (Interest, error) {
@@ -150,7 +150,7 @@ func (r *Repository) CreateStored(ctx context.Context, obj any, p Place) (do.ID,
 // wire.CodeNoClass if it is not of T's class or a subclass, so id may come from a player.
 func Load[T any](ctx context.Context, r *Repository, id do.ID) (Row[T], error) {
 	defer r.core.BeginReading()()
-	if err := r.core.AwaitRows(ctx, "load "+id.String(), repository.Reading{ID: id}); err != nil {
+	if err := r.core.AwaitRows(ctx, "load "+id.String(), aicore.Reading{ID: id}); err != nil {
 		return Row[T]{}, err
 	}
 	b, err := r.Request(ctx, do.Control(do.RoleDatabase), func(c uint32) wire.Body { return &wire.DBGet{Context: c, DO: id} })
@@ -297,7 +297,7 @@ func Store[T any](ctx context.Context, r *Repository, id do.ID, obj *T, row uint
 // returns, and runs again when the zone is there. One that cannot run again fails with [CodeAsleep]: see [Repository.WakeZones]. A tick and
 // the hooks of zones just find nothing there. The same goes for [Near].
 func In[T any](r *Repository, parent do.ID, zones ...do.Zone) []*T {
-	return repository.In[T](&r.core.State, parent, zones)
+	return aicore.In[T](r.core, parent, zones)
 }
 
 // WakeZones waits until all persistent objects in some zones are in memory. This process must run the parent. If that is not paged, it waits

@@ -16,7 +16,8 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/aicore"
-	"github.com/otpd/otpd/internal/repository/courier"
+	"github.com/otpd/otpd/internal/repository/aicore/courier"
+	"github.com/otpd/otpd/internal/repository/aicore/scorekeeper"
 	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/web/routes"
 	"github.com/otpd/otpd/messagedirector"
@@ -36,7 +37,7 @@ var (
 	// ErrOffGrid is wrapped by errors about a position outside of the grid that the object is on.
 	ErrOffGrid = repository.ErrOffGrid
 	// ErrNoParent is wrapped by the refusal of a Create or Move below a parent that does not exist.
-	ErrNoParent = repository.ErrNoParent
+	ErrNoParent = aicore.ErrNoParent
 	// ErrConfig is wrapped by errors about a Config.
 	ErrConfig = errors.New("wrong configuration")
 	// ErrRole is wrapped by the error of Run when this process was cut off, and another one has taken its role.
@@ -155,7 +156,8 @@ type holder = aicore.Holder
 type Repository struct {
 	// Set by Connect, then read-only.
 	holder
-	core     *aicore.AI
+	core     *aicore.State
+	courier  *courier.Courier
 	loop     *loop.Loop
 	log      *slog.Logger
 	name     string
@@ -211,10 +213,10 @@ type Interest = repository.Interest
 //
 // The timer then stops when the object leaves this process, before OnDisable or OnDelete. Its runs are handlers of the object, which they
 // need not find or name. They are left out while the object is being deleted, and while another AI has taken it from this one.
-type Timer = repository.Timer
+type Timer = aicore.Timer
 
 // CallerOf returns the caller of the handler with this context.
-func CallerOf(ctx context.Context) Caller { return Caller(repository.CallerOf(ctx)) }
+func CallerOf(ctx context.Context) Caller { return Caller(aicore.CallerOf(ctx)) }
 
 // Connect joins a cluster, offers the game's schema, and waits until the cluster's schema is known. It waits for a daemon
 // that is not up yet. Nothing runs until Run or Poll is called, which also sends what Create and others have left.
@@ -236,9 +238,9 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 		restore = func(ctx context.Context) error { return cfg.Restore(ctx, r) }
 	}
 	// Deadlines of calls are in the world's time, which the director has.
-	core := repository.Config{
+	core := aicore.Config{
 		Registry: cfg.Registry, Side: do.SideAI, Random: random, Timeout: cfg.Timeout, Recover: true, Dev: cfg.Dev,
-		Advise: func(advice repository.Advice) { repository.LogAdvice(r.log, "ai", advice, "name", r.name) },
+		Advise: func(advice aicore.Advice) { aicore.LogAdvice(r.log, "ai", advice, "name", r.name) },
 		Report: r.report, Now: func() int64 { return r.director.Now().UnixNano() },
 	}
 	core.Explain = func(text string, attrs ...any) { r.log.Info("ai: "+text, append(attrs, "name", r.name)...) }
@@ -246,7 +248,7 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 		Flush: r.flush, Pull: r.pull, Wake: r.wake, Ended: r.ended, Host: host,
 	}
 	if host == nil {
-		core.Borrowing = repository.UsualBorrowing()
+		core.Borrowing = aicore.UsualBorrowing()
 		began := time.Now()
 		core.Stopwatch = func() time.Duration { return time.Since(began) }
 		core.OnMachine = func(deadline int64) time.Time { return r.director.OnMachine(deadline) }
@@ -256,7 +258,7 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 		shell.Dev, shell.Warn = cfg.Dev, func(text string) { r.log.Log(context.Background(), r.wrong(), "ai: "+text, "name", r.name) }
 	} else {
 		core.Random, core.Now, core.Heard = host.Random, host.Now, host.Heard
-		if world, ok := host.(interface{ Borrowing() repository.Borrowing }); ok {
+		if world, ok := host.(interface{ Borrowing() aicore.Borrowing }); ok {
 			core.Borrowing = world.Borrowing()
 		}
 	}
@@ -264,12 +266,16 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 	if cfg.Instance.IsZero() {
 		cfg.Instance = do.NewID(0, core.Now()/int64(time.Millisecond), core.Random())
 	}
-	r.core = aicore.NewAI(core, aicore.AIConfig{
+	r.core = aicore.New(core, aicore.AIConfig{
 		Instance: cfg.Instance, Guest: cfg.Guest, Keep: cfg.Keep, Restore: restore, Role: cfg.Role, Grace: cfg.Grace,
 		Program: r.program, Differs: r.logDifference, Rank: aicore.RankOf(ctx), Trial: aicore.OnTrial(ctx),
-		PreferRows: prefersRows(host), Pool: cfg.Pool,
-		BuildID: r.buildID(ctx, cfg.Instance, core.Now()), CleanStart: aicore.IsCleanStart(ctx),
+		Pool: cfg.Pool, BuildID: r.buildID(ctx, cfg.Instance, core.Now()),
 	})
+	r.courier = courier.Attach(r.core, courier.Config{
+		Guest: cfg.Guest, PreferRows: prefersRows(host),
+		Build: r.core.BuildID(), CleanStart: aicore.IsCleanStart(ctx),
+	})
+	scores := scorekeeper.Attach(r.core)
 	r.holder = aicore.Hold(r.core)
 	r.core.Limits.Log = r.logRefusals
 	r.loop = loop.New(r.core, &r.core.Scheduler, shell)
@@ -308,8 +314,8 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 	r.core.AwaitStart()
 	r.loop.Post(r.core.Begin)
 	r.loop.Post(r.beginRoutes)
-	r.loop.Post(r.core.StartCourier)
-	r.loop.Post(r.core.Scores().Start)
+	r.loop.Post(r.courier.Start)
+	r.loop.Post(scores.Start)
 	if cfg.RestoreAtStart {
 		r.loop.Post(func() {
 			if !r.closed.Load() { // Close runs what was posted, also for a game that has failed to start
@@ -331,14 +337,14 @@ func (r *Repository) report(err error) {
 
 	h, level := new(repository.HandlerError), slog.LevelError
 	switch {
-	case repository.IsMistake(err):
+	case aicore.IsMistake(err):
 	case errors.Is(err, repository.ErrConcealed): // only the log has the details
 		level = slog.LevelInfo
 	case errors.Is(err, repository.ErrAnswered), errors.Is(err, wire.CodeLinkLost):
 		level = slog.LevelDebug
 	case errors.As(err, &h) && r.core != nil && r.core.Restores(): // it may have missed an object that Restore creates again
 		level = slog.LevelInfo
-	case errors.Is(err, repository.ErrLate), errors.As(err, &h) && h.Tick && errors.Is(err, wire.CodeConflict):
+	case errors.Is(err, aicore.ErrLate), errors.As(err, &h) && h.Tick && errors.Is(err, wire.CodeConflict):
 		level = slog.LevelWarn
 	case !passes(err):
 	case errors.As(err, &h) && h.Handler == aicore.RestoreName: // Restore is repeated
@@ -348,12 +354,12 @@ func (r *Repository) report(err error) {
 	}
 	text := "ai: a background operation failed"
 	switch {
-	case errors.Is(err, repository.ErrLate):
+	case errors.Is(err, aicore.ErrLate):
 		text = "ai: the game loop is too slow"
 	case !errors.As(err, &h):
 	case h.Tick:
 		text = "ai: a part of a tick failed"
-	case errors.Is(err, repository.ErrNotConfirmed):
+	case errors.Is(err, aicore.ErrNotConfirmed):
 		text = "ai: a handler's changes are applied, but not confirmed"
 	default:
 		text = "ai: a handler failed, and its changes were rolled back"
@@ -515,7 +521,7 @@ func (r *Repository) Close() {
 func (r *Repository) Do(fn func(ctx context.Context) error) error {
 	parent := context.Background()
 	if !r.begun.Load() {
-		parent = repository.AtStart()
+		parent = aicore.AtStart()
 	}
 	return r.core.StartTask(parent, fn, nil, true, r.loop.PostTask)
 }
@@ -525,7 +531,7 @@ func (r *Repository) Do(fn func(ctx context.Context) error) error {
 // was undone. If DoThen returns ErrClosed, done is not called. fn counts as a request of the game, which wakes any
 // zone, unless ctx is derived from that of the calling handler.
 func (r *Repository) DoThen(ctx context.Context, fn func(ctx context.Context) error, done func(err error)) error {
-	return r.core.StartTask(ctx, fn, done, repository.OfHandler(ctx), r.loop.Post)
+	return r.core.StartTask(ctx, fn, done, aicore.OfHandler(ctx), r.loop.Post)
 }
 
 // DoWait runs fn as a handler and waits until it has returned. It can be called on any goroutine but the loop's, where it

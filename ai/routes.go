@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/internal/web/routes"
 	"github.com/otpd/otpd/wire"
 )
@@ -38,7 +38,7 @@ func credited(pattern string, h http.Handler) http.Handler {
 	name := fmt.Sprintf("%.100s", pattern)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		// In place, because the server removes the temporary files of this request's form.
-		*r = *r.WithContext(repository.CreditedTo(r.Context(), name))
+		*r = *r.WithContext(aicore.CreditedTo(r.Context(), name))
 		h.ServeHTTP(w, r)
 	})
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/class/binding"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -141,7 +141,7 @@ func askRows[T any](ctx context.Context, r *Repository, ask func(context uint32)
 
 // askClass asks the database about the rows of exactly one class, after those that earlier handlers insert or remove.
 func (r *Repository) askClass(ctx context.Context, class *do.Class, ask func(context uint32) wire.Body) (wire.Body, error) {
-	if err := r.core.AwaitRows(ctx, "query "+class.Name(), repository.Reading{Class: class}); err != nil {
+	if err := r.core.AwaitRows(ctx, "query "+class.Name(), aicore.Reading{Class: class}); err != nil {
 		return nil, err
 	}
 	return r.Request(ctx, do.Control(do.RoleDatabase), ask)

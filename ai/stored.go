@@ -10,11 +10,12 @@ import (
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/wire"
 )
 
 // ErrTransaction is wrapped by errors about what is not possible in a transaction.
-var ErrTransaction = repository.ErrTransaction
+var ErrTransaction = aicore.ErrTransaction
 
 // ErrUnchanged is wrapped by the error of a Transact whose function has changed nothing. It wraps [ErrTransaction].
 // Nothing has gone wrong, so a loop over many rows goes on:
@@ -22,7 +23,7 @@ var ErrTransaction = repository.ErrTransaction
 //	if err != nil && !errors.Is(err, ai.ErrUnchanged) {
 //		return err
 //	}
-var ErrUnchanged = repository.ErrUnchanged
+var ErrUnchanged = aicore.ErrUnchanged
 
 // Transact lets fn change db fields of stored objects and has all of it done, or nothing, in one transaction of the
 // database, whatever fails when. The objects are of this repository, or rows that Load or Query returned; they may be

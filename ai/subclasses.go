@@ -9,7 +9,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/internal/stored/valueorder"
 	"github.com/otpd/otpd/wire"
 )
@@ -236,7 +236,7 @@ func (f *family) compare(a, b *table) int {
 // rank adds the rows that come earlier in the other tables to the rank of a row in its own.
 func (f *family) rank(ctx context.Context) (wire.Body, error) {
 	id := f.query.Rank
-	if err := f.r.core.AwaitRows(ctx, "rank "+id.String(), repository.Reading{ID: id}); err != nil {
+	if err := f.r.core.AwaitRows(ctx, "rank "+id.String(), aicore.Reading{ID: id}); err != nil {
 		return nil, err
 	}
 	b, err := f.r.Request(ctx, do.Control(do.RoleDatabase), func(c uint32) wire.Body { return &wire.DBGet{Context: c, DO: id} })

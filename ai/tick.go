@@ -5,12 +5,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 )
 
 // ErrTick is wrapped by errors about what a tick cannot do: wait, or, in [Repository.Tick], change what the database
 // keeps outside of [Atomic].
-var ErrTick = repository.ErrTick
+var ErrTick = aicore.ErrTick
 
 // Tick runs fn as a game loop, once each period (at least 1 ms), until [Repository.Stop]. dt is the game time since the tick before. It
 // is period, or a multiple of it after a late tick: ticks that were missed are not made up for.
@@ -36,7 +36,7 @@ func (r *Repository) Tick(period time.Duration, fn func(ctx context.Context, dt 
 //
 // See https://github.com/otpd/otpd/blob/main/docs/games/handlers.md#the-game-loop.
 func TickEach[T any](r *Repository, period time.Duration, fn func(ctx context.Context, object *T, dt time.Duration) error) *Timer {
-	return repository.TickEach(&r.core.State, period, fn)
+	return aicore.TickEach(r.core, period, fn)
 }
 
 // Atomic runs fn at once, and what fn does happens as a whole or not at all. If fn returns an error or panics, or a value is refused, its
@@ -58,11 +58,11 @@ func TickEach[T any](r *Repository, period time.Duration, fn func(ctx context.Co
 //
 // In any other handler, fn's changes are sent with the rest of the handler, and a wait in fn sends what came before it, as anywhere.
 func Atomic(ctx context.Context, fn func(ctx context.Context) error) error {
-	return repository.Atomic(ctx, fn)
+	return aicore.Atomic(ctx, fn)
 }
 
 // MaxRewind is how far [NearAt] and a [History] look back.
-const MaxRewind = repository.MaxRewind
+const MaxRewind = aicore.MaxRewind
 
 // History remembers the recent values of a moving object, for lag compensation: a shot is judged by where its target was on the shooter's
 // screen. Add each value with the timestamp that clients give to their smoother. At then interpolates as a smoother

@@ -12,7 +12,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/otpdtest"
 )
 
@@ -110,7 +110,7 @@ func TestNoTickIsLostToALogout(t *testing.T) {
 				w.SetLink("game", otpdtest.Link{RoundTrip: 16 * time.Millisecond})
 				ticks := int64(0)
 				timer := start(w.game, func(ctx context.Context) error {
-					if !repository.Again(ctx) {
+					if !aicore.Again(ctx) {
 						ticks++
 					}
 					for _, x := range ai.FindAll[Rover](w.game) {

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 )
 
 // Teleport is Save for an object that jumps: no client draws it between its old and its new position, and [NearAt] does
@@ -32,7 +32,7 @@ type Sighting[T any] struct {
 // by [In]. See https://github.com/otpd/otpd/blob/main/docs/games/prediction.md#lag-compensation.
 func NearAt[T any](r *Repository, at do.Location, x, y, radius float64, seen time.Time) []Sighting[T] {
 	var all []Sighting[T]
-	repository.NearAt(&r.core.State, at, x, y, radius, seen, func(object *T, x, y float64) {
+	aicore.NearAt(r.core, at, x, y, radius, seen, func(object *T, x, y float64) {
 		all = append(all, Sighting[T]{object, x, y})
 	})
 	return all

@@ -7,8 +7,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository/clientcore"
-	"github.com/otpd/otpd/internal/repository/playback"
-	"github.com/otpd/otpd/internal/repository/stage"
+	"github.com/otpd/otpd/internal/repository/clientcore/playback"
+	"github.com/otpd/otpd/internal/repository/clientcore/stage"
 )
 
 // Launch shows the projectile of the predictor's last input at once: [Draw] lists it among the objects of the class

@@ -8,8 +8,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/class/binding"
-	"github.com/otpd/otpd/internal/repository/predict"
-	"github.com/otpd/otpd/internal/repository/stage"
+	"github.com/otpd/otpd/internal/repository/clientcore/predict"
+	"github.com/otpd/otpd/internal/repository/clientcore/stage"
 )
 
 // ErrAhead is wrapped by the error of [Predictor.Input] while the inputs of a whole second are not confirmed.

@@ -8,8 +8,8 @@ import (
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository/clientcore"
-	"github.com/otpd/otpd/internal/repository/playback"
-	"github.com/otpd/otpd/internal/repository/stage"
+	"github.com/otpd/otpd/internal/repository/clientcore/playback"
+	"github.com/otpd/otpd/internal/repository/clientcore/stage"
 )
 
 // shape says where a Go type has its position, and where that has the members that a Timeline reads.

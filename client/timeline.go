@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository/stage"
+	"github.com/otpd/otpd/internal/repository/clientcore/stage"
 )
 
 // Timeline shows the world slightly in the past, so that objects move evenly between the positions that arrive. It

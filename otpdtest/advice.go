@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/internal/sys/version"
 )
 
@@ -41,7 +41,7 @@ func parseRelease(text string) (release, error) {
 func (r release) before(other release) bool { return slices.Compare(r[:], other[:]) < 0 }
 
 // gives reports whether the release has a piece of advice.
-func (r release) gives(advice repository.Advice) bool {
+func (r release) gives(advice aicore.Advice) bool {
 	since, _ := parseRelease(advice.Since) // zero for the oldest advice
 	return r != release{} && !r.before(since)
 }

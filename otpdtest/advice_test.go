@@ -8,7 +8,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 )
 
 // getAdvice makes a refund that its error undoes.
@@ -50,8 +50,8 @@ func TestNewAdviceFailsOnlyTestsThatNameItsRelease(t *testing.T) {
 	t.Parallel()
 	advise := func(since string, options ...Option) string {
 		return failure(t, func(t testing.TB) {
-			advice := repository.Advice{Text: "think again", Since: since}
-			repository.LogAdvice(New(t, nil, options...).Log("game"), "ai", advice)
+			advice := aicore.Advice{Text: "think again", Since: since}
+			aicore.LogAdvice(New(t, nil, options...).Log("game"), "ai", advice)
 		})
 	}
 

@@ -14,6 +14,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/otpdtest/internal/control"
 )
 
@@ -236,7 +237,7 @@ func (h handler) Handle(ctx context.Context, r slog.Record) error {
 			fmt.Fprintf(&b, " %s", a)
 			return true
 		})
-		advice, isAdvice := repository.AdviceIn(ctx)
+		advice, isAdvice := aicore.AdviceIn(ctx)
 		fails := !isAdvice || h.logs.failOnAdviceOf.gives(advice)
 		if fails && h.logs.judge != nil {
 			h.logs.judge(control.Line{Who: h.name, Text: b.String(), Record: r})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/internal/repository/clientcore"
 	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/rig/cluster"
@@ -65,7 +66,7 @@ func (s *host) Random() uint64 { return s.w.rand.Uint64() }
 
 func (s *host) Log(given *slog.Logger) *slog.Logger { return s.w.log.of(s.name, given) }
 
-func (s *host) Borrowing() repository.Borrowing { return s.w.cfg.borrowing }
+func (s *host) Borrowing() aicore.Borrowing { return s.w.cfg.borrowing }
 
 func (s *host) PrefersRows() bool { return !s.w.cfg.inMemory }
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 )
 
 type Casket struct {
@@ -161,7 +161,7 @@ func TestLoopThatKeepsItsObjectsCostsByItsWaits(t *testing.T) {
 					for i := 0; i < len(remote) && err == nil; i++ {
 						err = body(ctx, round{game, ai.Find[CasketAI](game, own[0].ID()), remote[i].ID()})
 					}
-					visits = repository.Visits(ctx)
+					visits = aicore.Visits(ctx)
 					return err
 				})
 				return visits
@@ -182,12 +182,12 @@ func TestPagesOfNewObjectsCostByTheirNumber(t *testing.T) {
 			for page := range slices.Chunk(newCaskets(n), 100) {
 				require.NoError(t, inHandler(ctx, game, func(ctx context.Context) error {
 					err := createEach(ctx, game, page)
-					visits += repository.Visits(ctx)
+					visits += aicore.Visits(ctx)
 					return err
 				}))
 			}
 
-			require.Zero(t, repository.Visits(ctx), "the handler that waits for the pages has used no object")
+			require.Zero(t, aicore.Visits(ctx), "the handler that waits for the pages has used no object")
 			require.Len(t, ai.FindAll[CasketAI](game), n)
 			return nil
 		})

@@ -18,6 +18,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/rig/cluster"
 	"github.com/otpd/otpd/wire"
@@ -67,7 +68,7 @@ type config struct {
 	inMemory       bool // see DeliverInMemory
 	failOnAdviceOf release
 	invalid        error // of an option
-	borrowing      repository.Borrowing
+	borrowing      aicore.Borrowing
 	reportEvery    time.Duration
 }
 
@@ -95,7 +96,7 @@ func Interests(setting string) Option {
 // DirectSteps lets the steps of moving objects go from the game straight to the players, as they do on a real server.
 // Other processes and the database then have positions that are up to 100 ms old, and [World.Kill] takes the last steps
 // back. By default everybody has each step at once, which makes tests simpler.
-func DirectSteps() Option { return func(c *config) { c.borrowing = repository.EagerBorrowing() } }
+func DirectSteps() Option { return func(c *config) { c.borrowing = aicore.EagerBorrowing() } }
 
 // ReportEvery is [DirectSteps] with the daemon's setting report_every, so positions are up to that old. An interval
 // below 100 ms counts as 100 ms, and one above a second as a second.

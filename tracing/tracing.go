@@ -36,7 +36,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/internal/rules/secret"
 	"github.com/otpd/otpd/wire"
 )
@@ -131,7 +131,7 @@ func Use(r *ai.Repository, provider trace.TracerProvider) {
 // traceHandlers adds the middleware. derives says that the tracer's provider has the generator ids.
 func traceHandlers(r *ai.Repository, tracer trace.Tracer, derives bool) {
 	r.Use(func(ctx context.Context, in ai.Invocation, next ai.Next) (any, error) {
-		if call := repository.CallOf(ctx); derives && call != nil && call.Caller.Kind == do.KindSession {
+		if call := aicore.CallOf(ctx); derives && call != nil && call.Caller.Kind == do.KindSession {
 			// This twin of the agent's span is never ended, and so not sent. It has the same ids, and the same verdict of the sampler.
 			twin := startCall(tracer, callID{call.Caller, call.Context})
 			ctx = trace.ContextWithRemoteSpanContext(ctx, twin.SpanContext())
@@ -141,12 +141,12 @@ func traceHandlers(r *ai.Repository, tracer trace.Tracer, derives bool) {
 			caller := ai.CallerOf(ctx)
 			span.SetAttributes(
 				attribute.String("otpd.class", in.Class), attribute.Stringer("otpd.do", in.Object),
-				attribute.Stringer("otpd.caller", caller.Channel), attribute.Bool("otpd.again", repository.Again(ctx)),
+				attribute.Stringer("otpd.caller", caller.Channel), attribute.Bool("otpd.again", aicore.Again(ctx)),
 			)
 			if !caller.Account.IsZero() {
 				span.SetAttributes(attribute.Stringer("user.id", caller.Account))
 			}
-			repository.Observe(ctx, &run{tracer: tracer, span: span, secret: isSecret(r.Schema(), in)})
+			aicore.Observe(ctx, &run{tracer: tracer, span: span, secret: isSecret(r.Schema(), in)})
 		}
 		return next(ctx, in.Arg)
 	})
@@ -162,7 +162,7 @@ type run struct {
 	began, ended time.Time
 }
 
-// Waits implements repository.Observer. The span's name leaves out the ids in what, so that there are few names.
+// Waits implements aicore.Observer. The span's name leaves out the ids in what, so that there are few names.
 func (r *run) Waits(ctx context.Context, what string) func(error) {
 	if !trace.SpanContextFromContext(ctx).IsValid() { // the library waits with a context of its own
 		ctx, what = trace.ContextWithSpan(ctx, r.span), "save "+what
@@ -178,7 +178,7 @@ func (r *run) Waits(ctx context.Context, what string) func(error) {
 	}
 }
 
-// Committed implements repository.Observer.
+// Committed implements aicore.Observer.
 func (r *run) Committed(id do.ID) *wire.TraceCommit {
 	wait := r.wait
 	if r.wait = (trace.SpanContext{}); !wait.IsSampled() {
@@ -188,7 +188,7 @@ func (r *run) Committed(id do.ID) *wire.TraceCommit {
 	return &wire.TraceCommit{DO: id, Trace: traceID[:], Span: spanID[:], Began: r.began.UnixNano(), Ended: r.ended.UnixNano()}
 }
 
-// Ended implements repository.Observer.
+// Ended implements aicore.Observer.
 func (r *run) Ended(err error) { end(r.span, unlessSecret(err, r.secret)) }
 
 // isSecret reports whether the field of a handler is secret, or unknown.

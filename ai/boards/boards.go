@@ -32,7 +32,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository/aicore"
-	"github.com/otpd/otpd/internal/repository/scorekeeper"
+	"github.com/otpd/otpd/internal/repository/aicore/scorekeeper"
 	"github.com/otpd/otpd/internal/stored/scores"
 )
 
@@ -125,7 +125,9 @@ func (b Board) change(verb string, c scores.Change) error {
 	return b.wrap(verb, err)
 }
 
-func keeperOf(r *ai.Repository) *scorekeeper.Keeper { return aicore.Of(r).Scores() }
+func keeperOf(r *ai.Repository) *scorekeeper.Keeper {
+	return aicore.FeatureOf[*scorekeeper.Keeper](aicore.Of(r))
+}
 
 func invalid(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrInvalid, fmt.Sprintf(format, args...))

@@ -3,7 +3,7 @@ package jobs
 import (
 	"fmt"
 
-	"github.com/otpd/otpd/internal/repository/storedargs"
+	"github.com/otpd/otpd/internal/repository/aicore/storedargs"
 )
 
 // encode returns the value of Job.Args.

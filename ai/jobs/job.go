@@ -14,7 +14,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository/aicore"
-	"github.com/otpd/otpd/internal/repository/storedargs"
+	"github.com/otpd/otpd/internal/repository/aicore/storedargs"
 	"github.com/otpd/otpd/internal/stored/crashes"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/internal/stored/crashes"
 	"github.com/otpd/otpd/internal/sys/backoff"
 	"github.com/otpd/otpd/wire"
@@ -34,8 +34,8 @@ type run struct {
 	attempt uint32 // Job.Tries since this worker took the job
 	spared  bool   // the run was undone through no fault of its own before it had any effect, and is no attempt
 
-	suspect   bool                  // the job may have crashed a worker, so it runs alone
-	admission *repository.Admission // nil: the job has not asked for one yet
+	suspect   bool              // the job may have crashed a worker, so it runs alone
+	admission *aicore.Admission // nil: the job has not asked for one yet
 
 	replanned bool  // the handler has moved or cancelled its own job
 	next      *plan // with replanned: what follows if it succeeds; nil: nothing
@@ -169,7 +169,7 @@ func (w *Worker) perform(t *run) {
 		Last: int(t.job.Tries) >= t.h.policy.Attempts, Created: t.job.Created,
 	}
 	args := t.job.Args
-	effects := &repository.JobRun{
+	effects := &aicore.JobRun{
 		Pause:  func(ctx context.Context) { w.pause(ctx, t) },
 		Resume: func(ctx context.Context) { w.resume(ctx, t) },
 	}
@@ -206,7 +206,7 @@ func (w *Worker) perform(t *run) {
 
 // endWith adds the end of a job to the last transaction of its handler. The database refuses that transaction if the
 // job's row has changed, as when another worker has taken the job, so only one attempt counts.
-func (w *Worker) endWith(effects *repository.JobRun, t *run) error {
+func (w *Worker) endWith(effects *aicore.JobRun, t *run) error {
 	t.ending = true
 	taken := ai.Row[Job]{ID: t.id, Version: t.row, Object: t.job}
 	if t.renewing { // the handler cannot wait for the answer, and the renewal is ahead of its transaction

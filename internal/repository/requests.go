@@ -26,13 +26,13 @@ func (r *Requests) Add(request any) (context uint32) { return r.AddMarked(reques
 
 // AddMarked is Add for a context that also has the bits of mark, which are above MaxContext.
 func (r *Requests) AddMarked(request any, mark uint32) (context uint32) {
-	r.Last = r.next(mark)
+	r.Last = r.Next(mark)
 	r.Open[r.Last|mark] = request
 	return r.Last | mark
 }
 
-// next returns the first number after Last that is free as a context with the bits of mark.
-func (r *Requests) next(mark uint32) uint32 {
+// Next returns the first number after Last that is free as a context with the bits of mark.
+func (r *Requests) Next(mark uint32) uint32 {
 	for n := r.Last; ; {
 		n = (n + 1) & MaxContext
 		if _, used := r.Open[n|mark]; n != 0 && !used {

@@ -14,7 +14,7 @@ import (
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository"
-	"github.com/otpd/otpd/internal/repository/storedargs"
+	"github.com/otpd/otpd/internal/repository/aicore/storedargs"
 	"github.com/otpd/otpd/internal/stored/messagerow"
 	"github.com/otpd/otpd/wire"
 )

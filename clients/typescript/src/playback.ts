@@ -1,5 +1,5 @@
 // The core of the timeline: which server time is drawn, and which objects exist then. It reads no clock and knows no
-// schema. The conformance suite compares it with Go's internal/repository/playback. All times are milliseconds.
+// schema. The conformance suite compares it with Go's internal/repository/clientcore/playback. All times are milliseconds.
 
 import { Gauge, clamp, type Reading } from './gauge.js'
 import { Track, rareFrom, type Launch, type Sample } from './track.js'

@@ -135,7 +135,7 @@ func TestHandlerLeavesAsOneBundle(t *testing.T) {
 	a := x.made("Flippy", Place{})
 	b := x.made("Goofy", Place{Partition: a.ID().Partition()})
 	x.Buy = func(ctx context.Context, a *coretest.AvatarAI, o coretest.Order) (coretest.Receipt, error) {
-		require.Equal(t, do.NewID(8, 8, 8), repository.CallerOf(ctx).Account, "rule 91")
+		require.Equal(t, do.NewID(8, 8, 8), CallerOf(ctx).Account, "rule 91")
 		require.NoError(t, x.a.Change(&b.Object))
 		a.Gold -= 5
 		require.NoError(t, a.Say.Send("thanks"))
@@ -681,7 +681,7 @@ func TestCloseEndsWaits(t *testing.T) {
 
 // In dev mode an object that is touched off the loop fails with both stacks.
 func TestOffLoopFailsWithBothStacks(t *testing.T) {
-	x := newAITest(t, func(c *repository.Config) { c.Dev = true })
+	x := newAITest(t, func(c *Config) { c.Dev = true })
 	x.a.Scheduler.OwnLoop()
 	a := x.made("Flippy", Place{})
 	a.HP = 3

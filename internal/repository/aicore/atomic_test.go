@@ -155,7 +155,7 @@ func TestClosingEndsWhatWaitsToBeRepeated(t *testing.T) {
 func TestNothingThatIsSetIsLostInSilence(t *testing.T) {
 	for name, dev := range map[string]bool{"dev": true, "production": false} {
 		t.Run(name, func(t *testing.T) {
-			x := newAITest(t, func(c *repository.Config) { c.Dev = dev })
+			x := newAITest(t, func(c *Config) { c.Dev = dev })
 			x.a.Scheduler.OwnLoop()
 			a, kept := x.made("Flippy", Place{Partition: 1}), x.made("Goofy", Place{Partition: 1})
 			x.Buy = func(ctx context.Context, a *coretest.AvatarAI, o coretest.Order) (coretest.Receipt, error) {

@@ -5,7 +5,6 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/rules/bypass"
 	"github.com/otpd/otpd/wire"
 )
@@ -21,52 +20,52 @@ type roundSteps struct {
 	behind do.ID
 }
 
-// MayBorrow implements the port.
-func (a *AI) MayBorrow(id do.ID) bool {
-	linked := a.failure == nil && !a.reloads.away && a.Shards.Known(id)
-	return linked && !a.role.leaving
+// MayBorrow reports whether the process may ask the State of an object for a loan now.
+func (s *State) MayBorrow(id do.ID) bool {
+	linked := s.failure == nil && !s.reloads.away && s.Shards.Known(id)
+	return linked && !s.role.leaving
 }
 
-// SendStep implements the port.
-func (a *AI) SendStep(o *repository.Object, serial uint16, set fields.Map, ofTick bool) {
-	r, phase := &a.steps, stepPhase
+// SendStep sends a copy of a step to the agents.
+func (s *State) SendStep(o *Object, serial uint16, set fields.Map, ofTick bool) {
+	r, phase := &s.steps, stepPhase
 	if ofTick {
-		phase = a.Phase
+		phase = s.Phase
 	}
 	if !r.batch.HasRoom() || r.batch.Body.Phase != phase {
 		r.batch.Open(wire.Steps{Phase: phase})
-		r.messages = append(r.messages, wire.Message{From: a.channel, Body: r.batch.Body})
+		r.messages = append(r.messages, wire.Message{From: s.channel, Body: r.batch.Body})
 	}
 
-	step := wire.Step{DO: o.ID, Version: o.Version, Fields: a.ticks.keep(set), Serial: serial}
+	step := wire.Step{DO: o.ID, Version: o.Version, Fields: s.ticks.keep(set), Serial: serial}
 	r.batch.Add(step, o.At, do.Channel{})
 	r.messages[len(r.messages)-1].To = r.batch.To
 }
 
-// SendReport implements the port. A report belongs to no tick, so it can join the sets of any.
-func (a *AI) SendReport(context uint32, serial uint16, p *repository.Op) {
+// SendReport sends a copy of the newest step to the State. A report belongs to no tick, so it can join the sets of any.
+func (s *State) SendReport(context uint32, serial uint16, p *Op) {
 	phase := stepPhase
-	if len(a.ticks.open) > 0 {
-		phase = a.ticks.open[0].body.Phase
+	if len(s.ticks.open) > 0 {
+		phase = s.ticks.open[0].body.Phase
 	}
 
 	set := wire.Set{Context: context, DO: p.Object.ID, Fields: p.Fields, Had: had(p, p.Fields), Serial: serial}
-	a.sendInTick(a.Shards.Of(set.DO), set, phase)
+	s.sendInTick(s.Shards.Of(set.DO), set, phase)
 }
 
-// SendReturn implements the port.
-func (a *AI) SendReturn(b *wire.ReturnLoan) { a.send(do.ObjectChannel(b.DO), b) }
+// SendReturn ends a loan.
+func (s *State) SendReturn(b *wire.ReturnLoan) { s.send(do.ObjectChannel(b.DO), b) }
 
 // sendSteps puts the steps of the round in front of its other messages.
-func (a *AI) sendSteps() {
-	r := &a.steps
+func (s *State) sendSteps() {
+	r := &s.steps
 	for _, m := range r.messages {
 		if b := m.Body.(*wire.Steps); !r.behind.IsZero() && b.Phase != stepPhase {
-			a.send(do.ObjectChannel(r.behind), bypass.TickEnd(m.To, b.Phase))
+			s.send(do.ObjectChannel(r.behind), bypass.TickEnd(m.To, b.Phase))
 			b.Phase = stepPhase
 		}
 	}
-	a.out.Messages = slices.Insert(a.out.Messages, 0, r.messages...)
+	s.out.Messages = slices.Insert(s.out.Messages, 0, r.messages...)
 
 	r.batch.Close()
 	r.messages = slices.Delete(r.messages, 0, len(r.messages))
@@ -75,31 +74,31 @@ func (a *AI) sendSteps() {
 
 // receiveSteps takes the steps of objects that this AI sees or owns, once their State has stored them. A handler
 // could not build on any others.
-func (a *AI) receiveSteps(m wire.Message, b *wire.Steps) {
+func (s *State) receiveSteps(m wire.Message, b *wire.Steps) {
 	if !b.Stored {
 		return
 	}
 
 	for i := range b.Steps {
 		step := &b.Steps[i]
-		if o := a.Objects[step.DO]; o != nil && (o.Visible || (o.Owned && step.Owner != 0)) {
-			a.receiveUpdate(m, new(bypass.Update(step)))
-			a.Scheduler.Drain()
+		if o := s.Objects[step.DO]; o != nil && (o.Visible || (o.Owned && step.Owner != 0)) {
+			s.receiveUpdate(m, new(bypass.Update(step)))
+			s.Scheduler.Drain()
 		}
 	}
 }
 
-func (a *AI) receiveInputs(b *wire.Inputs) {
+func (s *State) receiveInputs(b *wire.Inputs) {
 	for i := range b.Inputs {
-		if o := a.Objects[b.Inputs[i].DO]; o != nil {
+		if o := s.Objects[b.Inputs[i].DO]; o != nil {
 			o.ReceiveInput(&b.Inputs[i])
-			a.Scheduler.Drain()
+			s.Scheduler.Drain()
 		}
 	}
 }
 
-func (a *AI) receiveRecall(b *wire.RecallLoan) {
-	if o := a.Objects[b.DO]; o != nil {
+func (s *State) receiveRecall(b *wire.RecallLoan) {
+	if o := s.Objects[b.DO]; o != nil {
 		o.Recall()
 	}
 }

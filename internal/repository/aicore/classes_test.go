@@ -17,19 +17,19 @@ import (
 type aiTest struct {
 	*coretest.World
 	t     testing.TB
-	a     *AI
+	a     *State
 	class *do.Class
 	now   int64
 }
 
-func newAITest(t testing.TB, edit ...func(*repository.Config)) *aiTest {
+func newAITest(t testing.TB, edit ...func(*Config)) *aiTest {
 	w := &coretest.World{}
-	cfg := w.Config(t)
+	cfg := configOf(t, w)
 	for _, e := range edit {
 		e(&cfg)
 	}
 	cfg.Recover = true
-	x := &aiTest{World: w, t: t, a: NewAI(cfg, AIConfig{Instance: do.NewID(1, 1, 99)}), now: coretest.Second}
+	x := &aiTest{World: w, t: t, a: New(cfg, AIConfig{Instance: do.NewID(1, 1, 99)}), now: coretest.Second}
 	x.class = cfg.Registry.Schema().Class("Avatar")
 	x.a.Start(x.now)
 	out := x.sent()
@@ -84,7 +84,7 @@ func (x *aiTest) accept(list ...wire.Body) wire.Body {
 		context := b.Facts().Asked()
 		require.NotZero(x.t, context, "%v", b)
 		id := do.ID{}
-		for _, w := range repository.RequestsOf[*repository.Write](&x.a.Requests) {
+		for _, w := range repository.RequestsOf[*Write](&x.a.Requests) {
 			if w.Context == context {
 				id = w.Lead().ID
 			}
@@ -120,4 +120,10 @@ func (x *aiTest) do(fn func(ctx context.Context) error) *error {
 	*result = coretest.ErrPending
 	x.a.Do(context.Background(), fn, func(err error) { *result = err })
 	return result
+}
+
+// configOf returns the Config of an AI in a world.
+func configOf(t testing.TB, w *coretest.World) Config {
+	w.Caller = func(ctx context.Context) do.Channel { return CallerOf(ctx).Channel }
+	return Config{Registry: w.Registry(t), Random: w.NextRandom, Report: w.Report}
 }

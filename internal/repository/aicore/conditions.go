@@ -50,7 +50,7 @@ type fieldOf struct {
 
 // isHere reports whether the part is an object that its State keeps up to date here, and not a copy.
 func (ts *transactions) isHere(p *transactionPart) bool {
-	o := ts.a.Objects[p.id]
+	o := ts.s.Objects[p.id]
 	return o != nil && o.Instance == p.in
 }
 
@@ -61,7 +61,7 @@ func (ts *transactions) knows(p *transactionPart, f *do.Field) bool {
 	}
 
 	if ts.isHere(p) {
-		return f.Stored() && f.Keywords.Audience().Any(ts.a.Objects[p.id].Relation())
+		return f.Stored() && f.Keywords.Audience().Any(ts.s.Objects[p.id].Relation())
 	}
 	loaded := p.in.Object().Version().IsZero() // other copies come from memory, which lacks fields that are only db
 	return f.Stored() || loaded
@@ -169,15 +169,15 @@ func (t *transaction) outdatedConditions(err error) (differ []fieldOf, again boo
 
 // removes reports whether the transaction removes a row. The database then compares the row's version instead.
 func (t *transaction) removes(id do.ID) bool {
-	return slices.ContainsFunc(t.rows.Ops, func(p repository.Op) bool {
-		return p.Kind == repository.OpRemove && p.Object.ID == id
+	return slices.ContainsFunc(t.rows.Ops, func(p Op) bool {
+		return p.Kind == OpRemove && p.Object.ID == id
 	})
 }
 
 // prepareAgain is prepare for the attempt after one whose conditions were outdated. refusal is that attempt's error,
 // which stands if a field that the function changes turns out to differ, too.
 func (ts *transactions) prepareAgain(
-	ctx context.Context, h *repository.Handler, t *transaction, fn func() error, refusal error,
+	ctx context.Context, h *Handler, t *transaction, fn func() error, refusal error,
 ) error {
 	differ, _ := t.outdatedConditions(refusal)
 	if len(differ) == 0 { // no refresh would meet that condition
@@ -206,7 +206,7 @@ func (ts *transactions) prepareAgain(
 	t.countFailure(differ)
 
 	var err error
-	if t.tx, err = ts.a.newID(Place{Partition: 1}); err != nil {
+	if t.tx, err = ts.s.newID(Place{Partition: 1}); err != nil {
 		return err
 	}
 	if err := ts.collect(h, t, fn); err != nil {
@@ -219,7 +219,7 @@ func (ts *transactions) prepareAgain(
 // readAgain brings the objects of this process up to date, and returns the rows of the copies. The refused attempt has
 // had these rows written. An error only leaves values as they are: the next attempt compares them, or fails likewise.
 func (ts *transactions) readAgain(
-	ctx context.Context, h *repository.Handler, t *transaction,
+	ctx context.Context, h *Handler, t *transaction,
 ) map[do.ID]*wire.DBObject {
 	rows := make(map[do.ID]*wire.DBObject)
 	if err := ts.catchUp(ctx, h, t, false); err != nil {
@@ -235,7 +235,7 @@ func (ts *transactions) readAgain(
 			}
 
 			get := func(c uint32) wire.Body { return &wire.DBGet{Context: c, DO: p.id} }
-			b, err := ts.a.Request(ctx, "transact "+p.id.String(), do.Control(do.RoleDatabase), get)
+			b, err := ts.s.Request(ctx, "transact "+p.id.String(), do.Control(do.RoleDatabase), get)
 			if err != nil {
 				return
 			}
@@ -297,7 +297,7 @@ func (t *transaction) countFailure(differ []fieldOf) {
 // when the refused attempt did.
 func (ts *transactions) hurry(ctx context.Context, t *transaction, began int64) {
 	deadline, ok := ctx.Deadline()
-	now := ts.a.Now()
+	now := ts.s.Now()
 	if ok && deadline.UnixNano()-now < maxAttempts*(now-began) {
 		t.nextIsLast = true
 	}

@@ -7,14 +7,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/test/coretest"
 )
 
 // A handler may give its context, or one made from it, to what does not run on the loop: that ends with the call's deadline, and
 // when the handler has returned.
 func TestContextOfACallEnds(t *testing.T) {
-	x := newAITest(t, func(c *repository.Config) { c.Now = func() int64 { return coretest.Second } })
+	x := newAITest(t, func(c *Config) { c.Now = func() int64 { return coretest.Second } })
 	a := x.made("Flippy", Place{})
 	var of, derived context.Context
 	x.Buy = func(ctx context.Context, _ *coretest.AvatarAI, _ coretest.Order) (coretest.Receipt, error) {

@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
 )
@@ -19,7 +18,7 @@ var errTooPoor = errors.New("not enough gold")
 
 // crowded returns an AI outside of dev mode that runs n avatars in one partition.
 func crowded(tb testing.TB, n int) (*aiTest, []*coretest.AvatarAI) {
-	x := newAITest(tb, func(c *repository.Config) { c.Dev = false })
+	x := newAITest(tb, func(c *Config) { c.Dev = false })
 	all := make([]*coretest.AvatarAI, n)
 	for i := range all {
 		all[i] = x.made("Flippy", Place{Partition: 1})
@@ -99,7 +98,7 @@ func TestFailedHandlersUnnamedChangeIsNeverSent(t *testing.T) {
 		},
 		"Find": hurt(func(x *aiTest, a *coretest.AvatarAI) error { x.a.Find(a.ID()); return nil }),
 		"FindAll": hurt(func(x *aiTest, _ *coretest.AvatarAI) error {
-			repository.FindAll[coretest.Avatar](&x.a.State)
+			FindAll[coretest.Avatar](x.a)
 			return nil
 		}),
 		"Change": hurt(func(x *aiTest, a *coretest.AvatarAI) error { return x.a.Change(&a.Object) }),
@@ -180,7 +179,7 @@ type Lantern struct{ do.Object }
 
 // withLanterns returns an AI that runs three lanterns beside n avatars.
 func withLanterns(tb testing.TB, n int) *aiTest {
-	x := newAITest(tb, func(c *repository.Config) { require.NoError(tb, c.Registry.Class(Lantern{})) })
+	x := newAITest(tb, func(c *Config) { require.NoError(tb, c.Registry.Class(Lantern{})) })
 	for i := range 3 {
 		require.NoError(tb, x.a.Create(do.New[Lantern](), Place{ID: do.WellKnown(uint64(900 - i))}))
 	}
@@ -194,15 +193,15 @@ func withLanterns(tb testing.TB, n int) *aiTest {
 func TestFindAllCostsByItsResults(t *testing.T) {
 	cost := func(n int) uint64 {
 		x := withLanterns(t, n)
-		found := repository.FindAll[Lantern](&x.a.State)
+		found := FindAll[Lantern](x.a)
 		require.Len(t, found, 3)
 		for i, l := range found {
 			require.Equal(t, do.WellKnown(uint64(898+i)), l.ID())
 		}
-		require.Len(t, repository.FindAll[coretest.Avatar](&x.a.State), n)
+		require.Len(t, FindAll[coretest.Avatar](x.a), n)
 		find := func() {
 			for range 100 {
-				repository.FindAll[Lantern](&x.a.State)
+				FindAll[Lantern](x.a)
 			}
 		}
 		return min(allocated(find), allocated(find), allocated(find)) // other goroutines of the process count, too
@@ -215,7 +214,7 @@ func BenchmarkFindAll(b *testing.B) {
 		x := withLanterns(b, n)
 		b.Run(fmt.Sprint("beside ", n), func(b *testing.B) {
 			for b.Loop() {
-				repository.FindAll[Lantern](&x.a.State)
+				FindAll[Lantern](x.a)
 			}
 		})
 	}

@@ -29,81 +29,81 @@ type Place struct {
 
 // creations makes objects.
 type creations struct {
-	a          *AI
+	s          *State
 	partitions uint16 // of the cluster; new objects without a parent are spread over them
 }
 
 // Create creates an object for a Go object of a registered type, and gives it its id. It does not wait: Created does. Within
 // a handler it leaves when the handler returns nil.
 func (cs *creations) Create(target any, p Place) error {
-	return cs.a.NoteFailure(do.ID{}, cs.create(target, p))
+	return cs.s.NoteFailure(do.ID{}, cs.create(target, p))
 }
 
 func (cs *creations) create(target any, p Place) error {
-	a := cs.a
+	s := cs.s
 	in, b, class, err := cs.creatable(target)
 	if err == nil && p.AI.IsZero() && !p.NoAI {
-		err = a.mistakes.refuseOverlooked(b, do.SideAI)
+		err = s.mistakes.refuseOverlooked(b, do.SideAI)
 	}
 	if err == nil {
-		err = a.CompleteTarget(b, in)
+		err = s.CompleteTarget(b, in)
 	}
 	if err != nil {
 		return fmt.Errorf("repository: create: %w", err)
 	}
-	err = cmp.Or(binding.CheckActive(a.Config.Registry, class.Name()), in.CheckDefaults(false), a.checkPool(p, class))
+	err = cmp.Or(binding.CheckActive(s.Config.Registry, class.Name()), in.CheckDefaults(false), s.checkPool(p, class))
 	if err != nil {
-		return a.Refuse(fmt.Errorf("repository: create %s: %w", class, err))
+		return s.Refuse(fmt.Errorf("repository: create %s: %w", class, err))
 	}
-	p = a.substitutes.suit(p, class.Number())
-	id := cmp.Or(p.ID, a.InsertedAs(in.Object()))
+	p = s.substitutes.suit(p, class.Number())
+	id := cmp.Or(p.ID, s.InsertedAs(in.Object()))
 	if id.IsZero() {
 		if id, err = cs.newID(p); err != nil {
 			return err
 		}
 	}
-	if a.Objects[id] != nil {
+	if s.Objects[id] != nil {
 		return fmt.Errorf("repository: create %s: %w", id, &wire.Error{Code: wire.CodeExists})
 	}
-	if p.At, err = a.CellOfNew(in, p.At); err != nil {
+	if p.At, err = s.CellOfNew(in, p.At); err != nil {
 		return fmt.Errorf("repository: create %s: %w", class, err)
 	}
-	a.StampNew(in)
-	a.Builder.Reset()
-	if err := in.Entry(&a.Builder); err != nil {
+	s.StampNew(in)
+	s.Builder.Reset()
+	if err := in.Entry(&s.Builder); err != nil {
 		return fmt.Errorf("repository: create: %w", err)
 	}
-	m := slices.Clone(a.Builder.Map())
-	if err = a.Put(nil, p.At); err == nil {
+	m := slices.Clone(s.Builder.Map())
+	if err = s.Put(nil, p.At); err == nil {
 		err = cs.createRow(id, class, p)
 	}
 	if err != nil {
 		return fmt.Errorf("repository: create %s: %w", class, err)
 	}
-	if err := a.CheckMayInsert(b); err != nil {
+	if err := s.CheckMayInsert(b); err != nil {
 		return err
 	}
-	a.WatchOriginals(in)
+	s.WatchOriginals(in)
 	o := cs.newRecord(id, class, p, m)
 	o.Attach(in, b)
 	in.MarkSaved()
 	o.UpdateTarget()
-	a.Objects[id] = o
-	a.AddOps(o, repository.Op{Kind: repository.OpCreate, Object: o, Fields: m, To: p.At})
-	a.Scheduler.Drain()
+	s.Objects[id] = o
+	s.AddOps(o, Op{Kind: OpCreate, Object: o, Fields: m, To: p.At})
+	s.Scheduler.Drain()
 	return nil
 }
 
 // sent is called when a write has left: the objects that it creates are generated.
-func (cs *creations) sent(w *repository.Write) {
-	a := cs.a
+func (cs *creations) sent(w *Write) {
+	s := cs.s
 	for i := range w.Ops {
-		if w.Ops[i].Kind != repository.OpCreate {
+		if w.Ops[i].Kind != OpCreate {
 			continue
 		}
-		a.reloads.askLater()
+		s.reloads.askLater()
 		w.Ops[i].Object.Tell(repository.Made, nil, nil, nil)
-		a.mistakes.reportOverlooked(w.Ops[i].Object)
+		s.mistakes.reportOverlooked(w.Ops[i].Object)
 		w.Ops[i].Object.Generate()
 		w.Ops[i].Object.BeginTenure()
 	}
@@ -111,7 +111,7 @@ func (cs *creations) sent(w *repository.Write) {
 
 // creatable checks that an object can be created for target.
 func (cs *creations) creatable(target any) (*binding.Instance, *binding.Behaviour, *do.Class, error) {
-	if err := cs.a.OnlyFields(); err != nil {
+	if err := cs.s.OnlyFields(); err != nil {
 		return nil, nil, nil, err
 	}
 	return cs.bindNew(target)
@@ -119,14 +119,14 @@ func (cs *creations) creatable(target any) (*binding.Instance, *binding.Behaviou
 
 // bindNew returns the instance, behaviour and class of a Go object that is in no repository.
 func (cs *creations) bindNew(target any) (*binding.Instance, *binding.Behaviour, *do.Class, error) {
-	a := cs.a
-	if !a.ready {
+	s := cs.s
+	if !s.ready {
 		return nil, nil, nil, repository.ErrSchema
 	}
-	if a.failure != nil {
-		return nil, nil, nil, a.failure
+	if s.failure != nil {
+		return nil, nil, nil, s.failure
 	}
-	b, err := binding.BehaviourOf(a.Config.Registry, target)
+	b, err := binding.BehaviourOf(s.Config.Registry, target)
 	if err != nil {
 		return nil, nil, nil, err
 	}
@@ -134,10 +134,10 @@ func (cs *creations) bindNew(target any) (*binding.Instance, *binding.Behaviour,
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	if id := in.Object().ID(); !id.IsZero() && a.Objects[id] != nil {
+	if id := in.Object().ID(); !id.IsZero() && s.Objects[id] != nil {
 		return nil, nil, nil, fmt.Errorf("%s: %w", id, &wire.Error{Code: wire.CodeExists})
 	}
-	class := a.ClusterSchema.Class(b.Class().Name())
+	class := s.ClusterSchema.Class(b.Class().Name())
 	in.SetClass(class)
 	if class == nil {
 		return nil, nil, nil, fmt.Errorf("%s: %w", b.Class(), repository.ErrSchema)
@@ -145,20 +145,20 @@ func (cs *creations) bindNew(target any) (*binding.Instance, *binding.Behaviour,
 	return in, b, class, nil
 }
 
-func (cs *creations) newRecord(id do.ID, class *do.Class, p Place, m fields.Map) *repository.Object {
-	a := cs.a
-	o := a.NewObject(id, class)
-	o.Creating, o.At = new(repository.Creation), p.At
+func (cs *creations) newRecord(id do.ID, class *do.Class, p Place, m fields.Map) *Object {
+	s := cs.s
+	o := s.NewObject(id, class)
+	o.Creating, o.At = new(Creation), p.At
 	if o.AI = p.AI; o.AI.IsZero() && !p.NoAI {
-		o.AI = a.channel
+		o.AI = s.channel
 	}
 	if o.Owner = p.Owner; o.Owner.IsZero() && !p.NoAI && !persist.ComesWithZone(class) {
-		o.Owner = a.channel
+		o.Owner = s.channel
 	}
-	o.Runs, o.Owned = o.AI == a.channel, o.Owner == a.channel
+	o.Runs, o.Owned = o.AI == s.channel, o.Owner == s.channel
 	o.OwnAI = o.Runs && !persist.ComesWithZone(class)
 	if o.StartInputs(); o.Runs {
-		a.ExpectZones(id, class, true)
+		s.ExpectZones(id, class, true)
 	}
 	for _, f := range class.Stored() {
 		if v, ok := m.Get(f.Number); ok {
@@ -172,20 +172,20 @@ func (cs *creations) newRecord(id do.ID, class *do.Class, p Place, m fields.Map)
 
 // newID makes an id in the partition of the parent, or in a random one without a parent.
 func (cs *creations) newID(p Place) (do.ID, error) {
-	a := cs.a
-	if a.Config.Random == nil {
+	s := cs.s
+	if s.Config.Random == nil {
 		return do.ID{}, errors.New("repository: create: no source of ids")
 	}
 	part := cmp.Or(p.Partition, p.At.Parent.Partition())
 	if part == 0 {
-		part = do.Partition(a.Config.Random()%uint64(max(1, cs.partitions))) + 1
+		part = do.Partition(s.Config.Random()%uint64(max(1, cs.partitions))) + 1
 	}
-	return do.NewID(part, a.Now()/1e6, a.Config.Random()), nil
+	return do.NewID(part, s.Now()/1e6, s.Config.Random()), nil
 }
 
 // answered settles a Create. If the link was lost, the State will say whether it has the object.
-func (cs *creations) answered(o *repository.Object, err error) {
-	a := cs.a
+func (cs *creations) answered(o *Object, err error) {
+	s := cs.s
 	c, entered := o.Creating, !o.Version.IsZero()
 	o.Creating = nil
 	if errors.Is(err, wire.CodeLinkLost) {
@@ -195,39 +195,39 @@ func (cs *creations) answered(o *repository.Object, err error) {
 		o.EndIfUnreferenced()
 	} else if err != nil {
 		if o.Visible && errors.Is(err, wire.CodeUnknown) { // it is in a zone, and will not enter that again
-			a.view.reopenSoon()
+			s.view.reopenSoon()
 		}
 		o.Runs, o.Owned, o.Visible = false, false, false
 		o.End(repository.Delete)
 		// It may be this AI's: from a Create that seemed to have failed, or from this one, of which one State had not heard yet.
 		if errors.Is(err, wire.CodeExists) || errors.Is(err, wire.CodeUnknown) && entered {
-			a.send(do.ObjectChannel(o.ID), &wire.AskHeld{Owners: []do.Channel{a.channel}, AI: a.channel, DOs: []do.ID{o.ID}})
+			s.send(do.ObjectChannel(o.ID), &wire.AskHeld{Owners: []do.Channel{s.channel}, AI: s.channel, DOs: []do.ID{o.ID}})
 		}
 	} else {
 		if o.Doubt != nil && o.Doubt.LinkLost {
-			a.reloads.askAgain() // it was not there when it was asked for
+			s.reloads.askAgain() // it was not there when it was asked for
 		}
 		o.EndIfUnreferenced()
 	}
 	c.Err = err
-	c.Waiting.Wake(&a.Scheduler)
+	c.Waiting.Wake(&s.Scheduler)
 }
 
 // Created waits until the State has answered the Create of an object. It is a save point.
 func (cs *creations) Created(ctx context.Context, x *do.Object) error {
-	a := cs.a
-	o, err := a.Record(x, "await")
+	s := cs.s
+	o, err := s.Record(x, "await")
 	if err != nil {
 		return err
 	}
-	if err := a.SendTransaction("await " + o.ID.String()); err != nil {
+	if err := s.SendTransaction("await " + o.ID.String()); err != nil {
 		return err
 	}
 	c := o.Creating
 	if c == nil {
 		return nil
 	}
-	if err := c.Waiting.Until(&a.Scheduler, ctx, "create "+o.String(), func() bool { return o.Creating != c }); err != nil {
+	if err := c.Waiting.Until(&s.Scheduler, ctx, "create "+o.String(), func() bool { return o.Creating != c }); err != nil {
 		return loop.OutcomeUnknown(err)
 	}
 	return c.Err
@@ -235,8 +235,8 @@ func (cs *creations) Created(ctx context.Context, x *do.Object) error {
 
 // CreateWait is Create, and waits for the State's answer.
 func (cs *creations) CreateWait(ctx context.Context, target any, p Place) error {
-	a := cs.a
-	if err := a.MayWait(); err != nil { // before the object exists
+	s := cs.s
+	if err := s.MayWait(); err != nil { // before the object exists
 		return fmt.Errorf("repository: create: %w", err)
 	}
 	if err := cs.Create(target, p); err != nil {
@@ -254,7 +254,7 @@ func (cs *creations) CreateWait(ctx context.Context, target any, p Place) error 
 
 // Stored creates the row of an object that is not active, and waits.
 func (cs *creations) Stored(ctx context.Context, target any, p Place) (do.ID, error) {
-	a := cs.a
+	s := cs.s
 	class, m, err := cs.rowOf(target)
 	if err != nil {
 		return do.ID{}, fmt.Errorf("repository: create stored: %w", err)
@@ -265,7 +265,7 @@ func (cs *creations) Stored(ctx context.Context, target any, p Place) (do.ID, er
 			return do.ID{}, err
 		}
 	}
-	return id, a.ask(ctx, "create stored "+id.String(), do.Control(do.RoleDatabase), func(c uint32) wire.Body {
+	return id, s.ask(ctx, "create stored "+id.String(), do.Control(do.RoleDatabase), func(c uint32) wire.Body {
 		return &wire.DBCreate{Context: c, DO: id, Class: class.Number(), Fields: m}
 	})
 }
@@ -276,12 +276,12 @@ func (cs *creations) Insert(target any) (do.ID, error) { return cs.InsertAs(targ
 // InsertAs is Insert with a choice of the id. If that is zero, the row gets a new one.
 func (cs *creations) InsertAs(target any, id do.ID) (do.ID, error) {
 	in, err := binding.Bind(target)
-	if err == nil && cs.a.Objects[in.Object().ID()] != nil && cs.a.Does(repository.OpCreate, in.Object().ID()) { // the State takes the values from the creation
-		o := cs.a.Objects[in.Object().ID()]
+	if err == nil && cs.s.Objects[in.Object().ID()] != nil && cs.s.Does(OpCreate, in.Object().ID()) { // the State takes the values from the creation
+		o := cs.s.Objects[in.Object().ID()]
 		if !id.IsZero() && id != o.ID {
 			return do.ID{}, fmt.Errorf("repository: insert %s: %w: it was created as %s", id, wire.CodeExists, o.ID)
 		}
-		return o.ID, cs.a.InsertRow(o.ID, o.Class, fields.EmptyMap(), nil)
+		return o.ID, cs.s.InsertRow(o.ID, o.Class, fields.EmptyMap(), nil)
 	}
 	class, values, err := cs.rowOf(target)
 	if err != nil {
@@ -294,7 +294,7 @@ func (cs *creations) InsertAs(target any, id do.ID) (do.ID, error) {
 		id, err = cs.newID(Place{})
 	}
 	if err == nil {
-		err = cs.a.InsertRow(id, class, values, in.Object())
+		err = cs.s.InsertRow(id, class, values, in.Object())
 	}
 	if err != nil {
 		return do.ID{}, fmt.Errorf("repository: insert %s: %w", class, err)
@@ -304,46 +304,46 @@ func (cs *creations) InsertAs(target any, id do.ID) (do.ID, error) {
 
 // rowOf returns the class of a Go object that is in no repository, and the values of its db fields.
 func (cs *creations) rowOf(target any) (*do.Class, fields.Map, error) {
-	a := cs.a
+	s := cs.s
 	in, _, class, err := cs.bindNew(target)
 	if err != nil {
 		return nil, nil, err
 	}
 	if err := in.CheckDefaults(true); err != nil {
-		return nil, nil, a.Refuse(err)
+		return nil, nil, s.Refuse(err)
 	}
-	a.Builder.Reset()
-	if err := in.Entry(&a.Builder); err != nil {
+	s.Builder.Reset()
+	if err := in.Entry(&s.Builder); err != nil {
 		return nil, nil, err
 	}
-	a.NoteInserted(in)
-	return class, slices.Clone(a.Builder.Map().Filter(func(n fields.Number) bool {
+	s.NoteInserted(in)
+	return class, slices.Clone(s.Builder.Map().Filter(func(n fields.Number) bool {
 		f := class.Field(n)
 		return f != nil && f.Keywords.Has(fields.DB)
 	})), nil
 }
 
 // rowWrite returns an insertion or removal as a bundle has it.
-func (a *AI) rowWrite(p *repository.Op) wire.DBWrite {
+func (s *State) rowWrite(p *Op) wire.DBWrite {
 	w := wire.DBWrite{DO: p.Object.ID, Class: p.Class, Row: p.Row, Fields: p.Fields}
-	switch removes := p.Kind == repository.OpRemove; {
+	switch removes := p.Kind == OpRemove; {
 	case removes && p.Row != 0: // a row that was read may be of an heir of the class that the handler named
 		w.Kind, w.Class = wire.DBWriteDelete, wire.AnyClass
-	case removes && p.Mode == repository.RowStrict:
+	case removes && p.Mode == RowStrict:
 		w.Kind = wire.DBWriteDelete
 	case removes:
 		w.Kind = wire.DBWriteErase
 	case p.Row != 0:
 		w.Kind = wire.DBWriteSet
-	case p.Mode == repository.RowStrict:
+	case p.Mode == RowStrict:
 		w.Kind = wire.DBWriteCreate
-	case p.Mode == repository.RowIfAbsent:
-		w.Kind, w.Row = wire.DBWriteEnsure, a.firstVersion()
+	case p.Mode == RowIfAbsent:
+		w.Kind, w.Row = wire.DBWriteEnsure, s.firstVersion()
 	default:
-		w.Kind, w.Row = wire.DBWritePut, a.firstVersion()
+		w.Kind, w.Row = wire.DBWritePut, s.firstVersion()
 	}
 	return w
 }
 
 // firstVersion returns a version that earlier rows with the same id have not had. It fits into a number of JSON.
-func (a *AI) firstVersion() uint64 { return 1 + a.Config.Random()>>12 }
+func (s *State) firstVersion() uint64 { return 1 + s.Config.Random()>>12 }

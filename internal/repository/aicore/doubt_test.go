@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
 )
@@ -121,7 +120,7 @@ func TestHandlersWaitForTheStateAfterALostLink(t *testing.T) {
 			bundle := x.one().(*wire.Bundle)
 			require.Equal(t, coretest.Values(t, x.class, "Gold", gold-5), bundle.Ops[0].Fields)
 			require.Equal(t, coretest.Values(t, x.class, "Gold", other+5), bundle.Ops[1].Fields)
-			require.Zero(t, x.a.State.Doubts)
+			require.Zero(t, x.a.Doubts)
 		})
 	}
 }
@@ -179,20 +178,20 @@ func TestHandlersOfAnObjectInDoubtAreBounded(t *testing.T) {
 	late := x.call(a, 1, "late")
 	late.Deadline = x.now + 1
 	x.step(late)
-	for i := range uint32(repository.MaxDoubtful) {
+	for i := range uint32(MaxDoubtful) {
 		x.step(x.call(a, 2+i, "tea"))
 	}
 	bundle := x.one().(*wire.Bundle)
-	require.Equal(t, wire.CallReply{Context: repository.MaxDoubtful + 1, DO: a.ID(), Field: late.Field, Code: wire.CodeOverload, Text: "too many handlers wait for an object in doubt: the limit is 256"}, bundle.Ops[0].Reply)
+	require.Equal(t, wire.CallReply{Context: MaxDoubtful + 1, DO: a.ID(), Field: late.Field, Code: wire.CodeOverload, Text: "too many handlers wait for an object in doubt: the limit is 256"}, bundle.Ops[0].Reply)
 	x.Errs = nil
 	x.step(&wire.Update{DO: a.ID(), Version: do.Version{Inc: 1, N: 2}, Fields: coretest.Values(t, x.class, "Say", "lost")})
 	require.Len(t, x.Errs, 1)
 	require.ErrorIs(t, x.Errs[0], wire.CodeOverload)
 	x.tick(coretest.Second)
 	x.step(x.is(get[a.ID()], 3, "Name", "Flippy", "HP", 100, "Gold", 0))
-	require.Equal(t, repository.MaxDoubtful-1, ran)
+	require.Equal(t, MaxDoubtful-1, ran)
 	out := x.sent()
-	require.Len(t, out, repository.MaxDoubtful)
+	require.Len(t, out, MaxDoubtful)
 	require.Equal(t, wire.CodeTimeout, out[0].Body.(*wire.Bundle).Ops[0].Reply.Code)
 }
 
@@ -222,7 +221,7 @@ func TestObjectInDoubtThatIsGone(t *testing.T) {
 	require.Equal(t, []string{"disable Goofy"}, x.Heard(), "it is in the database only")
 	x.tick(int64(openingTimeout))
 	require.Empty(t, x.sent())
-	require.Zero(t, x.a.State.Doubts)
+	require.Zero(t, x.a.Doubts)
 }
 
 // What was written in the round in which the loss is heard of was built on what may be lost: it is not handed over.
@@ -414,7 +413,7 @@ func TestOnlyMissingObjectsAreAskedFor(t *testing.T) {
 	get, _ := x.asked()
 	require.Len(t, get, 1)
 	x.step(&wire.Failed{Context: get[all[1].ID()].Context, DO: all[1].ID(), Code: wire.CodeNoObject})
-	require.Equal(t, 2, x.a.State.LinksLost, "those of the other partition")
+	require.Equal(t, 2, x.a.LinksLost, "those of the other partition")
 	require.Nil(t, x.a.Find(all[1].ID()))
 	require.NotNil(t, x.a.Find(all[0].ID()))
 

@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -34,7 +33,7 @@ func TestTickThatTakesInputsSaysWhenItIsDue(t *testing.T) {
 
 			began := x.now
 			if c.spread {
-				repository.TickEach(&x.a.State, period, visit)
+				TickEach(x.a, period, visit)
 			} else {
 				x.a.StartTicks(period, func(ctx context.Context, dt time.Duration) error {
 					return visit(ctx, all[0], dt)

@@ -14,7 +14,7 @@ import (
 // What an AI is given before it knows the schema waits for it.
 func TestEntriesBeforeTheSchemaWait(t *testing.T) {
 	w := &coretest.World{}
-	x := &aiTest{World: w, t: t, a: NewAI(w.Config(t), AIConfig{Instance: do.NewID(1, 1, 99)}), now: coretest.Second}
+	x := &aiTest{World: w, t: t, a: New(configOf(t, w), AIConfig{Instance: do.NewID(1, 1, 99)}), now: coretest.Second}
 	t.Cleanup(x.a.Close)
 	x.a.Start(x.now)
 	set := x.sent()[2].Body.(*wire.SchemaSet)

@@ -19,7 +19,7 @@ import (
 
 // clocked returns an AI that can read the test's clock, as that of a loop can. The clock is far ahead of the wall clock, like a Host's.
 func clocked(t *testing.T) (x *aiTest) {
-	x = newAITest(t, func(c *repository.Config) { c.Now = func() int64 { return x.now } })
+	x = newAITest(t, func(c *Config) { c.Now = func() int64 { return x.now } })
 	x.tick(time.Date(2200, 1, 1, 0, 0, 0, 0, time.UTC).UnixNano())
 	return x
 }
@@ -44,7 +44,7 @@ func TestMiddlewareRunsAroundCallsAndEventsFromTheOutsideIn(t *testing.T) {
 	x := newAITest(t)
 	a := x.made("Flippy", Place{})
 	for _, name := range []string{"outer", "inner"} {
-		x.a.Use(func(ctx context.Context, in repository.Invocation, next repository.Next) (any, error) {
+		x.a.Use(func(ctx context.Context, in Invocation, next Next) (any, error) {
 			x.Note("%s %s.%s %v", name, in.Class, in.Field, in.Arg)
 			if text, ok := in.Arg.(string); ok {
 				return next(ctx, text+"!")
@@ -70,8 +70,8 @@ func TestContextOfATaskIsThatOfItsCaller(t *testing.T) {
 	require.Equal(t, deadline, at)
 	require.Equal(t, "mine", ctx.Value(key{}))
 	require.Equal(t, parent.Done(), ctx.Done())
-	require.Nil(t, repository.CallOf(ctx))
-	require.Nil(t, repository.CallOf(parent))
+	require.Nil(t, CallOf(ctx))
+	require.Nil(t, CallOf(parent))
 }
 
 func TestContextOfACallWithoutADeadlineNeverEnds(t *testing.T) {
@@ -79,7 +79,7 @@ func TestContextOfACallWithoutADeadlineNeverEnds(t *testing.T) {
 		_, limited := ctx.Deadline()
 		require.False(t, limited)
 		require.Nil(t, ctx.Done())
-		require.EqualValues(t, 1, repository.CallOf(ctx).Context)
+		require.EqualValues(t, 1, CallOf(ctx).Context)
 		return nil
 	}))
 }
@@ -103,7 +103,7 @@ func TestContextOfARunEndsWhenTheHandlerRunsAgain(t *testing.T) {
 	var ends []<-chan struct{}
 	x.inCall(time.Hour, func(ctx context.Context) error {
 		ends = append(ends, ctx.Done())
-		repository.FindAll[coretest.AvatarAI](&x.a.State)[0].Gold++
+		FindAll[coretest.AvatarAI](x.a)[0].Gold++
 		return nil
 	})
 	x.refuseWith(wire.CodeConflict, x.one())
@@ -183,7 +183,7 @@ func TestRequestsToSeveralChannelsLeaveAtOnceAndShareADeadline(t *testing.T) {
 	}
 	require.ErrorIs(t, ask(t.Context()), loop.ErrNoHandler)
 	x.once(ask)
-	require.ErrorIs(t, x.reported(), repository.ErrTick)
+	require.ErrorIs(t, x.reported(), ErrTick)
 	require.Empty(t, contexts)
 
 	result := x.do(ask)
@@ -198,8 +198,8 @@ func TestRequestsToSeveralChannelsLeaveAtOnceAndShareADeadline(t *testing.T) {
 
 func TestBacklogIsShedOnlyAfterACallHasExpiredInIt(t *testing.T) {
 	var advice []string
-	x := newAITest(t, func(c *repository.Config) {
-		c.Advise = func(a repository.Advice) { advice = append(advice, a.Text) }
+	x := newAITest(t, func(c *Config) {
+		c.Advise = func(a Advice) { advice = append(advice, a.Text) }
 	})
 	tooLate := func(left, waited, before time.Duration) bool {
 		return x.a.TooLate(x.now+int64(left), x.now, int64(waited), int64(before))
@@ -249,7 +249,7 @@ func TestCoroutinesOfABurstAreNotAllKept(t *testing.T) {
 }
 
 func TestHandlerMayCloseItsRepository(t *testing.T) {
-	x := newAITest(t, func(c *repository.Config) { c.Dev = true })
+	x := newAITest(t, func(c *Config) { c.Dev = true })
 	x.a.Scheduler.OwnLoop()
 	sleeper := x.do(func(ctx context.Context) error { return x.a.Sleep(ctx, time.Hour) })
 	closer := x.do(func(ctx context.Context) error {
@@ -306,7 +306,7 @@ func TestHostRunsWhatIsOffloaded(t *testing.T) {
 }
 
 func TestTickWaitsUpToTwoPeriodsForTheOutputOfTheLast(t *testing.T) {
-	x := newAITest(t, func(c *repository.Config) { c.Writing = func() bool { return true } })
+	x := newAITest(t, func(c *Config) { c.Writing = func() bool { return true } })
 	x.a.StartTicks(10*time.Millisecond, func(_ context.Context, dt time.Duration) error { x.Note("%v", dt); return nil })
 	for range 29 {
 		x.tick(int64(time.Millisecond))
@@ -346,7 +346,7 @@ func TestStackOfAPanicHasOnlyTheGamesFunctions(t *testing.T) {
 
 func TestOnlyDevModeRefusesARowFromAnotherGoroutine(t *testing.T) {
 	for dev, want := range map[bool]error{true: loop.ErrOffLoop, false: loop.ErrNoHandler} {
-		x := newAITest(t, func(c *repository.Config) { c.Dev = dev })
+		x := newAITest(t, func(c *Config) { c.Dev = dev })
 		x.a.Scheduler.OwnLoop()
 		require.Equal(t, dev, x.a.Scheduler.OnLoop())
 		result := make(chan error)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
 )
@@ -18,7 +17,7 @@ import (
 func timedAI(t *testing.T) (x *isleTest, takes *time.Duration) {
 	var clock time.Duration
 	takes = new(time.Duration)
-	return newIsleTest(t, func(c *repository.Config) {
+	return newIsleTest(t, func(c *Config) {
 		c.Stopwatch = func() time.Duration { clock += *takes; return clock }
 	}), takes
 }
@@ -48,7 +47,7 @@ func TestHealthForgetsTheHandlerThatWasNotSlowForLongest(t *testing.T) {
 	x, takes := timedAI(t)
 	*takes = time.Second
 	run := func(n int) {
-		x.a.Spawn(&repository.Handler{What: fmt.Sprint(n), Task: func(context.Context) error { return nil }})
+		x.a.Spawn(&Handler{What: fmt.Sprint(n), Task: func(context.Context) error { return nil }})
 		x.tick(1)
 	}
 	for n := range 64 {

@@ -20,7 +20,7 @@ const inheritPatience = 3 * time.Second
 // Until then no handler may use these objects. The process first delays its beginning. If the database stays away, it
 // begins all the same, with the objects in doubt.
 type inheritance struct {
-	a       *AI
+	s       *State
 	open    map[uint32]*inheritedRequest // by context
 	timer   *loop.Timer                  // of inheritPatience; nil: nothing has been inherited
 	expired bool                         // that time is over
@@ -34,7 +34,7 @@ type inheritedRequest struct {
 }
 
 // delays reports whether the process must not begin yet.
-func (in *inheritance) delays() bool { return len(in.open) > 0 && !in.expired && !in.a.role.begun }
+func (in *inheritance) delays() bool { return len(in.open) > 0 && !in.expired && !in.s.role.begun }
 
 // adopt takes the writes that a State has yet to answer.
 func (in *inheritance) adopt(writes []wire.UnansweredWrite) {
@@ -48,11 +48,11 @@ func (in *inheritance) adopt(writes []wire.UnansweredWrite) {
 func (in *inheritance) add(context uint32, r *inheritedRequest) {
 	if in.timer == nil {
 		in.open = make(map[uint32]*inheritedRequest)
-		in.timer = in.a.Timers.After(inheritPatience, func() { in.expired = true })
+		in.timer = in.s.Timers.After(inheritPatience, func() { in.expired = true })
 	}
 
 	in.open[context] = r
-	if in.a.role.begun {
+	if in.s.role.begun {
 		in.doubt(r)
 	}
 }
@@ -68,7 +68,7 @@ func (in *inheritance) doubtAll() {
 
 func (in *inheritance) doubt(r *inheritedRequest) {
 	for _, id := range r.objects {
-		if o := in.a.Objects[id]; o != nil {
+		if o := in.s.Objects[id]; o != nil {
 			r.settle = append(r.settle, o.Inherit())
 		}
 	}
@@ -113,28 +113,28 @@ func (in *inheritance) end(context uint32) {
 
 // await asks for an object, and keeps handlers from using it until the answer comes.
 func (in *inheritance) await(id do.ID) {
-	if in.a.Objects[id] != nil || !in.a.role.begun {
+	if in.s.Objects[id] != nil || !in.s.role.begun {
 		in.add(in.reload(id), &inheritedRequest{objects: []do.ID{id}})
 	}
 }
 
 // reload asks for an object. Its entry may still be on its way, ahead of the answer.
 func (in *inheritance) reload(id do.ID) (context uint32) {
-	coming := new(repository.Object)
+	coming := new(Object)
 	coming.ID = id
-	return in.a.reloads.getAll(cmp.Or(in.a.Objects[id], coming))
+	return in.s.reloads.getAll(cmp.Or(in.s.Objects[id], coming))
 }
 
 // applied handles a Done that answers no request of this process. If a State has not listed its write, that was applied
 // before the State's last page, but perhaps after an earlier one, or after that of another State.
 func (in *inheritance) applied(b *wire.Done) {
 	ofValues := b.Of == new(wire.Bundle).Type() || b.Of == wire.TypeSetFields || b.Of == new(wire.DeleteFields).Type()
-	if !ofValues || !in.a.role.wanted() || in.open[b.Context] != nil {
+	if !ofValues || !in.s.role.wanted() || in.open[b.Context] != nil {
 		return
 	}
 
 	for _, changed := range append([]wire.Applied{{DO: b.DO}}, b.Others...) {
-		if in.a.role.begun {
+		if in.s.role.begun {
 			in.reload(changed.DO)
 		} else {
 			in.await(changed.DO)

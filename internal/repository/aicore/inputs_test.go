@@ -10,7 +10,6 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
 )
@@ -25,7 +24,7 @@ func (x *isleTest) press(id do.ID, first uint64, inputs ...int64) {
 }
 
 // newBoat returns an AI with a boat at X = 0 in a zone of a meadow.
-func newBoat(t *testing.T, z do.Zone, edit ...func(*repository.Config)) (*isleTest, *BoatAI) {
+func newBoat(t *testing.T, z do.Zone, edit ...func(*Config)) (*isleTest, *BoatAI) {
 	x := newIsleTest(t, edit...)
 	return x, placed[BoatAI](x, "boat", zoneOf(x.meadow(), z))
 }
@@ -36,7 +35,7 @@ const openSea = 5
 func TestInputsAreUsedInOrderAndNoFasterThanTheirRate(t *testing.T) {
 	x, boat := newBoat(t, openSea)
 	x.steer = func(ctx context.Context, _ *BoatAI, in helm) error {
-		require.Equal(t, sailor, repository.CallerOf(ctx).Channel)
+		require.Equal(t, sailor, CallerOf(ctx).Channel)
 		x.Note("%d at %d", in.By, x.ms())
 		return nil
 	}

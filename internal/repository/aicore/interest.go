@@ -22,7 +22,7 @@ const openingTimeout = 3 * time.Second
 // Watch is an interest of an AI.
 type Watch struct {
 	repository.BaseInterest
-	a     *AI
+	s     *State
 	takes bool // it takes what is in its zones, and shows nothing: see TakeZones
 
 	ofCells bool // TakeCells has opened it
@@ -33,7 +33,7 @@ var _ repository.Interest = (*Watch)(nil)
 // zoneView is what an AI sees through its interests. It opens zones as an agent does for its clients: it subscribes to them, asks
 // their parent for its list, and takes in entries until every listed object is accounted for.
 type zoneView struct {
-	a            *AI
+	s            *State
 	watches      ordered.Set[*Watch]
 	watchesBelow map[do.ID]*ordered.Set[*Watch] // the same, by their parents
 	watched      map[do.Location]*watched
@@ -69,20 +69,20 @@ func (v *zoneView) sees(at do.Location) bool {
 	return x != nil && x.users > x.takers
 }
 
-// WatchesBelow implements the port.
-func (a *AI) WatchesBelow(parent do.ID) bool { return a.view.watchedBelow[parent] > 0 }
+// WatchesBelow reports whether this side has an interest in a zone of a parent.
+func (s *State) WatchesBelow(parent do.ID) bool { return s.view.watchedBelow[parent] > 0 }
 
 // AddInterest opens an interest.
-func (a *AI) AddInterest(parent do.ID, zones ...do.Zone) (*Watch, error) {
-	return a.watch(parent, zones, false)
+func (s *State) AddInterest(parent do.ID, zones ...do.Zone) (*Watch, error) {
+	return s.watch(parent, zones, false)
 }
 
-func (a *AI) watch(parent do.ID, zones []do.Zone, takes bool) (*Watch, error) {
-	if a.failure != nil {
-		return nil, a.failure
+func (s *State) watch(parent do.ID, zones []do.Zone, takes bool) (*Watch, error) {
+	if s.failure != nil {
+		return nil, s.failure
 	}
-	w := &Watch{BaseInterest: repository.BaseInterest{Scheduler: &a.Scheduler}, a: a, takes: takes}
-	a.view.watches.Add(w)
+	w := &Watch{BaseInterest: repository.BaseInterest{Scheduler: &s.Scheduler}, s: s, takes: takes}
+	s.view.watches.Add(w)
 	w.cover(parent, zones)
 	return w, nil
 }
@@ -90,27 +90,27 @@ func (a *AI) watch(parent do.ID, zones []do.Zone, takes bool) (*Watch, error) {
 // cover changes what the interest covers. It opens new zones, and closes those that no interest covers any more.
 func (w *Watch) cover(parent do.ID, zones []do.Zone) {
 	oldParent, old := w.Parent, w.Zones
-	w.a.view.unlistBelow(w)
+	w.s.view.unlistBelow(w)
 	w.Parent, w.Zones = parent, slices.Compact(slices.Sorted(slices.Values(zones)))
-	w.a.view.listBelow(w)
+	w.s.view.listBelow(w)
 	w.Completed, w.Err = false, nil
 	var fresh []do.Zone
 	for _, z := range w.Zones {
 		at := do.Location{Parent: parent, Zone: z}
-		x := w.a.view.watched[at]
+		x := w.s.view.watched[at]
 		if x == nil {
 			x = new(watched)
-			w.a.view.watched[at] = x
-			w.a.view.watchedBelow[parent]++
+			w.s.view.watched[at] = x
+			w.s.view.watchedBelow[parent]++
 		}
 		if x.count(w.takes, 1) == 1 {
 			fresh = append(fresh, z)
 		}
 	}
-	w.a.view.uncover(oldParent, old, w.takes)
-	w.a.view.open(parent, fresh, false)
+	w.s.view.uncover(oldParent, old, w.takes)
+	w.s.view.open(parent, fresh, false)
 	w.checkComplete()
-	w.a.Scheduler.Drain()
+	w.s.Scheduler.Drain()
 }
 
 func (v *zoneView) listBelow(w *Watch) {
@@ -162,9 +162,9 @@ func (v *zoneView) uncover(parent do.ID, zones []do.Zone, takes bool) {
 		}
 	}
 	if len(channels) > 0 {
-		v.a.control(&wire.RemoveChannels{Channels: channels})
+		v.s.control(&wire.RemoveChannels{Channels: channels})
 	}
-	for _, o := range v.a.VisibleIn(closed) {
+	for _, o := range v.s.VisibleIn(closed) {
 		o.Visible = false
 		o.EndIfUnreferenced()
 	}
@@ -176,7 +176,7 @@ func (v *zoneView) open(parent do.ID, zones []do.Zone, refresh bool) {
 		return
 	}
 	p := v.openings.add(parent, zones)
-	p.context = v.a.Requests.Add(p)
+	p.context = v.s.Requests.Add(p)
 	channels := make([]do.Channel, 0, len(zones)+1)
 	for _, z := range zones {
 		at := do.Location{Parent: parent, Zone: z}
@@ -186,16 +186,16 @@ func (v *zoneView) open(parent do.ID, zones []do.Zone, refresh bool) {
 	if v.watchedBelow[parent] == len(zones) {
 		channels = append(channels, do.Children(parent)) // the first ones below it
 	}
-	end := v.a.Now() + int64(openingTimeout)
-	p.timer = v.a.Timers.After(openingTimeout/2, func() {
+	end := v.s.Now() + int64(openingTimeout)
+	p.timer = v.s.Timers.After(openingTimeout/2, func() {
 		v.askMissing(p)
-		p.timer = v.a.Timers.Add(end, 0, func() { v.timedOut(p) })
+		p.timer = v.s.Timers.Add(end, 0, func() { v.timedOut(p) })
 	})
 	if refresh {
 		v.subscribed(p.context)
 		return
 	}
-	v.a.control(&wire.AddChannels{Context: p.context, Channels: channels})
+	v.s.control(&wire.AddChannels{Context: p.context, Channels: channels})
 }
 
 // timedOut handles an opening that is not complete in time. If the parent has not answered, its zones may still be
@@ -214,7 +214,7 @@ func (v *zoneView) timedOut(p *opening) {
 		return
 	}
 
-	p.timer = v.a.Timers.After(openingTimeout, func() { v.timedOut(p) })
+	p.timer = v.s.Timers.After(openingTimeout, func() { v.timedOut(p) })
 	v.closeWatches(v.findWatches(p.parent, func(w *Watch) bool { return !w.Completed && p.concerns(w) }), asleep)
 }
 
@@ -223,28 +223,28 @@ func (p *opening) concerns(w *Watch) bool { return w.Parent == p.parent && overl
 
 // subscribed sends the request of an opening whose subscriptions are in place.
 func (v *zoneView) subscribed(context uint32) {
-	p, _ := v.a.Requests.Open[context].(*opening)
+	p, _ := v.s.Requests.Open[context].(*opening)
 	if p == nil || p.asked {
 		return
 	}
 	v.openings.noteAsked(p)
 	v.hold(p.parent, p.zones)
-	v.a.send(do.ObjectChannel(p.parent), &wire.GetZonesObjects{Context: context, Parent: p.parent, Zones: p.zones})
+	v.s.send(do.ObjectChannel(p.parent), &wire.GetZonesObjects{Context: context, Parent: p.parent, Zones: p.zones})
 }
 
 // askMissing asks the States of listed objects that are not accounted for. The parent's State has asked them already, but
 // their answers to this AI may have been lost.
 func (v *zoneView) askMissing(p *opening) {
 	ids := slices.Collect(maps.Keys(p.missing))
-	ask := wire.AskEntries{Context: p.context, Asker: v.a.channel, Parent: p.parent, Zones: p.zones, DOs: ids}
+	ask := wire.AskEntries{Context: p.context, Asker: v.s.channel, Parent: p.parent, Zones: p.zones, DOs: ids}
 	for _, b := range ask.Split() {
-		v.a.send(do.ObjectChannel(b.DOs[0]), b)
+		v.s.send(do.ObjectChannel(b.DOs[0]), b)
 	}
 }
 
 // receiveZones handles a part of the parent's answer.
 func (v *zoneView) receiveZones(b *wire.ZonesObjects) {
-	p, _ := v.a.Requests.Open[b.Context].(*opening)
+	p, _ := v.s.Requests.Open[b.Context].(*opening)
 	if p == nil {
 		return
 	}
@@ -275,39 +275,39 @@ func (v *zoneView) receiveEntries(b *wire.ZoneEntries) {
 // is in no view.
 func (v *zoneView) see(e *wire.Entry, unseen bool) {
 	v.openings.account(e.DO)
-	v.a.view.checkRelations(e)
+	v.s.view.checkRelations(e)
 	if !unseen {
 		v.claim(e, false)
 	}
 	if v.sees(e.Location) && !unseen {
-		v.a.takeEntry(e, fields.Views, func(o *repository.Object) { o.Visible = true })
+		v.s.takeEntry(e, fields.Views, func(o *Object) { o.Visible = true })
 		return
 	}
-	o := v.a.Objects[e.DO]
+	o := v.s.Objects[e.DO]
 	switch {
 	case o == nil || e.Version.Compare(o.Version) < 0:
 	case o.IsBefore(e.Version):
 		o.End(repository.Delete)
 	default:
-		v.a.takeEntry(e, fields.Views, func(o *repository.Object) { o.Visible = false })
+		v.s.takeEntry(e, fields.Views, func(o *Object) { o.Visible = false })
 		o.EndIfUnreferenced()
 	}
 }
 
 // checkRelations notes that an object has another AI or owner now, which this AI may not have been told.
 func (v *zoneView) checkRelations(e *wire.Entry) {
-	o := v.a.Objects[e.DO]
+	o := v.s.Objects[e.DO]
 	if o == nil || o.Creating != nil || e.Version.Compare(o.Version) < 0 {
 		return
 	}
-	o.Runs = o.Runs && e.AI == v.a.channel
-	o.Owned = o.Owned && e.Owner == v.a.channel
+	o.Runs = o.Runs && e.AI == v.s.channel
+	o.Owned = o.Owned && e.Owner == v.s.channel
 }
 
 // notThere handles that an object is not where it was listed.
 func (v *zoneView) notThere(parent do.ID, l *wire.Listed) {
 	v.openings.account(l.DO)
-	o := v.a.Objects[l.DO]
+	o := v.s.Objects[l.DO]
 	if o == nil || o.Creating != nil || o.UberDOG {
 		return
 	}
@@ -347,7 +347,7 @@ func (v *zoneView) opened(p *opening, err error) {
 		}
 	}
 	if err == nil && p.last {
-		for _, o := range v.a.VisibleIn(covered) {
+		for _, o := range v.s.VisibleIn(covered) {
 			if !p.listed[o.ID] && !v.openings.isAccounted(p, o.ID) {
 				o.Visible = false
 				o.EndIfUnreferenced()
@@ -371,8 +371,8 @@ func overlap(x, y []do.Zone) bool {
 }
 
 func (v *zoneView) forgetOpening(p *opening) {
-	v.a.Requests.Remove(p.context)
-	v.a.Timers.Stop(p.timer)
+	v.s.Requests.Remove(p.context)
+	v.s.Timers.Stop(p.timer)
 	v.openings.remove(p)
 }
 
@@ -383,7 +383,7 @@ func (w *Watch) checkComplete() {
 	}
 
 	for _, z := range w.Zones {
-		if x := w.a.view.watched[do.Location{Parent: w.Parent, Zone: z}]; x != nil && x.opening != nil {
+		if x := w.s.view.watched[do.Location{Parent: w.Parent, Zone: z}]; x != nil && x.opening != nil {
 			x.waiting = append(x.waiting, w)
 			return
 		}
@@ -399,7 +399,7 @@ func (v *zoneView) closeWatches(closing []*Watch, err error) {
 	}
 	for _, w := range closing {
 		w.IsClosed = true
-		v.a.loseCells(w)
+		v.s.loseCells(w)
 		v.uncover(w.Parent, w.Zones, w.takes)
 		w.Complete(err)
 	}
@@ -434,14 +434,14 @@ func (v *zoneView) reopen() {
 func (v *zoneView) reopenSoon() {
 	if !v.reopens {
 		v.reopens = true
-		v.a.Timers.After(0, func() { v.reopens = false; v.reopen() })
+		v.s.Timers.After(0, func() { v.reopens = false; v.reopen() })
 	}
 }
 
 // receiveEnter handles an object that came to a watched location (rule 32).
 func (v *zoneView) receiveEnter(e *wire.Entry) {
 	v.claim(e, true)
-	if o := v.a.Objects[e.DO]; !v.sees(e.Location) || o != nil && o.Visible && e.Version.Compare(o.Version) < 0 {
+	if o := v.s.Objects[e.DO]; !v.sees(e.Location) || o != nil && o.Visible && e.Version.Compare(o.Version) < 0 {
 		return
 	}
 	v.see(e, false)
@@ -450,12 +450,12 @@ func (v *zoneView) receiveEnter(e *wire.Entry) {
 
 // receiveMoving handles a move out of view or to another watched location (rule 120).
 func (v *zoneView) receiveMoving(m wire.Message, b *wire.ChangingLocation) {
-	o := v.a.Objects[b.DO]
+	o := v.s.Objects[b.DO]
 	if o == nil || b.Version.Compare(o.Version) <= 0 {
 		return
 	}
 	o.ApplyMove(b.New, b.Version)
-	if m.From != v.a.channel {
+	if m.From != v.s.channel {
 		o.Tell(repository.Moved, nil, nil, nil)
 	}
 	o.UpdateTarget()
@@ -479,16 +479,16 @@ func (w *Watch) Remove() error {
 	if w.IsClosed {
 		return fmt.Errorf("repository: remove interest: %w", loop.ErrClosed)
 	}
-	w.a.view.closeWatches([]*Watch{w}, nil)
-	w.a.view.checkOpenings()
-	w.a.Scheduler.Drain()
+	w.s.view.closeWatches([]*Watch{w}, nil)
+	w.s.view.checkOpenings()
+	w.s.Scheduler.Drain()
 	return nil
 }
 
 // Wait waits until the newest operation is complete. It is a save point.
 func (w *Watch) Wait(ctx context.Context) error {
 	if w.Completed {
-		return cmp.Or(w.a.CheckWait(), w.Err)
+		return cmp.Or(w.s.CheckWait(), w.Err)
 	}
 	return w.BaseInterest.Wait(ctx)
 }

@@ -16,7 +16,6 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/class/binding"
-	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
 )
@@ -158,10 +157,10 @@ type isleTest struct {
 	steer  func(ctx context.Context, b *BoatAI, in helm) error
 }
 
-func inDevMode(c *repository.Config) { c.Dev = true }
+func inDevMode(c *Config) { c.Dev = true }
 
 // newIsleTest starts the game in a cluster whose schema allows a helm up to 99.
-func newIsleTest(t testing.TB, edit ...func(*repository.Config)) *isleTest {
+func newIsleTest(t testing.TB, edit ...func(*Config)) *isleTest {
 	x, r := new(isleTest), do.NewRegistry()
 	for _, class := range []any{Meadow{}, Palm{}, Crab{}, Hermit{}, Weed{}, Kelp{}, Raft{}, Kite{}} {
 		require.NoError(t, r.Class(class))
@@ -185,18 +184,18 @@ func unlessBroken[T any](x *isleTest, target *T) *T {
 }
 
 // join starts the AI of a game in a cluster with one State, whose schema need not be the game's.
-func (x *isleTest) join(t testing.TB, game *do.Registry, schema []byte, edit ...func(*repository.Config)) {
+func (x *isleTest) join(t testing.TB, game *do.Registry, schema []byte, edit ...func(*Config)) {
 	w := new(coretest.World)
-	cfg := repository.Config{
+	cfg := Config{
 		Registry: game, Recover: true,
 		Random: func() uint64 { w.Random++; return w.Random },
 		Report: func(err error) { w.Errs = append(w.Errs, err) },
-		Advise: func(a repository.Advice) { x.advice = append(x.advice, a.Text) },
+		Advise: func(a Advice) { x.advice = append(x.advice, a.Text) },
 	}
 	for _, e := range edit {
 		e(&cfg)
 	}
-	x.aiTest = &aiTest{World: w, t: t, a: NewAI(cfg, AIConfig{Instance: do.NewID(1, 1, 99)}), now: coretest.Second}
+	x.aiTest = &aiTest{World: w, t: t, a: New(cfg, AIConfig{Instance: do.NewID(1, 1, 99)}), now: coretest.Second}
 	x.names = map[do.ID]string{coretest.Street: "street", harborID: "harbor"}
 	t.Cleanup(x.a.Close)
 	x.a.Start(x.now)
@@ -365,7 +364,7 @@ func (x *isleTest) sends(want ...string) {
 func (x *isleTest) settle() (list []string) {
 	for list = x.lines(); ; list = append(list, x.lines()...) {
 		i := slices.IndexFunc(x.open, func(b wire.Body) bool {
-			w, ok := x.a.Requests.Open[b.Facts().Asked()].(*repository.Write)
+			w, ok := x.a.Requests.Open[b.Facts().Asked()].(*Write)
 			return ok && !w.Settled
 		})
 		if i < 0 {

@@ -19,7 +19,7 @@ import (
 // laneSets returns the sets that the AI has sent, none of which may have become a Write.
 func (x *aiTest) laneSets() []wire.Set {
 	x.t.Helper()
-	require.Empty(x.t, repository.RequestsOf[*repository.Write](&x.a.Requests))
+	require.Empty(x.t, repository.RequestsOf[*Write](&x.a.Requests))
 	require.False(x.t, x.a.Quiet())
 	return x.one().(*wire.SetEach).Sets
 }
@@ -179,7 +179,7 @@ func TestInputsStayFilled(t *testing.T) {
 
 func TestBorrowerAsksForTheIntervalOfReports(t *testing.T) {
 	x, _, round := carts(t, 1)
-	x.a.Config.Borrowing = repository.EagerBorrowing()
+	x.a.Config.Borrowing = EagerBorrowing()
 	round()
 
 	set := x.laneSets()[0]
@@ -203,7 +203,7 @@ func TestLoansBelowAnObjectEndWhenItGetsAnotherParent(t *testing.T) {
 			x.once(func(context.Context) error { return ship.Move(bay) })
 		}, true},
 		"it moves below its own deck": {func(x *aiTest, ship *CartAI) {
-			deck := repository.In[CartAI](&x.a.State, ship.ID(), nil)[0]
+			deck := In[CartAI](x.a, ship.ID(), nil)[0]
 			x.do(func(context.Context) error { return ship.Move(do.Location{Parent: deck.ID(), Zone: 1}) })
 		}, true},
 		"its missing parent is created": {func(x *aiTest, _ *CartAI) {
@@ -215,7 +215,7 @@ func TestLoansBelowAnObjectEndWhenItGetsAnotherParent(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			x, all, _ := carts(t, 3)
-			x.a.Config.Borrowing = repository.EagerBorrowing()
+			x.a.Config.Borrowing = EagerBorrowing()
 			ship, deck, passenger := all[0], all[1], all[2]
 			require.NoError(t, deck.Move(do.Location{Parent: ship.ID(), Zone: 1}))
 			require.NoError(t, passenger.Move(do.Location{Parent: deck.ID(), Zone: 1}))

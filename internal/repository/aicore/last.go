@@ -20,7 +20,7 @@ import (
 
 // Begin is called when an object that this AI ran has left the table. Its unsaved changes are collected after the handlers that were
 // queued before, and ahead of OnDisable or OnDelete, so that a failure there does not undo them.
-func (x *lastWrites) Begin(o *repository.Object) {
+func (x *lastWrites) Begin(o *Object) {
 	if !o.RanAtEnd || o.Instance == nil {
 		return
 	}
@@ -31,7 +31,7 @@ func (x *lastWrites) Begin(o *repository.Object) {
 		w.row, w.unconfirmed = o.RowVersion, o.Unconfirmed && o.RowVersion == 0
 	}
 	o.Instance.Attach(o.ID, nil, lastLink{x, o})
-	x.a.Scheduler.Enqueue(loop.Runnable{Step: func() { x.Take(o)() }})
+	x.s.Scheduler.Enqueue(loop.Runnable{Step: func() { x.Take(o)() }})
 	if len(o.Pending) > 0 {
 		x.awaitSaved(w, o)
 	}
@@ -41,12 +41,12 @@ func (x *lastWrites) Begin(o *repository.Object) {
 // so what the database cannot take now is a last write, too. Where a handler waits for the answer, that decides what to
 // do. A bundle for several States is tried again for a while: the last word waits for its answer, or the bundle would
 // set values in the object's next life.
-func (x *lastWrites) awaitSaved(w *objectWrites, o *repository.Object) {
+func (x *lastWrites) awaitSaved(w *objectWrites, o *Object) {
 	for _, r := range slices.Compact(slices.Clone(o.Unanswered)) {
-		sets := func(p repository.Op) bool {
-			return p.Object == o && (p.Kind == repository.OpSet || p.Kind == repository.OpUnset)
+		sets := func(p Op) bool {
+			return p.Object == o && (p.Kind == OpSet || p.Kind == OpUnset)
 		}
-		alone := !slices.ContainsFunc(r.Ops, func(p repository.Op) bool { return !sets(p) })
+		alone := !slices.ContainsFunc(r.Ops, func(p Op) bool { return !sets(p) })
 		if alone && (r.Run != nil || r.Waited) || !alone && !r.Sets(o) {
 			continue
 		}
@@ -62,7 +62,7 @@ func (x *lastWrites) awaitSaved(w *objectWrites, o *repository.Object) {
 }
 
 // saveAgain queues what an object's State has refused, but for fields that were written since.
-func (x *lastWrites) saveAgain(w *objectWrites, o *repository.Object, ops []repository.Op) {
+func (x *lastWrites) saveAgain(w *objectWrites, o *Object, ops []Op) {
 	keep := func(n fields.Number) bool { return o.InDatabase(n) && !w.wrote(n) }
 	for i := range ops {
 		removed := slices.DeleteFunc(slices.Clone(ops[i].Numbers), func(n fields.Number) bool { return !keep(n) })
@@ -77,7 +77,7 @@ func (w *objectWrites) wrote(n fields.Number) bool {
 }
 
 // End is called when the object's last handler has ended.
-func (x *lastWrites) End(o *repository.Object) {
+func (x *lastWrites) End(o *Object) {
 	if !o.RanAtEnd || o.Instance == nil {
 		return
 	}
@@ -93,7 +93,7 @@ func (x *lastWrites) End(o *repository.Object) {
 
 // Take marks the changes of the object's db fields as saved, and returns the function that queues them. Values that
 // their type refuses are reported and left out.
-func (x *lastWrites) Take(o *repository.Object) (queue func()) {
+func (x *lastWrites) Take(o *Object) (queue func()) {
 	if !o.ChangedAfterEnd(o.InDatabase) {
 		return func() {}
 	}
@@ -102,7 +102,7 @@ func (x *lastWrites) Take(o *repository.Object) (queue func()) {
 		switch {
 		case !o.InDatabase(f.Number):
 		case err != nil:
-			x.a.Report(fmt.Errorf("repository: last write of %s of %s: %w", f, o.ID, err))
+			x.s.Report(fmt.Errorf("repository: last write of %s of %s: %w", f, o.ID, err))
 		default:
 			set = append(set, fields.Pair{Number: f.Number, Value: slices.Clone(value)})
 		}
@@ -119,12 +119,12 @@ func (x *lastWrites) Take(o *repository.Object) (queue func()) {
 // lastLink is the binding.Link of an object that is gone, until its last handler has ended.
 type lastLink struct {
 	x *lastWrites
-	o *repository.Object
+	o *Object
 }
 
 // Save queues what is changed. In the object's own handler that happens when it returns nil.
 func (l lastLink) Save(*do.Object) error {
-	if err := l.x.a.CheckLoop("save", l.o.ID); err != nil {
+	if err := l.x.s.CheckLoop("save", l.o.ID); err != nil {
 		return err
 	}
 	var bad error
@@ -136,7 +136,7 @@ func (l lastLink) Save(*do.Object) error {
 	if bad != nil {
 		return bad
 	}
-	if a, err := l.x.a.CurrentHandler(); err != nil || a.Object != l.o {
+	if a, err := l.x.s.CurrentHandler(); err != nil || a.Object != l.o {
 		l.x.Take(l.o)()
 	}
 	return nil
@@ -148,12 +148,12 @@ func (l lastLink) Commit(ctx context.Context, x *do.Object) error {
 		return err
 	}
 
-	a := l.x.a
-	h, err := a.CurrentHandler()
+	s := l.x.s
+	h, err := s.CurrentHandler()
 	if err != nil {
 		return fmt.Errorf("repository: commit %s: %w", l.o.ID, err)
 	}
-	others := repository.Footprint{Losses: a.StateLosses}
+	others := Footprint{Losses: s.StateLosses}
 	if others.Objects, err = h.SendForCommit(); err != nil {
 		return err
 	}
@@ -161,8 +161,8 @@ func (l lastLink) Commit(ctx context.Context, x *do.Object) error {
 	if err := l.x.Commit(ctx, l.o); err != nil {
 		return err
 	}
-	if err := a.AwaitStored(ctx, others); err != nil {
-		return fmt.Errorf("repository: commit %s: %w", l.o.ID, repository.NotStored(err))
+	if err := s.AwaitStored(ctx, others); err != nil {
+		return fmt.Errorf("repository: commit %s: %w", l.o.ID, NotStored(err))
 	}
 	return nil
 }
@@ -190,7 +190,7 @@ func (l lastLink) Call(_ context.Context, _ *do.Object, f *do.Field, _ []byte) (
 // lastWrites sends an AI's last writes of objects that it ran. Each write waits for the answer to the one before, and
 // is repeated until the database has it. The State keeps them meanwhile, in case this process ends: see sendAhead.
 type lastWrites struct {
-	a    *AI
+	s    *State
 	byID map[do.ID]*objectWrites
 	// words are requests of States to be told when all was written of an object, with the version of the life that ended.
 	words map[do.ID]do.Version
@@ -199,8 +199,8 @@ type lastWrites struct {
 // objectWrites are the last writes of one object.
 type objectWrites struct {
 	id          do.ID
-	o           *repository.Object // the record of the life that ended; its values are those that the row had
-	handlers    int                // last handlers that have not ended, and answers to what was saved before
+	o           *Object // the record of the life that ended; its values are those that the row had
+	handlers    int     // last handlers that have not ended, and answers to what was saved before
 	queue       []lastWrite
 	context     uint32        // of the request for the first of the queue; 0: none is open
 	pause       time.Duration // before the first is repeated
@@ -246,13 +246,13 @@ func (x *lastWrites) of(id do.ID) *objectWrites {
 }
 
 // write queues values, and the removal of others.
-func (x *lastWrites) write(o *repository.Object, set fields.Map, removed []fields.Number) {
-	err := x.a.failure
+func (x *lastWrites) write(o *Object, set fields.Map, removed []fields.Number) {
+	err := x.s.failure
 	if err == nil && len(x.byID) > maxLastWrites {
 		err = fmt.Errorf("%w: too many wait for the database: the limit is %d", wire.CodeOverload, maxLastWrites)
 	}
 	if err != nil {
-		x.a.Report(fmt.Errorf("repository: last write of %s: %w", o, err))
+		x.s.Report(fmt.Errorf("repository: last write of %s: %w", o, err))
 		return
 	}
 	w := x.of(o.ID)
@@ -280,13 +280,13 @@ func (x *lastWrites) sendAhead(w *objectWrites, later []lastWrite) {
 
 func (x *lastWrites) sendUnanswered(w *objectWrites, writes []lastWrite) {
 	for i := range writes {
-		x.a.send(do.ObjectChannel(w.id), x.credited(writes[i].body(w.id, 0, w.row)))
+		x.s.send(do.ObjectChannel(w.id), x.credited(writes[i].body(w.id, 0, w.row)))
 	}
 }
 
 // credited names the cause of a write for the ledger. It may have the changes of several handlers.
 func (x *lastWrites) credited(write wire.Body) wire.Body {
-	if persist.HasLedger(x.a.Schema()) {
+	if persist.HasLedger(x.s.Schema()) {
 		wire.SetCause(write, wire.Cause{Handler: "last save"})
 	}
 	return write
@@ -297,14 +297,14 @@ func (x *lastWrites) sendNext(w *objectWrites) {
 	switch {
 	case w.context != 0 || w.timer != nil:
 	case len(w.queue) > 0:
-		w.context = x.a.Requests.Add(w)
+		w.context = x.s.Requests.Add(w)
 		body := x.credited(w.queue[0].body(w.id, w.context, w.row))
 		if w.unconfirmed {
 			body = &wire.GetAll{Context: w.context, DO: w.id}
 		}
-		x.a.send(do.ObjectChannel(w.id), body)
+		x.s.send(do.ObjectChannel(w.id), body)
 		x.sendAhead(w, w.queue[1:])
-		w.timer = x.a.Timers.After(x.a.Config.Timeout, func() { x.answered(w, 0, wire.CodeTimeout) })
+		w.timer = x.s.Timers.After(x.s.Config.Timeout, func() { x.answered(w, 0, wire.CodeTimeout) })
 	case len(w.afterwards) > 0:
 		then := w.afterwards
 		w.afterwards = nil
@@ -317,7 +317,7 @@ func (x *lastWrites) sendNext(w *objectWrites) {
 			delete(x.byID, w.id)
 			x.sendLastWord(w.id)
 		}
-		w.waiting.Wake(&x.a.Scheduler)
+		w.waiting.Wake(&x.s.Scheduler)
 	}
 }
 
@@ -328,7 +328,7 @@ func (x *lastWrites) answered(w *objectWrites, row uint32, err error) {
 	w.kept = refusal != nil && refusal.Text == wire.LastWriteKept
 	if mayPass(err) {
 		w.pause = backoff.Doubling{First: firstLastPause, Max: maxLastPause}.Next(w.pause)
-		w.timer = x.a.Timers.After(w.pause, func() {
+		w.timer = x.s.Timers.After(w.pause, func() {
 			w.timer = nil
 			x.sendNext(w)
 		})
@@ -348,15 +348,15 @@ func (x *lastWrites) answered(w *objectWrites, row uint32, err error) {
 func (x *lastWrites) failed(w *objectWrites, err error) {
 	w.failures++
 	w.err = err
-	w.waiting.Wake(&x.a.Scheduler)
+	w.waiting.Wake(&x.s.Scheduler)
 	if !errors.Is(err, wire.CodeNoObject) { // it has no row
-		x.a.Report(fmt.Errorf("repository: last write of %s: %w", w.id, err))
+		x.s.Report(fmt.Errorf("repository: last write of %s: %w", w.id, err))
 	}
 }
 
 func (x *lastWrites) endRequest(w *objectWrites) {
-	x.a.Requests.Remove(w.context)
-	x.a.Timers.Stop(w.timer)
+	x.s.Requests.Remove(w.context)
+	x.s.Timers.Stop(w.timer)
 	w.context, w.timer = 0, nil
 }
 
@@ -372,7 +372,7 @@ func (x *lastWrites) linkLost(b *wire.LinkLost) {
 	for id, w := range x.byID {
 		w.unconfirmed = w.unconfirmed || b.Holds(id)
 	}
-	for _, w := range repository.RequestsOf[*objectWrites](&x.a.Requests) {
+	for _, w := range repository.RequestsOf[*objectWrites](&x.s.Requests) {
 		if b.Holds(w.id) {
 			x.answered(w, 0, wire.CodeLinkLost)
 		}
@@ -380,13 +380,13 @@ func (x *lastWrites) linkLost(b *wire.LinkLost) {
 }
 
 // Commit waits until all last writes of an object are in the database. It is called in a handler.
-func (x *lastWrites) Commit(ctx context.Context, o *repository.Object) error {
+func (x *lastWrites) Commit(ctx context.Context, o *Object) error {
 	w := x.byID[o.ID]
 	if w == nil {
 		return nil
 	}
 	failures := w.failures
-	err := w.waiting.Until(&x.a.Scheduler, ctx, "last write of "+o.String(), func() bool { return len(w.queue) == 0 || w.failures > failures })
+	err := w.waiting.Until(&x.s.Scheduler, ctx, "last write of "+o.String(), func() bool { return len(w.queue) == 0 || w.failures > failures })
 	if err != nil {
 		err = loop.OutcomeUnknown(err) // the writes stay queued
 	} else if w.failures > failures {
@@ -399,7 +399,7 @@ func (x *lastWrites) Commit(ctx context.Context, o *repository.Object) error {
 }
 
 // WhenWritten is Commit for a caller that does not wait. An object without a row has nothing to write.
-func (x *lastWrites) WhenWritten(o *repository.Object, then func(error)) {
+func (x *lastWrites) WhenWritten(o *Object, then func(error)) {
 	w := x.byID[o.ID]
 	if w == nil || len(w.queue) == 0 {
 		then(nil)
@@ -422,14 +422,14 @@ func (x *lastWrites) wait(ctx context.Context, id do.ID) error {
 	if w == nil {
 		return nil
 	}
-	return w.waiting.Until(&x.a.Scheduler, ctx, "last writes of "+id.String(), func() bool { return x.byID[id] != w })
+	return w.waiting.Until(&x.s.Scheduler, ctx, "last writes of "+id.String(), func() bool { return x.byID[id] != w })
 }
 
 // askLastWord is a State's request to be told when all was written of an object that went. If the object is still here, the AI has
 // missed that it went.
 func (x *lastWrites) askLastWord(b *wire.AskLastWord) {
-	if o := x.a.Objects[b.DO]; o != nil && o.Runs && o.Version.Inc == b.Version.Inc {
-		x.a.lose(o)
+	if o := x.s.Objects[b.DO]; o != nil && o.Runs && o.Version.Inc == b.Version.Inc {
+		x.s.lose(o)
 		o.End(repository.Disable)
 	}
 	x.words[b.DO] = b.Version
@@ -442,17 +442,17 @@ func (x *lastWrites) askLastWord(b *wire.AskLastWord) {
 func (x *lastWrites) sendLastWord(id do.ID) {
 	if v, asked := x.words[id]; asked {
 		delete(x.words, id)
-		x.a.send(do.ObjectChannel(id), &wire.LastWord{DO: id, Version: v})
+		x.s.send(do.ObjectChannel(id), &wire.LastWord{DO: id, Version: v})
 	}
 }
 
 // fail gives up: the cluster is lost for good.
 func (x *lastWrites) fail(err error) {
-	for _, w := range repository.RequestsOf[*objectWrites](&x.a.Requests) {
+	for _, w := range repository.RequestsOf[*objectWrites](&x.s.Requests) {
 		x.answered(w, 0, err)
 	}
 	for _, w := range x.byID {
-		x.a.Timers.Stop(w.timer)
+		x.s.Timers.Stop(w.timer)
 	}
 }
 
@@ -461,7 +461,7 @@ func (x *lastWrites) close() {
 	for _, id := range slices.SortedFunc(maps.Keys(x.byID), do.ID.Compare) {
 		w := x.byID[id]
 		if len(w.queue) > 0 && w.pause > 0 && !w.kept {
-			x.a.Report(fmt.Errorf("repository: last write of %s: it may be lost, since the process ends before the "+
+			x.s.Report(fmt.Errorf("repository: last write of %s: it may be lost, since the process ends before the "+
 				"database has taken it", w.id))
 		}
 

@@ -64,7 +64,7 @@ func newLastTest(t testing.TB) *lastTest {
 	require.NoError(t, r.Class(Crate{}))
 	require.NoError(t, r.Behave(func() *ChestAI { return &ChestAI{t: x} }))
 	require.NoError(t, r.Behave(func() *CrateAI { return &CrateAI{} }))
-	x.aiTest = *newAITest(t, func(c *repository.Config) { c.Registry = r })
+	x.aiTest = *newAITest(t, func(c *Config) { c.Registry = r })
 	x.class = r.Schema().Class("Chest")
 	return x
 }

@@ -11,14 +11,14 @@ const askLevelEvery = 5 * time.Second
 
 // awaitLevel has the States asked again if one has answered with a lower level than this release speaks. Nobody tells
 // an AI when an operator raises the level.
-func (a *AI) awaitLevel(b *wire.Shard) {
-	if wire.Level(b.Protocol) >= wire.NewestLevel || a.asksLevel {
+func (s *State) awaitLevel(b *wire.Shard) {
+	if wire.Level(b.Protocol) >= wire.NewestLevel || s.asksLevel {
 		return
 	}
 
-	a.asksLevel = true
-	a.Timers.After(askLevelEvery, func() {
-		a.asksLevel = false
-		a.askShards()
+	s.asksLevel = true
+	s.Timers.After(askLevelEvery, func() {
+		s.asksLevel = false
+		s.askShards()
 	})
 }

@@ -15,9 +15,9 @@ import (
 
 // clusterLink is an AI's end of its connection to the cluster: the channels that it serves, and what is to be sent.
 type clusterLink struct {
-	channel  do.Channel                   // the AI's own
-	uberdogs map[do.ID]*repository.Object // that it serves, also by the ids of its names
-	routes   map[do.ID]*route             // by UberDOG
+	channel  do.Channel        // the AI's own
+	uberdogs map[do.ID]*Object // that it serves, also by the ids of its names
+	routes   map[do.ID]*route  // by UberDOG
 	out      wire.Outbox
 	ticks    tickSets
 	steps    roundSteps
@@ -59,52 +59,52 @@ var errLinkLost = fmt.Errorf("repository: %w", &wire.Error{Code: wire.CodeLinkLo
 // ownerChanged handles that a process has ended, or that partitions have a new owner. Messages to and from the old owner are
 // lost: requests to it fail, objects of its partitions are in doubt until the new owner has said what it has, and watched
 // zones are opened again.
-func (a *AI) ownerChanged(b *wire.LinkLost) {
-	if b.Dead && a.isWhole(b) {
+func (s *State) ownerChanged(b *wire.LinkLost) {
+	if b.Dead && s.isWhole(b) {
 		// The next daemon may have the world of this one: the objects are in doubt until it has said so.
 		ended := *b
 		ended.Dead, b = false, &ended
 	}
-	a.Writes.BookAll()
-	lost := func(w *repository.Write) bool { return lostWith(w, b) }
+	s.Writes.BookAll()
+	lost := func(w *Write) bool { return lostWith(w, b) }
 	if !b.Dead {
-		a.reloads.doubtLinks(b)
+		s.reloads.doubtLinks(b)
 	}
-	a.reloads.doubtOtherStates(b, lost)
-	a.inherited.linkLost(b)
-	a.reloads.withdraw(lost)
-	a.Writes.Lose(errLinkLost, lost, func(w *repository.Asker) bool { return b.Ends(w.To) })
+	s.reloads.doubtOtherStates(b, lost)
+	s.inherited.linkLost(b)
+	s.reloads.withdraw(lost)
+	s.Writes.Lose(errLinkLost, lost, func(w *Asker) bool { return b.Ends(w.To) })
 	if len(b.Hosts) == 0 {
 		return
 	}
-	a.StateLosses++
-	a.Shards.Forget(b)
-	a.askShards()
-	if b.Holds(a.role.ai.ID) {
-		a.role.claim()
+	s.StateLosses++
+	s.Shards.Forget(b)
+	s.askShards()
+	if b.Holds(s.role.ai.ID) {
+		s.role.claim()
 	}
-	a.lastWrites.linkLost(b)
-	a.takeovers.lose()
+	s.lastWrites.linkLost(b)
+	s.takeovers.lose()
 	if b.Dead {
-		a.reloads.endDead(b)
+		s.reloads.endDead(b)
 	}
-	a.reloads.askHeld()
-	a.reloads.ask(true)
-	a.view.reopen()
+	s.reloads.askHeld()
+	s.reloads.ask(true)
+	s.view.reopen()
 }
 
 // isWhole reports whether all partitions had the same end: that of the only daemon.
-func (a *AI) isWhole(b *wire.LinkLost) bool {
-	for p := range a.partitions + 1 { // there is partition 0, too
+func (s *State) isWhole(b *wire.LinkLost) bool {
+	for p := range s.partitions + 1 { // there is partition 0, too
 		if !b.Holds(do.NewID(do.Partition(p), 0, 0)) {
 			return false
 		}
 	}
-	return a.partitions > 0
+	return s.partitions > 0
 }
 
 // lostWith reports whether the write, or its answer, was lost with a link.
-func lostWith(w *repository.Write, b *wire.LinkLost) bool {
+func lostWith(w *Write, b *wire.LinkLost) bool {
 	o := w.Lead()
 	return o != nil && b.Ends(o.Channel())
 }
@@ -117,60 +117,60 @@ func everything() *wire.LinkLost {
 }
 
 // cutOff handles the loss of all links.
-func (a *AI) cutOff() {
-	a.restorer.doubts = a.restorer.doubts || a.Writes.Awaited()
-	a.ownerChanged(everything())
-	a.Writes.LoseAll(errLinkLost)
+func (s *State) cutOff() {
+	s.restorer.doubts = s.restorer.doubts || s.Writes.Awaited()
+	s.ownerChanged(everything())
+	s.Writes.LoseAll(errLinkLost)
 }
 
 // Away says that the link to the cluster is lost for now. Open requests fail. Objects stay, and their handlers wait. Output
 // until Rejoin is to be dropped.
-func (a *AI) Away(now int64) {
-	a.Advance(now)
-	a.earlyMessages, a.reloads.away = nil, true // Rejoin will ask for the present state
-	a.arrivals.forget()
-	a.NoteCutOff()
-	a.Shards.Doubt()
-	a.cutOff()
-	a.Scheduler.Drain()
-	a.TakeOutput()
-	a.local = nil
+func (s *State) Away(now int64) {
+	s.Advance(now)
+	s.earlyMessages, s.reloads.away = nil, true // Rejoin will ask for the present state
+	s.arrivals.forget()
+	s.NoteCutOff()
+	s.Shards.Doubt()
+	s.cutOff()
+	s.Scheduler.Drain()
+	s.TakeOutput()
+	s.local = nil
 }
 
 // Rejoin says that there is a link again, to a director that does not know this AI. Objects that States still have continue,
 // and the others end.
-func (a *AI) Rejoin(now int64) {
-	a.Advance(now)
-	a.TakeOutput()
-	a.reloads.away = false
-	if !a.role.rejoin() {
-		a.rejoined()
+func (s *State) Rejoin(now int64) {
+	s.Advance(now)
+	s.TakeOutput()
+	s.reloads.away = false
+	if !s.role.rejoin() {
+		s.rejoined()
 	}
 }
 
 // rejoined takes the place of this AI in the cluster again.
-func (a *AI) rejoined() {
-	a.schemas.joined, a.schemas.asksFirst = false, a.ready
-	a.restorer.need = a.restorer.need || !a.runsAny()
-	channels := []do.Channel{a.channel}
-	for _, id := range slices.SortedFunc(maps.Keys(a.uberdogs), do.ID.Compare) {
+func (s *State) rejoined() {
+	s.schemas.joined, s.schemas.asksFirst = false, s.ready
+	s.restorer.need = s.restorer.need || !s.runsAny()
+	channels := []do.Channel{s.channel}
+	for _, id := range slices.SortedFunc(maps.Keys(s.uberdogs), do.ID.Compare) {
 		channels = append(channels, do.UberDOG(id))
 	}
-	a.enterCluster(channels)
-	a.courier.Join()
+	s.enterCluster(channels)
+	s.courier.Join()
 	for _, c := range channels[1:] {
-		a.role.serve(c.ID)
+		s.role.serve(c.ID)
 	}
-	a.view.unsubscribed = true // the new director does not know them
-	a.cutOff()
-	a.view.unsubscribed = false
-	a.Scheduler.Drain()
-	a.settleLocal()
+	s.view.unsubscribed = true // the new director does not know them
+	s.cutOff()
+	s.view.unsubscribed = false
+	s.Scheduler.Drain()
+	s.settleLocal()
 }
 
 // runsAny reports whether this AI runs an object.
-func (a *AI) runsAny() bool {
-	for _, o := range a.Objects {
+func (s *State) runsAny() bool {
+	for _, o := range s.Objects {
 		if o.Runs && !o.UberDOG {
 			return true
 		}
@@ -189,23 +189,23 @@ type restorer struct {
 }
 
 // lose notes that an object is gone although nobody has deleted it. Objects that this AI only sees are another one's concern.
-func (a *AI) lose(o *repository.Object) {
+func (s *State) lose(o *Object) {
 	if o.Runs || o.Owned {
-		if a.restorer.need = true; o.Creating == nil {
-			a.ObjectsLost.Add(1)
+		if s.restorer.need = true; o.Creating == nil {
+			s.ObjectsLost.Add(1)
 		}
 	}
 }
 
 // Restores reports whether Restore is running, or has to run.
-func (a *AI) Restores() bool {
-	return a.ac.Restore != nil && !a.role.waitsForBegin() && (a.restorer.need || a.restorer.doubts || a.restorer.runs)
+func (s *State) Restores() bool {
+	return s.ac.Restore != nil && !s.role.waitsForBegin() && (s.restorer.need || s.restorer.doubts || s.restorer.runs)
 }
 
 // Restore has AIConfig.Restore run at the start, though nothing was lost.
-func (a *AI) Restore() {
-	a.restorer.need, a.restorer.atStart = true, true
-	a.restorer.begin(a)
+func (s *State) Restore() {
+	s.restorer.need, s.restorer.atStart = true, true
+	s.restorer.begin(s)
 }
 
 // The pauses between two runs of Restore of which the first failed.
@@ -218,26 +218,26 @@ const (
 const RestoreName = "Restore"
 
 // begin runs Restore if it is needed and all States have said what is left.
-func (m *restorer) begin(a *AI) {
-	if !a.Restores() || m.runs || !a.schemas.joined || a.LinksLost > 0 || a.Now() < m.after || a.failure != nil {
+func (m *restorer) begin(s *State) {
+	if !s.Restores() || m.runs || !s.schemas.joined || s.LinksLost > 0 || s.Now() < m.after || s.failure != nil {
 		return
 	}
 	lost := m.need
 	m.need, m.doubts, m.runs = false, false, true
-	h := &repository.Handler{What: RestoreName, Task: a.ac.Restore, AtStart: true, Unhurried: m.atStart}
+	h := &Handler{What: RestoreName, Task: s.ac.Restore, AtStart: true, Unhurried: m.atStart}
 	h.After = func(err error) {
 		m.runs = false
 		if err == nil || !lost && errors.Is(err, wire.CodeExists) { // it creates what is still there
 			m.retries, m.atStart = 0, false
 			return
 		}
-		a.Report(&repository.HandlerError{Handler: RestoreName, Err: err})
+		s.Report(&repository.HandlerError{Handler: RestoreName, Err: err})
 		m.retries++
 		wait := backoff.Doubling{First: mendFirst, Max: mendMost}.After(m.retries)
-		m.need, m.doubts, m.after = m.need || lost, true, a.Now()+int64(wait)
-		a.Timers.Add(m.after, 0, func() {}) // makes the loop call begin again
+		m.need, m.doubts, m.after = m.need || lost, true, s.Now()+int64(wait)
+		s.Timers.Add(m.after, 0, func() {}) // makes the loop call begin again
 	}
-	a.Spawn(h)
-	a.Scheduler.Drain()
-	a.settleLocal()
+	s.Spawn(h)
+	s.Scheduler.Drain()
+	s.settleLocal()
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/test/coretest"
 )
@@ -31,7 +30,7 @@ func TestWhatWasGivenUpDoesNotBegin(t *testing.T) {
 
 // In dev mode a wait for the loop on the loop itself, which would never end, says what to do instead.
 func TestDoWaitOnTheLoop(t *testing.T) {
-	x := newAITest(t, func(c *repository.Config) { c.Dev = true })
+	x := newAITest(t, func(c *Config) { c.Dev = true })
 	l := loop.New(x.a, &x.a.Scheduler, loop.Shell{Flush: func() {}})
 	nothing := func(context.Context) error { return nil }
 	l.Poll()

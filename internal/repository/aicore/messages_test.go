@@ -8,12 +8,12 @@ import (
 
 // A courier that went on would start deliveries for as long as the next process waits for the role.
 func TestCourierStopsWhenItsProcessLeaves(t *testing.T) {
-	for name, leave := range map[string]func(*AI, int64){"its role": (*AI).LeaveRole, "the bus": (*AI).Away} {
+	for name, leave := range map[string]func(*State, int64){"its role": (*State).LeaveRole, "the bus": (*State).Away} {
 		x := newAITest(t)
 		x.a.role.ai, x.a.role.taken = x.a.Channel(), true
-		require.True(t, courierHost{x.a}.Works(), name)
+		require.True(t, x.a.Works(), name)
 
 		leave(x.a, x.now)
-		require.False(t, courierHost{x.a}.Works(), name)
+		require.False(t, x.a.Works(), name)
 	}
 }

@@ -5,26 +5,25 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/class/binding"
-	"github.com/otpd/otpd/internal/repository"
 )
 
 // mistakes finds what a game gets wrong without an error: handlers that nothing calls.
 // In dev mode these are errors. Otherwise each is reported once.
 type mistakes struct {
-	a      *AI
+	s      *State
 	warned map[*binding.Behaviour]bool // reported
 }
 
 // refuseOverlooked refuses, in dev mode, a behaviour with handlers that nothing would call.
 func (m *mistakes) refuseOverlooked(b *binding.Behaviour, side do.Side) error {
-	if !m.a.Config.Dev {
+	if !m.s.Config.Dev {
 		return nil // reportOverlooked does it once
 	}
-	return binding.Overlooked(m.a.Config.Registry, b, side)
+	return binding.Overlooked(m.s.Config.Registry, b, side)
 }
 
 // reportOverlooked reports such a behaviour when this process runs its first object.
-func (m *mistakes) reportOverlooked(o *repository.Object) {
+func (m *mistakes) reportOverlooked(o *Object) {
 	if o.Behaviour == nil || m.warned[o.Behaviour] || !o.Runs && !o.UberDOG {
 		return
 	}
@@ -33,18 +32,18 @@ func (m *mistakes) reportOverlooked(o *repository.Object) {
 	if o.UberDOG {
 		side = do.SideUberDOG
 	}
-	if err := binding.Overlooked(m.a.Config.Registry, o.Behaviour, side); err != nil {
-		m.a.Report(fmt.Errorf("repository: run %s: %w", o, err))
+	if err := binding.Overlooked(m.s.Config.Registry, o.Behaviour, side); err != nil {
+		m.s.Report(fmt.Errorf("repository: run %s: %w", o, err))
 	}
 }
 
 // checkBinding checks that the schema binds an UberDOG's id to its class. Otherwise nothing that is sent to it is
 // understood.
 func (m *mistakes) checkBinding(id do.ID, class *do.Class) error {
-	for _, b := range m.a.ClusterSchema.UberDOGs() {
+	for _, b := range m.s.ClusterSchema.UberDOGs() {
 		switch {
 		case b.ID != id:
-		case class.IsA(m.a.ClusterSchema.Class(b.Class)):
+		case class.IsA(m.s.ClusterSchema.Class(b.Class)):
 			return nil
 		default:
 			return fmt.Errorf("%w: the schema has the class %s there, not %s", do.ErrOverlooked, b.Class, class)

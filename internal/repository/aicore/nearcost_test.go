@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
 )
@@ -45,7 +44,7 @@ func BenchmarkLookAtNeighbours(b *testing.B) {
 		{"list of structs", func(p *Pedlar, item string) { p.Slots = append(p.Slots, Ware{Count: 1, Maker: item}) }},
 	} {
 		b.Run(c.name, func(b *testing.B) {
-			x := newAITest(b, func(c *repository.Config) {
+			x := newAITest(b, func(c *Config) {
 				c.AlwaysSkims = true // as after the first few thousand visits
 				require.NoError(b, c.Registry.Class(Pedlar{}))
 			})
@@ -62,7 +61,7 @@ func BenchmarkLookAtNeighbours(b *testing.B) {
 				first := do.Version{Inc: 1, N: 1}
 				x.step(&wire.Done{Context: made.Context, Of: made.Type(), DO: made.DO, Version: first})
 			}
-			repository.TickEach(&x.a.State, period, func(_ context.Context, p *Pedlar, _ time.Duration) error {
+			TickEach(x.a, period, func(_ context.Context, p *Pedlar, _ time.Duration) error {
 				p.Pos.X++
 				return nil
 			})
@@ -89,7 +88,7 @@ func BenchmarkLookAtNeighbours(b *testing.B) {
 
 // A visit that changes only a large Go map needs Atomic for that.
 func TestAVisitSendsTheChangeOfADoMapAtOnce(t *testing.T) {
-	x := newAITest(t, func(c *repository.Config) {
+	x := newAITest(t, func(c *Config) {
 		c.AlwaysSkims = true
 		require.NoError(t, c.Registry.Class(Pedlar{}))
 	})
@@ -103,7 +102,7 @@ func TestAVisitSendsTheChangeOfADoMapAtOnce(t *testing.T) {
 	x.accept(x.one())
 
 	visits := 0
-	repository.TickEach(&x.a.State, period, func(_ context.Context, p *Pedlar, _ time.Duration) error {
+	TickEach(x.a, period, func(_ context.Context, p *Pedlar, _ time.Duration) error {
 		if visits++; visits == 3 {
 			p.Sorted.Set("item 7", Ware{Count: 2})
 		}

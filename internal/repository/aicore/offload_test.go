@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
@@ -101,7 +100,7 @@ func TestOffloadRunsBesideTheLoop(t *testing.T) {
 func TestDeadlineIsByTheRepositorysClock(t *testing.T) {
 	for name, began := range map[string]int64{"the wall clock was set back": 1 << 62, "it was set forward": coretest.Second} {
 		t.Run(name, func(t *testing.T) {
-			x := newAITest(t, func(c *repository.Config) { c.Now = func() int64 { return began } })
+			x := newAITest(t, func(c *Config) { c.Now = func() int64 { return began } })
 			x.tick(began - x.now)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 			defer cancel()

@@ -43,7 +43,7 @@ func TestConcealedErrorStaysUnknown(t *testing.T) {
 	x := newAITest(t)
 	err := x.do(func(ctx context.Context) error { return x.a.Unload(ctx, do.NewID(1, 1, 99)) })
 	x.step(&wire.Failed{Context: x.one().(*wire.Unload).Context, Code: wire.CodeAway, Text: "db.internal:5432: EOF; " + wire.MaybeStored})
-	reply, _ := repository.PublicReply(&repository.Incoming{}, *err)
+	reply, _ := PublicReply(&Incoming{}, *err)
 	require.NotContains(t, reply.Text, "db.internal")
 	told := repository.CallError(reply.Code, reply.Text)
 	require.ErrorIs(t, told, wire.CodeAway)

@@ -73,7 +73,7 @@ func TestPanicBesideTheLoopIsTheHandlers(t *testing.T) {
 // An object whose Go object cannot be made is without one; the others are served.
 func TestBehaviourThatCannotBeMade(t *testing.T) {
 	broken := false
-	x := newAITest(t, func(cfg *repository.Config) {
+	x := newAITest(t, func(cfg *Config) {
 		w := &coretest.World{}
 		r := do.NewRegistry()
 		require.NoError(t, r.Class(coretest.Avatar{}))

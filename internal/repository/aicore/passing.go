@@ -12,7 +12,7 @@ const passingPatience = 3 * time.Second
 
 // arrivals gathers all messages while instances of another seat are arriving, so that no handler sees half of one.
 type arrivals struct {
-	a *AI
+	s *State
 
 	open     map[uint32]int // by pass: how many States have yet to finish it
 	gathered []wire.Message
@@ -26,13 +26,13 @@ func (ar *arrivals) receive(m wire.Message) {
 		return
 	}
 	if ar.timer == nil {
-		ar.a.dispatch(m)
+		ar.s.dispatch(m)
 		return
 	}
 
 	if page, ok := m.Body.(*wire.StateDone); ok && page.Next != 0 {
 		ar.extend()
-		ar.a.dispatch(m)
+		ar.s.dispatch(m)
 		return
 	}
 	ar.gathered = append(ar.gathered, m)
@@ -63,35 +63,35 @@ func (ar *arrivals) marked(b *wire.Passing) {
 }
 
 func (ar *arrivals) extend() {
-	ar.a.Timers.Stop(ar.timer)
-	ar.timer = ar.a.Timers.After(passingPatience, ar.finish)
+	ar.s.Timers.Stop(ar.timer)
+	ar.timer = ar.s.Timers.After(passingPatience, ar.finish)
 }
 
 func (ar *arrivals) finish() {
 	gathered := ar.gathered
 	ar.forget()
-	ar.a.takeIn(gathered, func() {})
+	ar.s.takeIn(gathered, func() {})
 }
 
 // forget drops the gathered messages.
 func (ar *arrivals) forget() {
-	ar.a.Timers.Stop(ar.timer)
+	ar.s.Timers.Stop(ar.timer)
 	ar.open, ar.gathered, ar.timer = nil, nil, nil
 }
 
 // takeIn dispatches the messages that bring a role or some instances, calls complete, and only then runs the handlers.
-func (a *AI) takeIn(messages []wire.Message, complete func()) {
-	wasPaused := a.Scheduler.Paused
-	a.Scheduler.Paused = true
+func (s *State) takeIn(messages []wire.Message, complete func()) {
+	wasPaused := s.Scheduler.Paused
+	s.Scheduler.Paused = true
 	for i, m := range messages {
 		messages[i] = wire.Message{} // or the world would be in memory twice
-		a.dispatch(m)
-		a.Scheduler.Drain()
+		s.dispatch(m)
+		s.Scheduler.Drain()
 	}
 
 	complete()
 	if !wasPaused {
-		a.Scheduler.Release()
+		s.Scheduler.Release()
 	}
-	a.Scheduler.Drain()
+	s.Scheduler.Drain()
 }

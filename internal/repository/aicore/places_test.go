@@ -23,7 +23,7 @@ type Lamb struct{ Sheep }
 
 // newMeadow returns an AI with a meadow whose zones 20 to 23 are a grid.
 func newMeadow(tb testing.TB) *aiTest {
-	x := newAITest(tb, func(c *repository.Config) {
+	x := newAITest(tb, func(c *Config) {
 		c.Registry = do.NewRegistry()
 		require.NoError(tb, errors.Join(c.Registry.Class(Meadow{}), c.Registry.Class(Sheep{}), c.Registry.Behave(func() *Lamb { return new(Lamb) }), c.Registry.Class(coretest.Avatar{})))
 	})
@@ -45,7 +45,7 @@ func TestInAndNearAgreeWithASearch(t *testing.T) {
 	}
 	found := 0
 	for step := range 3000 {
-		all := repository.FindAll[Sheep](&x.a.State)
+		all := FindAll[Sheep](x.a)
 		if len(all) < 40 {
 			w, s := do.New[Lamb](), do.New[Sheep]()
 			w.Pos, s.Pos = spot(), spot()
@@ -74,7 +74,7 @@ func TestInAndNearAgreeWithASearch(t *testing.T) {
 		}
 		x.step(&wire.ChangingLocation{DO: all[r.IntN(len(all))].ID(), New: somewhere(), Version: do.Version{Inc: 1, N: uint32(10 * step)}})
 
-		all = repository.FindAll[Sheep](&x.a.State)
+		all = FindAll[Sheep](x.a)
 		keep := func(ok func(*Sheep) bool) (list []*Sheep) {
 			for _, s := range all {
 				if ok(s) {
@@ -85,10 +85,10 @@ func TestInAndNearAgreeWithASearch(t *testing.T) {
 		}
 		centre, radius := all[r.IntN(len(all))], []float64{0, 5, 8, 13, 30, math.Inf(1)}[r.IntN(6)]
 		at := centre.Location()
-		require.Equal(t, keep(func(s *Sheep) bool { return s.Location().Parent == at.Parent }), repository.In[Sheep](&x.a.State, at.Parent, nil))
-		require.Equal(t, keep(func(s *Sheep) bool { return s.Location() == at }), repository.In[Sheep](&x.a.State, at.Parent, []do.Zone{at.Zone, 7, at.Zone}))
-		lambs := slices.DeleteFunc(repository.FindAll[Lamb](&x.a.State), func(l *Lamb) bool { return l.Location().Parent != at.Parent })
-		require.ElementsMatch(t, lambs, repository.In[Lamb](&x.a.State, at.Parent, nil))
+		require.Equal(t, keep(func(s *Sheep) bool { return s.Location().Parent == at.Parent }), In[Sheep](x.a, at.Parent, nil))
+		require.Equal(t, keep(func(s *Sheep) bool { return s.Location() == at }), In[Sheep](x.a, at.Parent, []do.Zone{at.Zone, 7, at.Zone}))
+		lambs := slices.DeleteFunc(FindAll[Lamb](x.a), func(l *Lamb) bool { return l.Location().Parent != at.Parent })
+		require.ElementsMatch(t, lambs, In[Lamb](x.a, at.Parent, nil))
 
 		onGrid := func(l do.Location) bool { return l.Parent == coretest.Street && l.Zone >= 20 }
 		square := func(s *Sheep) float64 {
@@ -135,13 +135,13 @@ func TestWhatIsBelowADeletedObjectIsGoneAtOnce(t *testing.T) {
 		} else {
 			x.deleted(dungeon.ID())
 		}
-		require.Empty(t, repository.FindAll[coretest.AvatarAI](&x.a.State))
+		require.Empty(t, FindAll[coretest.AvatarAI](x.a))
 		require.ErrorIs(t, flea.Say.Send("hop"), repository.ErrNoObject)
 
 		x.deleted(rat.ID())
 		x.deleted(flea.ID())
 		x.step(&wire.ChangingLocation{DO: hero.ID(), New: coretest.StreetAt, Version: do.Version{Inc: 1, N: 2}})
-		require.Equal(t, []*coretest.AvatarAI{hero}, repository.FindAll[coretest.AvatarAI](&x.a.State), "it had left in time")
+		require.Equal(t, []*coretest.AvatarAI{hero}, FindAll[coretest.AvatarAI](x.a), "it had left in time")
 		x.pass(1)
 		require.NotNil(t, x.a.Find(stray.ID()), "its State has not deleted it")
 	}
@@ -172,7 +172,7 @@ func BenchmarkInAndNear(b *testing.B) {
 		})
 		b.Run(fmt.Sprint("In/12 of ", side*side), func(b *testing.B) {
 			for b.Loop() {
-				repository.In[Sheep](&x.a.State, coretest.Street, []do.Zone{1})
+				In[Sheep](x.a, coretest.Street, []do.Zone{1})
 			}
 		})
 	}

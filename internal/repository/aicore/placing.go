@@ -16,10 +16,10 @@ import (
 type substitutes map[do.Channel][]wire.ClassSeat
 
 // LeastLoaded waits for the AI of a pool that is to get the next instance.
-func (a *AI) LeastLoaded(ctx context.Context, name string) (do.Channel, error) {
+func (s *State) LeastLoaded(ctx context.Context, name string) (do.Channel, error) {
 	first, what := RoleChannel(name), fmt.Sprintf("place in pool %q", name)
-	b, err := a.Request(ctx, what, do.ObjectChannel(first.ID), func(c uint32) wire.Body {
-		return &wire.PickSeats{Context: c, Pool: first, Visitors: a.visitors()}
+	b, err := s.Request(ctx, what, do.ObjectChannel(first.ID), func(c uint32) wire.Body {
+		return &wire.PickSeats{Context: c, Pool: first, Visitors: s.visitors()}
 	})
 	if err != nil {
 		return do.Channel{}, err
@@ -29,19 +29,19 @@ func (a *AI) LeastLoaded(ctx context.Context, name string) (do.Channel, error) {
 	if !ok {
 		return do.Channel{}, fmt.Errorf("repository: %s: unexpected %s", what, b.Type())
 	}
-	a.substitutes[picked.AI] = picked.Others
+	s.substitutes[picked.AI] = picked.Others
 	return picked.AI, nil
 }
 
 // visitors returns the classes of the players' objects that the running handler has used.
-func (a *AI) visitors() (classes []uint32) {
-	h, err := a.CurrentHandler()
+func (s *State) visitors() (classes []uint32) {
+	h, err := s.CurrentHandler()
 	if err != nil {
 		return nil
 	}
 
 	for _, id := range h.Used() {
-		if o := a.Objects[id]; o != nil && o.Owner.Kind == do.KindSession {
+		if o := s.Objects[id]; o != nil && o.Owner.Kind == do.KindSession {
 			classes = append(classes, o.Class.Number())
 		}
 	}
@@ -49,14 +49,14 @@ func (a *AI) visitors() (classes []uint32) {
 }
 
 // mayLeavePool reports whether a place is from PlaceIn, and has a parent with which an object could be loaded.
-func (a *AI) mayLeavePool(p Place) bool {
-	_, picked := a.substitutes[p.AI]
+func (s *State) mayLeavePool(p Place) bool {
+	_, picked := s.substitutes[p.AI]
 	return picked && !p.At.IsZero()
 }
 
 // checkPool refuses an object that would not stay in the pool that it is placed in.
-func (a *AI) checkPool(p Place, class *do.Class) error {
-	if !a.mayLeavePool(p) || !persist.ComesWithZone(class) {
+func (s *State) checkPool(p Place, class *do.Class) error {
+	if !s.mayLeavePool(p) || !persist.ComesWithZone(class) {
 		return nil
 	}
 	return fmt.Errorf("%w: a persistent %s with a parent is loaded with that parent, and run by its game: "+
@@ -79,19 +79,19 @@ func (all substitutes) suit(p Place, class uint32) Place {
 }
 
 // suitStored is checkPool and suit for a stored object. It asks for the class if that matters.
-func (a *AI) suitStored(ctx context.Context, p Place, id do.ID) (Place, error) {
-	if len(a.substitutes[p.AI]) == 0 && !(a.mayLeavePool(p) && a.ClusterSchema.Traits().Persistent) {
+func (s *State) suitStored(ctx context.Context, p Place, id do.ID) (Place, error) {
+	if len(s.substitutes[p.AI]) == 0 && !(s.mayLeavePool(p) && s.ClusterSchema.Traits().Persistent) {
 		return p, nil
 	}
 
-	asPicked := substitutes{p.AI: a.substitutes[p.AI]}
-	number, err := a.askClass(ctx, id)
+	asPicked := substitutes{p.AI: s.substitutes[p.AI]}
+	number, err := s.askClass(ctx, id)
 	if err != nil {
 		return p, err
 	}
 
-	if class := a.ClusterSchema.ByNumber(number); class != nil {
-		if err := a.checkPool(p, class); err != nil {
+	if class := s.ClusterSchema.ByNumber(number); class != nil {
+		if err := s.checkPool(p, class); err != nil {
 			return p, fmt.Errorf("repository: activate %s: %w", id, err)
 		}
 	}
@@ -99,8 +99,8 @@ func (a *AI) suitStored(ctx context.Context, p Place, id do.ID) (Place, error) {
 }
 
 // askClass returns the number of the class of an object that is being activated.
-func (a *AI) askClass(ctx context.Context, id do.ID) (uint32, error) {
-	b, err := a.Request(ctx, "activate "+id.String(), do.ObjectChannel(id), func(c uint32) wire.Body {
+func (s *State) askClass(ctx context.Context, id do.ID) (uint32, error) {
+	b, err := s.Request(ctx, "activate "+id.String(), do.ObjectChannel(id), func(c uint32) wire.Body {
 		return &wire.GetClass{Context: c, DO: id}
 	})
 	if stored, ok := b.(*wire.GetClassResp); ok {

@@ -95,7 +95,7 @@ type play struct {
 	steps   map[string][]string // by handler
 	runs    map[string]int
 	callers []string // by context, from 1
-	timers  map[string]*repository.Timer
+	timers  map[string]*Timer
 	cancels map[string]context.CancelFunc
 }
 
@@ -105,13 +105,13 @@ func newPlay(t *testing.T) *play {
 	p := &play{
 		ids: map[string]do.ID{"street": coretest.Street}, pawns: map[string]*PawnAI{}, shown: map[string][]string{},
 		names: map[string]string{coretest.Street.String(): "street", coretest.AuthID.String(): "dog", playSession.ID.String(): "player"},
-		steps: map[string][]string{}, runs: map[string]int{}, timers: map[string]*repository.Timer{}, cancels: map[string]context.CancelFunc{},
+		steps: map[string][]string{}, runs: map[string]int{}, timers: map[string]*Timer{}, cancels: map[string]context.CancelFunc{},
 	}
 	p.states = playStates{p: p, truth: map[do.ID]*playTruth{}, byContext: map[uint32]*playRequest{}}
-	p.aiTest = newAITest(t, func(c *repository.Config) {
+	p.aiTest = newAITest(t, func(c *Config) {
 		require.NoError(t, c.Registry.Behave(func() *PawnAI { return &PawnAI{p: p} }))
 		c.Report = func(err error) { p.say("reported: %v", err) }
-		c.Advise = func(a repository.Advice) { p.say("advice: %s", a.Text) }
+		c.Advise = func(a Advice) { p.say("advice: %s", a.Text) }
 	})
 	p.class = p.a.Schema().Class("Pawn")
 	p.Login = func(ctx context.Context, _ *coretest.AuthUD, name string) (int64, error) {
@@ -310,7 +310,7 @@ func (p *play) end() {
 	if !p.a.Quiet() {
 		p.wrong("something still waits")
 	}
-	if n := len(repository.RequestsOf[*repository.Write](&p.a.Requests)); n > 0 {
+	if n := len(repository.RequestsOf[*Write](&p.a.Requests)); n > 0 {
 		p.say("writes whose answer may still come: %d", n)
 	}
 	for id, truth := range p.states.truth {

@@ -11,7 +11,6 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/class/binding"
-	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
 )
@@ -32,7 +31,7 @@ func (p *play) run(ctx context.Context, name string, own *PawnAI) error {
 	if p.steps[name] == nil {
 		return nil
 	}
-	if p.runs[name]++; repository.Again(ctx) {
+	if p.runs[name]++; Again(ctx) {
 		p.say("%s runs again", name)
 	} else {
 		p.say("%s runs", name)
@@ -124,7 +123,7 @@ func (r *playRun) step(words []string) error {
 	case "kept": // OBJECT: the handler has it from earlier, and does not find it
 		r.found[args[0]] = r.pawns[args[0]]
 	case "observe":
-		repository.Observe(r.ctx, playObserver{r})
+		Observe(r.ctx, playObserver{r})
 	case "sleep": // DURATION
 		return r.a.Sleep(r.ctx, r.duration(args[0]))
 	case "elsewhere":
@@ -217,9 +216,9 @@ func (r *playRun) rowStep(verb, name string) error {
 	case "remove":
 		return r.a.RemoveRow(r.id(name), r.class, 0)
 	}
-	reading := repository.Reading{Class: r.a.Schema().Class(name)}
+	reading := Reading{Class: r.a.Schema().Class(name)}
 	if reading.Class == nil {
-		reading = repository.Reading{ID: r.id(name)}
+		reading = Reading{ID: r.id(name)}
 	}
 	if err := r.a.AwaitRows(r.ctx, "query "+name, reading); err != nil {
 		return err

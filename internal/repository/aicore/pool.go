@@ -17,85 +17,85 @@ const loadEvery = time.Second
 // pool makes this process one of several that run at once. Each has a role of its own, its seat: the first free one,
 // counting from the role that has the pool's name.
 type pool struct {
-	a *AI
+	s *State
 
 	returning *loop.Timer // see awaitLosses; nil: it does not wait
 }
 
 // tryNextSeat asks for the seat after the one that was refused.
 func (p *pool) tryNextSeat() {
-	a, r := p.a, &p.a.role
-	leave := r.postRemove(a.ac.Grace) // an earlier question may still be waiting there
-	a.out.Send(leave.To, leave.From, leave.Body)
-	a.control(&wire.ClearPostRemoves{Key: leave.From})
+	s, r := p.s, &p.s.role
+	leave := r.postRemove(s.ac.Grace) // an earlier question may still be waiting there
+	s.out.Send(leave.To, leave.From, leave.Body)
+	s.control(&wire.ClearPostRemoves{Key: leave.From})
 
 	number := r.ai.ID[len(r.ai.ID)-2:]
 	binary.BigEndian.PutUint16(number, binary.BigEndian.Uint16(number)+1)
-	a.leaveOrders()
+	s.leaveOrders()
 	r.join(false)
 }
 
 // awaitLosses is called when a process that was cut off has its seat and its objects again. Those that have not come
 // may run in an heir by now, so handlers stay paused until their States have said so.
 func (p *pool) awaitLosses() {
-	p.returning = p.a.Timers.After(passingPatience, p.resume)
+	p.returning = p.s.Timers.After(passingPatience, p.resume)
 }
 
 // resumeIfCertain is called after each message.
 func (p *pool) resumeIfCertain() {
-	if p.returning != nil && p.a.LinksLost == 0 {
+	if p.returning != nil && p.s.LinksLost == 0 {
 		p.resume()
 	}
 }
 
 func (p *pool) resume() {
 	p.stopWaiting()
-	p.a.Scheduler.Release()
+	p.s.Scheduler.Release()
 }
 
 func (p *pool) stopWaiting() {
-	p.a.Timers.Stop(p.returning)
+	p.s.Timers.Stop(p.returning)
 	p.returning = nil
 }
 
 // begin starts the reports, if this process belongs to a pool.
 func (p *pool) begin() {
-	if a := p.a; a.ac.Pool {
+	if s := p.s; s.ac.Pool {
 		p.report()
-		a.Timers.Add(a.Now()+int64(loadEvery), int64(loadEvery), p.report)
+		s.Timers.Add(s.Now()+int64(loadEvery), int64(loadEvery), p.report)
 	}
 }
 
 // report tells the State of the seats how much this process runs.
 func (p *pool) report() {
-	a := p.a
-	if !a.role.taken || a.failure != nil || a.Scheduler.Closed.Load() {
+	s := p.s
+	if !s.role.taken || s.failure != nil || s.Scheduler.Closed.Load() {
 		return
 	}
 
 	load, classes := new(wire.PoolLoad), p.classes()
-	for _, o := range a.Objects {
+	for _, o := range s.Objects {
 		if !o.Runs || o.UberDOG {
 			continue
 		}
 
 		load.Objects++
-		if parent := a.Objects[o.At.Parent]; parent == nil || !parent.Runs {
+		if parent := s.Objects[o.At.Parent]; parent == nil || !parent.Runs {
 			load.Instances++
 			classes.Movable = classes.Movable || o.HasRunHook()
 			classes.Unknown = classes.Unknown || o.Behaviour == nil
 		}
 	}
 
-	a.send(do.ObjectChannel(a.channel.ID), classes)
-	a.send(do.ObjectChannel(a.channel.ID), load)
+	s.send(do.ObjectChannel(s.channel.ID), classes)
+	s.send(do.ObjectChannel(s.channel.ID), load)
 }
 
 // classes returns what this process knows of the cluster's classes.
 func (p *pool) classes() *wire.PoolClasses {
-	registry, b := p.a.Config.Registry, new(wire.PoolClasses)
+	registry, b := p.s.Config.Registry, new(wire.PoolClasses)
 	known := knowledge.Of(registry.Schema())
-	for _, c := range p.a.ClusterSchema.Classes() {
+	for _, c := range p.s.ClusterSchema.Classes() {
 		b.Sizes = append(b.Sizes, known[c.Name()])
 		behaviour := binding.BehaviourFor(registry, c.Name(), do.SideAI)
 		if behaviour != nil && behaviour.HearsRunHere() {
@@ -107,8 +107,8 @@ func (p *pool) classes() *wire.PoolClasses {
 
 // release gives up an instance, for a process with less load.
 func (p *pool) release(b *wire.ReleaseTrees) {
-	a := p.a
-	a.Timers.After(0, func() { // the handlers of earlier messages may not have run yet
-		a.Release(b.Tops, func(answer *wire.ReleaseTrees) { a.send(do.ObjectChannel(a.channel.ID), answer) })
+	s := p.s
+	s.Timers.After(0, func() { // the handlers of earlier messages may not have run yet
+		s.Release(b.Tops, func(answer *wire.ReleaseTrees) { s.send(do.ObjectChannel(s.channel.ID), answer) })
 	})
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // newCrab returns an AI with a crab in the middle cell of a meadow.
-func newCrab(t *testing.T, edit ...func(*repository.Config)) (*isleTest, *Meadow, *CrabAI) {
+func newCrab(t *testing.T, edit ...func(*Config)) (*isleTest, *Meadow, *CrabAI) {
 	x := newIsleTest(t, edit...)
 	meadow := x.meadow()
 	return x, meadow, x.crab("crab", zoneOf(meadow, 21))
@@ -58,7 +58,7 @@ func TestPositionOnAGridMustBeFinite(t *testing.T) {
 	var inAtomic error
 	x.once(func(ctx context.Context) error {
 		x.a.Find(crab.ID())
-		inAtomic = repository.Atomic(ctx, func(context.Context) error { return lose() })
+		inAtomic = Atomic(ctx, func(context.Context) error { return lose() })
 		return nil
 	})
 	for _, err := range []error{
@@ -192,7 +192,7 @@ func TestOlderGameLeavesAloneWhatItDoesNotKnow(t *testing.T) {
 
 	require.Nil(t, x.a.Find(rock.DO))
 	require.Len(t, x.a.FindAll(func(any) bool { return true }), 3)
-	require.Equal(t, []*Gull{gull}, repository.In[Gull](&x.a.State, e.Location.Parent, nil))
+	require.Equal(t, []*Gull{gull}, In[Gull](x.a, e.Location.Parent, nil))
 	_, err := x.a.UberDOG(harborID)
 	require.ErrorIs(t, err, repository.ErrSchema)
 	require.ErrorContains(t, err, "no Go type for class Harbor")

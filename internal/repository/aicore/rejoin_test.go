@@ -310,7 +310,7 @@ func TestRejoinEndsIfTypesHaveGrown(t *testing.T) {
 // What an AI heard of objects before it knew the schema is of the cluster that was there then.
 func TestRejoinForgetsWhatCameBeforeTheSchema(t *testing.T) {
 	x := newAITest(t)
-	x.a = NewAI(x.a.Config, AIConfig{Instance: do.NewID(1, 1, 98)})
+	x.a = New(x.a.Config, AIConfig{Instance: do.NewID(1, 1, 98)})
 	t.Cleanup(x.a.Close)
 	x.a.Start(x.now)
 	enter := func(n uint64) *wire.EnterAI {
@@ -430,8 +430,8 @@ func TestStandbyRestoresNothing(t *testing.T) {
 // What is to be done at the end of a process names the joining that it belongs to, as the question for its role does. Else late word
 // that the process was gone would end its waiting.
 func TestRejoinOfAProcessThatWaitsForItsRole(t *testing.T) {
-	cfg := (&coretest.World{}).Config(t)
-	x := &aiTest{t: t, a: NewAI(cfg, AIConfig{Instance: do.NewID(1, 1, 99), Role: "keeper"}), now: coretest.Second}
+	cfg := configOf(t, &coretest.World{})
+	x := &aiTest{t: t, a: New(cfg, AIConfig{Instance: do.NewID(1, 1, 99), Role: "keeper"}), now: coretest.Second}
 	t.Cleanup(x.a.Close)
 	x.a.Start(x.now)
 	out := x.sent()

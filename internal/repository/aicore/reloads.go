@@ -17,7 +17,7 @@ import (
 // reloads ask States for all values of objects: of those in doubt because a link was lost, and where the outcome of a write, or of
 // a Create, is not known.
 type reloads struct {
-	a     *AI
+	s     *State
 	timer *loop.Timer // for look; nil: there is nothing to ask for
 	left  int         // objects in doubt when it was last looked
 	pages int         // how many it has asked for, besides first ones
@@ -28,16 +28,16 @@ type reloads struct {
 // doubtLinks puts the objects that this AI runs or owns behind a lost link in doubt. Earlier requests for their values will
 // not be answered.
 func (l *reloads) doubtLinks(b *wire.LinkLost) {
-	for _, r := range repository.RequestsOf[*reload](&l.a.Requests) {
+	for _, r := range repository.RequestsOf[*reload](&l.s.Requests) {
 		if b.Holds(r.o.ID) {
-			l.a.Requests.Remove(r.context)
+			l.s.Requests.Remove(r.context)
 		}
 	}
-	maps.DeleteFunc(l.a.Requests.Open, func(_ uint32, r any) bool {
+	maps.DeleteFunc(l.s.Requests.Open, func(_ uint32, r any) bool {
 		x, ok := r.(*setBack)
 		return ok && b.Holds(x.o.ID)
 	})
-	for _, o := range l.a.Objects {
+	for _, o := range l.s.Objects {
 		if (o.Runs || o.Owned) && !o.UberDOG && b.Holds(o.ID) {
 			known := o.Doubt == nil || o.Doubt.Brought
 			l.doubtLink(o)
@@ -47,19 +47,19 @@ func (l *reloads) doubtLinks(b *wire.LinkLost) {
 }
 
 // doubtLink puts an object in doubt until its State has said what it has.
-func (l *reloads) doubtLink(o *repository.Object) {
+func (l *reloads) doubtLink(o *Object) {
 	o.DropHeld()
 	d := o.RaiseDoubt()
 	if !d.LinkLost {
-		l.a.State.LinksLost++
+		l.s.LinksLost++
 	}
 	d.LinkLost, d.Asked, d.Brought = true, 0, false
 }
 
 // inDoubt returns the objects in doubt that have to be asked for, in the order of their ids. If AskHeld has just been
 // sent, its pages bring most of them, and lastPage asks for those that are missing.
-func (l *reloads) inDoubt(heldAsked bool) (list []*repository.Object) {
-	for _, o := range l.a.Objects {
+func (l *reloads) inDoubt(heldAsked bool) (list []*Object) {
+	for _, o := range l.s.Objects {
 		if o.Doubt != nil && o.Doubt.LinkLost && (!heldAsked || !o.Doubt.Brought) {
 			list = append(list, o)
 		}
@@ -68,7 +68,7 @@ func (l *reloads) inDoubt(heldAsked bool) (list []*repository.Object) {
 	return list
 }
 
-func compareIDs(a, b *repository.Object) int { return a.ID.Compare(b.ID) }
+func compareIDs(a, b *Object) int { return a.ID.Compare(b.ID) }
 
 // askAgain asks the States of objects in doubt for their values, and repeats that until all have answered: a State that is
 // starting may miss the request, and one without its database does not answer about objects that are not in memory. It also asks
@@ -76,21 +76,21 @@ func compareIDs(a, b *repository.Object) int { return a.ID.Compare(b.ID) }
 func (l *reloads) askAgain() { l.ask(false) }
 
 func (l *reloads) ask(heldAsked bool) {
-	l.a.Timers.Stop(l.timer)
-	l.timer, l.left, l.paged = nil, l.a.LinksLost, l.pages
+	l.s.Timers.Stop(l.timer)
+	l.timer, l.left, l.paged = nil, l.s.LinksLost, l.pages
 	if l.away {
 		return
 	}
-	again := l.a.LinksLost > 0
+	again := l.s.LinksLost > 0
 	if again {
 		for _, o := range l.inDoubt(heldAsked) {
-			l.a.Requests.Remove(o.Doubt.Asked)
+			l.s.Requests.Remove(o.Doubt.Asked)
 			o.Doubt.Asked = l.getAll(o)
 		}
 	}
-	for _, w := range repository.RequestsOf[*repository.Write](&l.a.Requests) {
+	for _, w := range repository.RequestsOf[*Write](&l.s.Requests) {
 		for i := range w.Ops {
-			if p := &w.Ops[i]; p.Kind == repository.OpCreate && !w.Settled {
+			if p := &w.Ops[i]; p.Kind == OpCreate && !w.Settled {
 				again = true
 				if w.Slow && !w.Queued() { // the question must not overtake it
 					l.getAll(p.Object)
@@ -107,13 +107,13 @@ func (l *reloads) ask(heldAsked bool) {
 // askLater schedules askAgain.
 func (l *reloads) askLater() {
 	if l.timer == nil {
-		l.timer = l.a.Timers.After(openingTimeout, l.look)
+		l.timer = l.s.Timers.After(openingTimeout, l.look)
 	}
 }
 
 // look asks again, unless answers are still coming: to many questions they take long, and more questions would make it longer.
 func (l *reloads) look() {
-	if left := l.a.LinksLost; left > 0 && (left < l.left || l.pages != l.paged) {
+	if left := l.s.LinksLost; left > 0 && (left < l.left || l.pages != l.paged) {
 		l.timer, l.left, l.paged = nil, left, l.pages
 		l.askLater()
 		return
@@ -123,31 +123,31 @@ func (l *reloads) look() {
 
 // reload is a request for all values of an object.
 type reload struct {
-	o       *repository.Object // it may have gone since
+	o       *Object // it may have gone since
 	context uint32
 }
 
 // getAll asks for all values of an object.
-func (l *reloads) getAll(o *repository.Object) (context uint32) {
+func (l *reloads) getAll(o *Object) (context uint32) {
 	r := &reload{o: o}
-	r.context = l.a.Requests.Add(r)
-	l.a.send(do.ObjectChannel(r.o.ID), &wire.GetAll{Context: r.context, DO: r.o.ID})
+	r.context = l.s.Requests.Add(r)
+	l.s.send(do.ObjectChannel(r.o.ID), &wire.GetAll{Context: r.context, DO: r.o.ID})
 	return r.context
 }
 
 // brought takes in an entry that AskHeld has brought.
-func (l *reloads) brought(e *wire.Entry) *repository.Object {
-	o := l.a.Objects[e.DO]
+func (l *reloads) brought(e *wire.Entry) *Object {
+	o := l.s.Objects[e.DO]
 	told := o != nil && o.Doubt != nil && o.Doubt.Brought && e.Version.Inc == o.Version.Inc
 	if told {
-		l.a.view.checkRelations(e)
+		l.s.view.checkRelations(e)
 	}
-	o = l.a.takeEntry(e, fields.Runs, func(o *repository.Object) {
+	o = l.s.takeEntry(e, fields.Runs, func(o *Object) {
 		if !o.Runs {
 			o.StartInputs()
 		}
-		o.Runs, o.AI = true, l.a.channel
-		o.Owned = o.Owned || e.Owner == l.a.channel && e.Version.Compare(o.Version) >= 0 // a page has no EnterOwner besides
+		o.Runs, o.AI = true, l.s.channel
+		o.Owned = o.Owned || e.Owner == l.s.channel && e.Version.Compare(o.Version) >= 0 // a page has no EnterOwner besides
 	})
 	if told && o != nil {
 		o.Doubt.Told()
@@ -155,106 +155,106 @@ func (l *reloads) brought(e *wire.Entry) *repository.Object {
 	return o
 }
 
-// ReloadNow implements the port.
-func (a *AI) ReloadNow(o *repository.Object) {
+// ReloadNow asks for the values of an object whose link was lost, unless that question is on its way already.
+func (s *State) ReloadNow(o *Object) {
 	if d := o.Doubt; d.Asked == 0 {
-		d.Asked = a.reloads.getAll(o)
+		d.Asked = s.reloads.getAll(o)
 		d.Brought = false
 	}
 }
 
 // received applies the answer to getAll.
 func (l *reloads) received(r *reload, b *wire.GetAllResp) {
-	l.a.Requests.Remove(r.context)
+	l.s.Requests.Remove(r.context)
 	id := r.o.ID
-	o := l.a.Objects[id]
+	o := l.s.Objects[id]
 	if o == nil || b.Entry.DO != id {
 		return
 	}
 	told := o.Doubt != nil && o.Doubt.Asked == b.Context && o.Doubt.LinkLost
 	switch inc := b.Entry.Version.Inc; {
 	case told && inc == 0:
-		l.a.lose(o)
+		l.s.lose(o)
 		l.endDormant(o, &b.Entry)
 		return
 	case inc < o.Version.Inc || inc > o.Version.Inc && !told:
 		return
 	}
-	l.a.view.checkRelations(&b.Entry)
-	l.a.takeEntry(&b.Entry, fields.Runs, func(o *repository.Object) { o.Visible = o.Visible && l.a.view.sees(b.Entry.Location) })
+	l.s.view.checkRelations(&b.Entry)
+	l.s.takeEntry(&b.Entry, fields.Runs, func(o *Object) { o.Visible = o.Visible && l.s.view.sees(b.Entry.Location) })
 	if told {
 		o.Doubt.Told()
 	}
-	if o = l.a.Objects[id]; o != nil {
+	if o = l.s.Objects[id]; o != nil {
 		o.EndIfUnreferenced()
 	}
 }
 
 // failed handles that getAll was refused. Unless there is no such object, askAgain repeats the request.
 func (l *reloads) failed(r *reload, b *wire.Failed) {
-	l.a.Requests.Remove(r.context)
+	l.s.Requests.Remove(r.context)
 	if b.Code != wire.CodeNoObject {
 		return
 	}
 	o := r.o
-	if l.a.Objects[o.ID] != o { // it answers for an earlier life
+	if l.s.Objects[o.ID] != o { // it answers for an earlier life
 		return
 	}
-	l.a.lose(o)
+	l.s.lose(o)
 	if o.Creating == nil {
 		o.End(repository.Delete)
 		return
 	}
-	for _, w := range repository.RequestsOf[*repository.Write](&l.a.Requests) {
+	for _, w := range repository.RequestsOf[*Write](&l.s.Requests) {
 		// If the write went to another State, that one decides, and may not have told this one yet.
 		if !w.Settled && creates(w, o) && w.Lead().ID.Partition() == o.ID.Partition() {
 			unknown := &wire.Error{Code: wire.CodeUnknown, Text: "no answer has come, and it may still be applied"}
-			l.a.Writes.Refuse(w, repository.Refusal{Err: unknown})
+			l.s.Writes.Refuse(w, Refusal{Err: unknown})
 		}
 	}
 }
 
 // endDormant ends an object that is only in the database any more. It may have been active elsewhere since, so the row's
 // values replace those here, and what this side writes last must find the row at this version.
-func (l *reloads) endDormant(o *repository.Object, e *wire.Entry) {
+func (l *reloads) endDormant(o *Object, e *wire.Entry) {
 	o.ApplyFields(repository.Entry{Fields: e.Fields, As: fields.Runs}, func(f *do.Field) bool { return f.Keywords.Has(fields.DB) })
 	o.RowVersion = e.Version.N
 	o.End(repository.Disable)
 }
 
 // creates reports whether the write creates o.
-func creates(w *repository.Write, o *repository.Object) bool {
-	return slices.ContainsFunc(w.Ops, func(p repository.Op) bool { return p.Kind == repository.OpCreate && p.Object == o })
+func creates(w *Write, o *Object) bool {
+	return slices.ContainsFunc(w.Ops, func(p Op) bool { return p.Kind == OpCreate && p.Object == o })
 }
 
 // superseded reports whether an acknowledged write set an object that has a new record here, whose values are not certain:
 // something newer was received since, or the version is another object's.
-func (l *reloads) superseded(w *repository.Write, id do.ID, v do.Version) bool {
-	return slices.ContainsFunc(w.Ops, func(p repository.Op) bool {
+func (l *reloads) superseded(w *Write, id do.ID, v do.Version) bool {
+	return slices.ContainsFunc(w.Ops, func(p Op) bool {
 		if p.Object == nil || !p.Object.Gone {
 			return false
 		}
-		o := l.a.Objects[p.Object.ID]
+		o := l.s.Objects[p.Object.ID]
 		return o != nil && (o.ID != id || v.Compare(o.Filled) > 0 && v.Compare(o.Version) < 0)
 	})
 }
 
 // reloadWritten asks for the objects of a write that was done although its answer was lost, or whose values are not known.
-func (l *reloads) reloadWritten(w *repository.Write) {
-	asked := make(map[*repository.Object]bool)
+func (l *reloads) reloadWritten(w *Write) {
+	asked := make(map[*Object]bool)
 	for i := range w.Ops {
 		o := w.Ops[i].Object
-		if o == nil || o.UberDOG || asked[o] || l.a.Objects[o.ID] == nil {
+		if o == nil || o.UberDOG || asked[o] || l.s.Objects[o.ID] == nil {
 			continue
 		}
 		asked[o] = true
-		l.getAll(l.a.Objects[o.ID])
+		l.getAll(l.s.Objects[o.ID])
 	}
 }
 
 // doubtOtherStates puts objects of other States in doubt whose part of a lost write may have been done.
-func (l *reloads) doubtOtherStates(b *wire.LinkLost, lost func(*repository.Write) bool) {
-	for _, w := range repository.RequestsOf[*repository.Write](&l.a.Requests) {
+func (l *reloads) doubtOtherStates(b *wire.LinkLost, lost func(*Write) bool) {
+	for _, w := range repository.RequestsOf[*Write](&l.s.Requests) {
 		if w.Settled || !lost(w) || !w.Spreads() {
 			continue
 		}
@@ -268,14 +268,14 @@ func (l *reloads) doubtOtherStates(b *wire.LinkLost, lost func(*repository.Write
 
 // askHeld asks all States for the objects that this AI runs and owns.
 func (l *reloads) askHeld() {
-	ask := &wire.AskHeld{Owners: []do.Channel{l.a.channel}, AI: l.a.channel, Page: wire.FirstPage}
-	l.a.send(do.Control(do.RoleStateServer), ask)
+	ask := &wire.AskHeld{Owners: []do.Channel{l.s.channel}, AI: l.s.channel, Page: wire.FirstPage}
+	l.s.send(do.Control(do.RoleStateServer), ask)
 }
 
 // lastPage is called when a State has sent all objects of some partitions. It asks for those that have not come.
 func (l *reloads) lastPage(partitions []do.Partition) {
-	var missing []*repository.Object
-	for _, o := range l.a.Objects {
+	var missing []*Object
+	for _, o := range l.s.Objects {
 		awaited := o.Doubt != nil && o.Doubt.Brought && o.Doubt.Asked == 0
 		if awaited && !o.Gone && slices.Contains(partitions, o.ID.Partition()) {
 			missing = append(missing, o)
@@ -284,32 +284,32 @@ func (l *reloads) lastPage(partitions []do.Partition) {
 
 	slices.SortFunc(missing, compareIDs)
 	for _, o := range missing {
-		l.a.ReloadNow(o)
+		l.s.ReloadNow(o)
 	}
 }
 
 // askPage asks a State for the next page of objects.
 func (l *reloads) askPage(state do.Channel, page uint32) {
 	l.pages++
-	if w := l.a.role.wake; w != nil {
+	if w := l.s.role.wake; w != nil {
 		next := *w
 		next.Page = page
-		l.a.send(state, &next)
+		l.s.send(state, &next)
 	} else {
-		l.a.send(state, &wire.AskHeld{AI: l.a.channel, Page: page})
+		l.s.send(state, &wire.AskHeld{AI: l.s.channel, Page: page})
 	}
 }
 
 // endDead ends the objects of dead States, which are gone from memory.
 func (l *reloads) endDead(b *wire.LinkLost) {
-	for _, w := range slices.Collect(l.a.view.watches.All) {
+	for _, w := range slices.Collect(l.s.view.watches.All) {
 		if b.Holds(w.Parent) {
-			l.a.view.closeBelow(w.Parent)
+			l.s.view.closeBelow(w.Parent)
 		}
 	}
-	for _, o := range l.a.Sorted() {
+	for _, o := range l.s.Sorted() {
 		if !o.UberDOG && b.Holds(o.ID) {
-			l.a.lose(o)
+			l.s.lose(o)
 			o.End(repository.Delete)
 		}
 	}
@@ -325,22 +325,22 @@ func (p *transactionPart) Changes(c *do.Class, n fields.Number) bool {
 
 // withdraw removes own writes from the output that were not sent yet when their link was lost. They were based on others
 // that are lost, and must not arrive alone.
-func (l *reloads) withdraw(lost func(*repository.Write) bool) {
+func (l *reloads) withdraw(lost func(*Write) bool) {
 	withdraw := func(context uint32) bool {
-		w, ok := l.a.Requests.Open[context].(*repository.Write)
+		w, ok := l.s.Requests.Open[context].(*Write)
 		withdrawn := ok && lost(w)
 		if withdrawn {
 			w.Delivery = loop.NotSent
 		}
 		return withdrawn
 	}
-	l.a.ticks.close()
-	l.a.out.Messages = slices.DeleteFunc(l.a.out.Messages, func(m wire.Message) bool {
+	l.s.ticks.close()
+	l.s.out.Messages = slices.DeleteFunc(l.s.out.Messages, func(m wire.Message) bool {
 		if b, ok := m.Body.(*wire.SetEach); ok {
 			b.Sets = slices.DeleteFunc(b.Sets, func(set wire.Set) bool { return withdraw(set.Context) })
 			return len(b.Sets) == 0
 		}
-		return m.From == l.a.channel && withdraw(m.Body.Facts().Asked())
+		return m.From == l.s.channel && withdraw(m.Body.Facts().Asked())
 	})
 }
 
@@ -349,7 +349,7 @@ func (l *reloads) withdraw(lost func(*repository.Write) bool) {
 // objects: their answers come behind their updates.
 
 // prepare runs fn on current values. Unless it fails, t has the changes afterwards, and its objects are in doubt.
-func (ts *transactions) prepare(ctx context.Context, h *repository.Handler, t *transaction, fn func() error) error {
+func (ts *transactions) prepare(ctx context.Context, h *Handler, t *transaction, fn func() error) error {
 	refused := ts.collect(h, t, fn)
 
 	ts.doubt(t)
@@ -370,7 +370,7 @@ func (ts *transactions) prepare(ctx context.Context, h *repository.Handler, t *t
 }
 
 // awaitDoubts returns err when no object of the handler is in doubt. The game may compare fn's error with ==.
-func awaitDoubts(h *repository.Handler, err error) error {
+func awaitDoubts(h *Handler, err error) error {
 	if closed := h.AwaitDoubts(); closed != nil {
 		return errors.Join(err, closed)
 	}
@@ -379,7 +379,7 @@ func awaitDoubts(h *repository.Handler, err error) error {
 
 // collectAgain runs fn on the values that have arrived. If it changes one of them, the handler may have checked the old value before it
 // called Transact. So that is a conflict, after which the handler runs again if it can.
-func (ts *transactions) collectAgain(h *repository.Handler, t *transaction, fn func() error) error {
+func (ts *transactions) collectAgain(h *Handler, t *transaction, fn func() error) error {
 	for i := range t.parts {
 		p := &t.parts[i]
 		*p = transactionPart{in: p.in, id: p.id, where: wire.DBPart{DO: p.id}, news: p.news}
@@ -399,19 +399,19 @@ func (ts *transactions) collectAgain(h *repository.Handler, t *transaction, fn f
 
 // catchUp waits until the objects of this process have all changes that were answered. If fn has refused, the database will not compare
 // the loaded rows, so that is done here.
-func (ts *transactions) catchUp(ctx context.Context, h *repository.Handler, t *transaction, refused bool) (err error) {
-	a := ts.a
+func (ts *transactions) catchUp(ctx context.Context, h *Handler, t *transaction, refused bool) (err error) {
+	s := ts.s
 	asked, again := map[do.Partition]bool{}, refused && h.Repeatable()
 	h.AwaitsTransaction = true
 	h.Query(func() {
 		for i := 0; i < len(t.parts) && err == nil; i++ {
 			p := &t.parts[i]
-			to, shard := do.ObjectChannel(p.id), a.Shards.Of(p.id)
+			to, shard := do.ObjectChannel(p.id), s.Shards.Of(p.id)
 			switch here := p.o != nil && p.o.Instance == p.in; {
-			case a.Delivery(to) == loop.NotSent: // the transaction says so
+			case s.Delivery(to) == loop.NotSent: // the transaction says so
 			case here && !asked[shard]:
 				asked[shard] = true
-				err = a.ask(ctx, "transact "+p.id.String(), to, func(c uint32) wire.Body { return &wire.GetActivated{Context: c, DO: p.id} })
+				err = s.ask(ctx, "transact "+p.id.String(), to, func(c uint32) wire.Body { return &wire.GetActivated{Context: c, DO: p.id} })
 			case !here && again:
 				ts.checkRow(ctx, h, p)
 			}
@@ -419,16 +419,16 @@ func (ts *transactions) catchUp(ctx context.Context, h *repository.Handler, t *t
 	})
 	h.AwaitsTransaction = false
 	if unsure(err) {
-		return fmt.Errorf("repository: transact: %w: nothing was done: %w", &wire.Error{Code: wire.CodeTimeout}, repository.NotDone(err))
+		return fmt.Errorf("repository: transact: %w: nothing was done: %w", &wire.Error{Code: wire.CodeTimeout}, NotDone(err))
 	}
 	return err
 }
 
 // checkRow makes the handler run again if a row that it has loaded lacks changes of the active object. These are written first. After an
 // error the refusal of fn stands.
-func (ts *transactions) checkRow(ctx context.Context, h *repository.Handler, p *transactionPart) {
+func (ts *transactions) checkRow(ctx context.Context, h *Handler, p *transactionPart) {
 	what, to := "transact "+p.id.String(), do.ObjectChannel(p.id)
-	b, _ := ts.a.Request(ctx, what, to, func(c uint32) wire.Body { return &wire.GetAll{Context: c, DO: p.id} })
+	b, _ := ts.s.Request(ctx, what, to, func(c uint32) wire.Body { return &wire.GetAll{Context: c, DO: p.id} })
 	all, ok := b.(*wire.GetAllResp)
 	if !ok || all.Entry.Version.Inc == 0 { // it is not active
 		return
@@ -438,7 +438,7 @@ func (ts *transactions) checkRow(ctx context.Context, h *repository.Handler, p *
 		if loaded, _ := p.in.Saved(f.Number); !transacted(f) || repository.Equal(loaded, now) {
 			continue
 		}
-		if ts.a.ask(ctx, what, to, func(c uint32) wire.Body { return &wire.Bundle{Context: c, DO: p.id, Durable: true} }) == nil {
+		if ts.s.ask(ctx, what, to, func(c uint32) wire.Body { return &wire.Bundle{Context: c, DO: p.id, Durable: true} }) == nil {
 			_ = h.Outdated(f.String())
 		}
 		return

@@ -12,8 +12,8 @@ import (
 
 // startKeeper starts a process with a role, and returns its first offer.
 func startKeeper(t *testing.T) (*aiTest, *wire.SchemaSet) {
-	cfg := (&coretest.World{}).Config(t)
-	x := &aiTest{t: t, a: NewAI(cfg, AIConfig{Instance: do.NewID(1, 1, 99), Role: "keeper"}), now: coretest.Second}
+	cfg := configOf(t, &coretest.World{})
+	x := &aiTest{t: t, a: New(cfg, AIConfig{Instance: do.NewID(1, 1, 99), Role: "keeper"}), now: coretest.Second}
 	t.Cleanup(x.a.Close)
 	x.a.Start(x.now)
 	return x, body[*wire.SchemaSet](x, x.sent())

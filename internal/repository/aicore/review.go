@@ -13,41 +13,41 @@ import (
 )
 
 // receiveSent handles events to an UberDOG that this process serves, and what was sent to this process alone.
-func (a *AI) receiveSent(m wire.Message, b *wire.SendFields) {
-	o := a.Objects[b.DO]
+func (s *State) receiveSent(m wire.Message, b *wire.SendFields) {
+	o := s.Objects[b.DO]
 	switch {
 	case o == nil && b.Context != 0:
-		a.send(m.From, &wire.Failed{Context: b.Context, Of: b.Type(), DO: b.DO, Code: wire.CodeNoObject})
+		s.send(m.From, &wire.Failed{Context: b.Context, Of: b.Type(), DO: b.DO, Code: wire.CodeNoObject})
 	case o == nil:
 	case !o.UberDOG:
-		o.Update(a.admitted(o, b.Fields, m.From), repository.Caller{Channel: m.From})
+		o.Update(s.admitted(o, b.Fields, m.From), Caller{Channel: m.From})
 	default:
-		for it := a.admitted(o, b.Fields, m.From).Iter(); it.Next(); {
+		for it := s.admitted(o, b.Fields, m.From).Iter(); it.Next(); {
 			if f := o.Class.Field(it.Number()); f != nil && f.Kind == do.FieldEvent {
-				o.Event(f, it.Value(), repository.Caller{Channel: m.From})
+				o.Event(f, it.Value(), Caller{Channel: m.From})
 			}
 		}
 		if b.Context != 0 {
-			a.send(m.From, &wire.Done{Context: b.Context, Of: b.Type(), DO: b.DO})
+			s.send(m.From, &wire.Done{Context: b.Context, Of: b.Type(), DO: b.DO})
 		}
 	}
 }
 
 // receiveReview cleans and validates the values of a client's set in a handler, and then sets them. The client's answer is in the
 // same bundle, and the State passes it on. If one value is refused, nothing is set.
-func (a *AI) receiveReview(m wire.Message, b *wire.ReviewFields) {
-	in := &repository.Incoming{Context: b.Context, Caller: m.From, ID: b.DO}
-	o := a.Objects[b.DO]
+func (s *State) receiveReview(m wire.Message, b *wire.ReviewFields) {
+	in := &Incoming{Context: b.Context, Caller: m.From, ID: b.DO}
+	o := s.Objects[b.DO]
 	if o == nil {
-		a.answerReview(a.Absent(b.DO), in, nil, &wire.Error{Code: wire.CodeNoObject})
+		s.answerReview(s.Absent(b.DO), in, nil, &wire.Error{Code: wire.CodeNoObject})
 		return
 	}
 	if o.Behaviour == nil {
-		a.answerReview(o, in, nil, &wire.Error{Code: wire.CodeNoAI, Text: "no handler"})
+		s.answerReview(o, in, nil, &wire.Error{Code: wire.CodeNoAI, Text: "no handler"})
 		return
 	}
-	if refusal := a.admitAll(o, b.Fields, m.From); refusal != nil {
-		a.answerReview(o, in, nil, refusal)
+	if refusal := s.admitAll(o, b.Fields, m.From); refusal != nil {
+		s.answerReview(o, in, nil, refusal)
 		return
 	}
 	set := slices.Clone(b.Fields)
@@ -55,10 +55,10 @@ func (a *AI) receiveReview(m wire.Message, b *wire.ReviewFields) {
 	answer := func(set fields.Map, err error) {
 		if !answered { // the handler may fail after its answer
 			answered = true
-			a.answerReview(o, in, set, err)
+			s.answerReview(o, in, set, err)
 		}
 	}
-	run := &repository.Handler{What: "review", Object: o, From: repository.Caller{Channel: m.From}}
+	run := &Handler{What: "review", Object: o, From: Caller{Channel: m.From}}
 	run.Refused = func(err error) {
 		in.Acted = run.HasActed(err)
 		answer(nil, err)
@@ -79,36 +79,36 @@ func (a *AI) receiveReview(m wire.Message, b *wire.ReviewFields) {
 		answer(fields.MapOf(pairs...), nil)
 		return nil
 	}
-	a.Spawn(run)
+	s.Spawn(run)
 }
 
 // answerReview sends the values that passed a review, or why it refused them. On handlers run as for any client's set.
-func (a *AI) answerReview(o *repository.Object, in *repository.Incoming, set fields.Map, err error) {
-	var ops []repository.Op
+func (s *State) answerReview(o *Object, in *Incoming, set fields.Map, err error) {
+	var ops []Op
 	reply := wire.CallReply{Context: in.Context, DO: in.ID}
 	if err != nil {
-		reply, _ = repository.PublicReply(in, err) // the review's handler reports err
+		reply, _ = PublicReply(in, err) // the review's handler reports err
 	} else {
-		p := repository.Op{Kind: repository.OpSet, Object: o, Fields: set}
+		p := Op{Kind: OpSet, Object: o, Fields: set}
 		o.EachValue(set, func(f *do.Field, value []byte) {
 			p.Old = append(p.Old, repository.OldValue{Field: f, Value: bytes.Clone(o.Values[f.Slot])})
-			a.ApplyFor(in.Caller, func() { o.Apply(f, value, repository.Live) })
+			s.ApplyFor(in.Caller, func() { o.Apply(f, value, repository.Live) })
 		})
 		ops = append(ops, p)
 	}
 	switch {
 	case in.Context != 0:
-		a.Writes.EmitReply(ops, in, reply, o)
+		s.Writes.EmitReply(ops, in, reply, o)
 	case err != nil:
-		a.send(in.Caller, &wire.Failed{Of: wire.TypeSetFields, DO: in.ID, Code: reply.Code, Text: reply.Text})
+		s.send(in.Caller, &wire.Failed{Of: wire.TypeSetFields, DO: in.ID, Code: reply.Code, Text: reply.Text})
 	default:
-		a.Writes.Emit(ops, &repository.Write{})
+		s.Writes.Emit(ops, &Write{})
 	}
 }
 
 // admitAll returns why a client's set is refused as a whole, or nil.
-func (a *AI) admitAll(o *repository.Object, set fields.Map, from do.Channel) *wire.Error {
-	if !a.Limits.Apply(from) {
+func (s *State) admitAll(o *Object, set fields.Map, from do.Channel) *wire.Error {
+	if !s.Limits.Apply(from) {
 		return nil
 	}
 	for it := set.Iter(); it.Next(); {
@@ -121,8 +121,8 @@ func (a *AI) admitAll(o *repository.Object, set fields.Map, from do.Channel) *wi
 
 // admitted returns the part of a client's set that is within the game's own limits. The State has applied all of it. So the AI of the object
 // sets refused values back, and other processes take them as they are.
-func (a *AI) admitted(o *repository.Object, set fields.Map, from do.Channel) fields.Map {
-	if !a.Limits.Apply(from) {
+func (s *State) admitted(o *Object, set fields.Map, from do.Channel) fields.Map {
+	if !s.Limits.Apply(from) {
 		return set
 	}
 	var pairs []fields.Pair
@@ -131,7 +131,7 @@ func (a *AI) admitted(o *repository.Object, set fields.Map, from do.Channel) fie
 		if f == nil || f.HasValue() && !o.Runs || o.Admit(pair.Number, pair.Value, from) == nil {
 			pairs = append(pairs, pair)
 		} else {
-			a.setBack(o, fields.MapOf(pair))
+			s.setBack(o, fields.MapOf(pair))
 		}
 	}
 	return fields.MapOf(pairs...)
@@ -139,12 +139,12 @@ func (a *AI) admitted(o *repository.Object, set fields.Map, from do.Channel) fie
 
 // setBack is the request that replaces refused values by those before them.
 type setBack struct {
-	o   *repository.Object
+	o   *Object
 	set fields.Map // what the State has afterwards
 }
 
 // setBack undoes a client's set in the State, unless the fields have been set again by then. This side never takes the values.
-func (a *AI) setBack(o *repository.Object, refused fields.Map) {
+func (s *State) setBack(o *Object, refused fields.Map) {
 	var pairs []fields.Pair
 	values := map[int][]byte{}
 	o.EachValue(refused, func(f *do.Field, value []byte) {
@@ -158,18 +158,18 @@ func (a *AI) setBack(o *repository.Object, refused fields.Map) {
 		}
 		reviewed := fields.MapOf(fields.Pair{Number: f.Number, Value: value})
 		had := fieldset.Had(o.Class, reviewed, func(int) []byte { return value })
-		a.send(o.Channel(), &wire.DeleteFields{Context: a.Requests.Add(&setBack{o: o}), DO: o.ID, Fields: []fields.Number{f.Number}, Had: had})
+		s.send(o.Channel(), &wire.DeleteFields{Context: s.Requests.Add(&setBack{o: o}), DO: o.ID, Fields: []fields.Number{f.Number}, Had: had})
 	})
 	if len(pairs) > 0 {
 		set := fields.MapOf(pairs...)
 		had := fieldset.Had(o.Class, set, func(slot int) []byte { return values[slot] })
-		a.send(o.Channel(), &wire.SetFields{Context: a.Requests.Add(&setBack{o, set}), DO: o.ID, Fields: set, Had: had})
+		s.send(o.Channel(), &wire.SetFields{Context: s.Requests.Add(&setBack{o, set}), DO: o.ID, Fields: set, Had: had})
 	}
 }
 
 // wasSetBack takes the values that the State has now. This side may have got others meanwhile: a newer latest value, or the refused one
 // with the conflict of an own write.
-func (a *AI) wasSetBack(r *setBack) {
+func (s *State) wasSetBack(r *setBack) {
 	o := r.o
 	if o.Gone {
 		return

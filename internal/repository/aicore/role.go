@@ -41,7 +41,7 @@ func RankOf(ctx context.Context) func(release string) string {
 // role makes this process the AI of a role. Until it is its turn, the process is an AI of its own that runs nothing. Then it takes
 // the role's channel, and with it the objects that the process before it has left. No handler runs before it has them all: see Begin.
 type role struct {
-	a       *AI
+	s       *State
 	ai      do.Channel  // of the role; none: this process has no role
 	process do.Channel  // of this process alone
 	taken   bool        // this process is the AI
@@ -79,11 +79,11 @@ func (r *role) wanted() bool { return !r.ai.IsZero() }
 
 // ask sends a question, and again until it is answered. The one before it is over.
 func (r *role) ask(to do.Channel, question func(context uint32) wire.Body) {
-	a := r.a
-	if r.end(); a.failure != nil {
+	s := r.s
+	if r.end(); s.failure != nil {
 		return
 	}
-	r.context = a.Requests.Add(roleQuestion{})
+	r.context = s.Requests.Add(roleQuestion{})
 	r.answered = make(map[do.Partition]bool)
 	from := r.process
 	if r.taken {
@@ -93,40 +93,40 @@ func (r *role) ask(to do.Channel, question func(context uint32) wire.Body) {
 	if w, ok := b.(*wire.WakeAI); ok {
 		r.wake = w
 	}
-	a.out.SendTo(to, from, b)
+	s.out.SendTo(to, from, b)
 	var again func()
 	again = func() {
 		if r.taken { // the answer may be large, and asking again makes it later
 			r.pause = backoff.Doubling{First: roleAgain, Max: time.Minute}.Next(r.pause)
 		}
-		if _, waits := b.(*wire.TakeRole); waits && a.failure == nil {
+		if _, waits := b.(*wire.TakeRole); waits && s.failure == nil {
 			b = question(r.context) // its rank may have changed. A standby knows only this context
-		} else if r.wake == nil || a.failure != nil {
+		} else if r.wake == nil || s.failure != nil {
 			r.ask(to, question)
 			return
 		}
-		a.out.SendTo(to, from, b) // with the same context, so that what is on its way still counts
-		r.timer = a.Timers.After(r.pause, again)
+		s.out.SendTo(to, from, b) // with the same context, so that what is on its way still counts
+		r.timer = s.Timers.After(r.pause, again)
 	}
-	r.timer = a.Timers.After(r.pause, again)
+	r.timer = s.Timers.After(r.pause, again)
 }
 
 // end stops repeating the question.
 func (r *role) end() {
-	r.a.Requests.Remove(r.context)
-	r.a.Timers.Stop(r.timer)
+	r.s.Requests.Remove(r.context)
+	r.s.Timers.Stop(r.timer)
 	r.wake = nil
 }
 
 // join asks for the role. again: this process had it before it was cut off.
 func (r *role) join(again bool) {
-	again = again || r.a.ac.Pool // it does not wait for a seat that is taken
+	again = again || r.s.ac.Pool // it does not wait for a seat that is taken
 	r.asked, r.pause = 0, roleAgain
 	r.ask(do.ObjectChannel(r.ai.ID), func(context uint32) wire.Body {
 		r.asked++
-		rank := r.a.Program().Rank
-		if r.a.ac.Rank != nil && rank != "" {
-			rank = r.a.ac.Rank(rank)
+		rank := r.s.Program().Rank
+		if r.s.ac.Rank != nil && rank != "" {
+			rank = r.s.ac.Rank(rank)
 		}
 		return &wire.TakeRole{Context: context, Role: r.ai, Again: again, Back: again, Joins: r.joins, Rank: rank}
 	})
@@ -134,18 +134,18 @@ func (r *role) join(again bool) {
 
 // rejoin asks for the role again, after which the AI goes on; another process may have it by now. False: the AI may go on at once.
 func (r *role) rejoin() bool {
-	a := r.a
+	s := r.s
 	r.joins++
 	r.taken = false
 	if r.loaded {
-		a.Scheduler.Paused = true
-		a.pool.stopWaiting()
-		a.control(&wire.AddChannels{Channels: []do.Channel{r.process}})
-		a.leaveOrders()
+		s.Scheduler.Paused = true
+		s.pool.stopWaiting()
+		s.control(&wire.AddChannels{Channels: []do.Channel{r.process}})
+		s.leaveOrders()
 		r.join(true)
 		return true
 	}
-	if a.channel = r.process; r.wanted() && a.ready {
+	if s.channel = r.process; r.wanted() && s.ready {
 		r.join(false)
 	}
 	return false
@@ -163,22 +163,22 @@ func (r *role) take(turn uint64) {
 	r.end()
 	r.taken, r.turn = true, turn
 	if r.loaded { // it has been the AI before
-		r.a.rejoined()
-		if !r.a.ac.Pool { // a seat may have got instances meanwhile, whose handlers need all of their objects
-			r.a.Scheduler.Release()
+		r.s.rejoined()
+		if !r.s.ac.Pool { // a seat may have got instances meanwhile, whose handlers need all of their objects
+			r.s.Scheduler.Release()
 		}
 	} else {
-		r.a.channel = r.ai
-		r.a.control(&wire.AddChannels{Channels: []do.Channel{r.ai}})
-		r.a.schemas.claim()
+		r.s.channel = r.ai
+		r.s.control(&wire.AddChannels{Channels: []do.Channel{r.ai}})
+		r.s.schemas.claim()
 	}
-	r.a.announceLeaveHook(do.Control(do.RoleStateServer))
+	r.s.announceLeaveHook(do.Control(do.RoleStateServer))
 	r.askStates(func(context uint32) wire.Body {
 		return &wire.WakeAI{
-			Context: context, AI: r.ai, Turn: turn, Page: wire.FirstPage, Inherit: !r.loaded, Hold: r.a.trial.holds(),
+			Context: context, AI: r.ai, Turn: turn, Page: wire.FirstPage, Inherit: !r.loaded, Hold: r.s.trial.holds(),
 		}
 	})
-	r.a.announceHandBacks(do.Control(do.RoleStateServer))
+	r.s.announceHandBacks(do.Control(do.RoleStateServer))
 }
 
 // claim tells the State of the role, which may be another one now, that this process has it.
@@ -186,12 +186,12 @@ func (r *role) claim() {
 	if !r.taken {
 		return
 	}
-	a, to := r.a, do.ObjectChannel(r.ai.ID)
-	a.Requests.Remove(r.claimed)
-	r.claimed = a.Requests.Add(roleClaim{})
-	a.out.SendTo(to, r.process, &wire.TakeRole{Context: r.claimed, Role: r.ai, Again: true, Joins: r.joins})
-	for _, id := range slices.SortedFunc(maps.Keys(a.uberdogs), do.ID.Compare) {
-		a.send(to, &wire.ServeUberDOG{Context: a.Requests.Add(serving{id}), Role: r.ai, UberDOG: id}) // the first answer may be lost
+	s, to := r.s, do.ObjectChannel(r.ai.ID)
+	s.Requests.Remove(r.claimed)
+	r.claimed = s.Requests.Add(roleClaim{})
+	s.out.SendTo(to, r.process, &wire.TakeRole{Context: r.claimed, Role: r.ai, Again: true, Joins: r.joins})
+	for _, id := range slices.SortedFunc(maps.Keys(s.uberdogs), do.ID.Compare) {
+		s.send(to, &wire.ServeUberDOG{Context: s.Requests.Add(serving{id}), Role: r.ai, UberDOG: id}) // the first answer may be lost
 	}
 }
 
@@ -204,38 +204,38 @@ func (r *role) askStates(question func(context uint32) wire.Body) {
 func (r *role) refused(b *wire.Failed) {
 	switch {
 	case b.Code != wire.CodeExists:
-	case r.a.ac.Pool && !r.taken && !r.loaded:
-		r.a.pool.tryNextSeat()
+	case r.s.ac.Pool && !r.taken && !r.loaded:
+		r.s.pool.tryNextSeat()
 	default:
 		r.end()
-		r.a.fail(fmt.Errorf("repository: %w", ErrRole))
+		r.s.fail(fmt.Errorf("repository: %w", ErrRole))
 	}
 }
 
 // stateDone takes in the answer of one State. The last one completes the objects, or the end of what comes.
 func (r *role) stateDone(from do.Channel, b *wire.StateDone) {
 	if b.Next != 0 {
-		r.a.reloads.askPage(from, b.Next)
-	} else if r.a.LinksLost > 0 {
-		r.a.reloads.lastPage(b.Partitions)
+		r.s.reloads.askPage(from, b.Next)
+	} else if r.s.LinksLost > 0 {
+		r.s.reloads.lastPage(b.Partitions)
 	}
 	if b.Context == 0 || b.Context != r.context || len(b.Partitions) == 0 {
 		return
 	}
-	r.a.inherited.adopt(b.Unanswered)
+	r.s.inherited.adopt(b.Unanswered)
 	if !r.leaving {
-		r.a.announceHandBacks(from) // a State forgets that when it first hears of this process
+		r.s.announceHandBacks(from) // a State forgets that when it first hears of this process
 	}
 	for _, p := range b.Partitions {
 		r.answered[p] = true
 	}
-	if len(r.answered) > int(r.a.partitions) { // there is partition 0, too
+	if len(r.answered) > int(r.s.partitions) { // there is partition 0, too
 		r.end()
-		if r.loaded && r.a.ac.Pool && !r.leaving {
-			r.a.pool.awaitLosses()
+		if r.loaded && r.s.ac.Pool && !r.leaving {
+			r.s.pool.awaitLosses()
 		}
 		r.loaded = true
-		r.a.trial.end()
+		r.s.trial.end()
 		if r.leaving {
 			r.serveNoMore()
 		}
@@ -248,7 +248,7 @@ func (r *role) serve(id do.ID) {
 		return
 	}
 	r.early[id] = nil
-	r.a.send(do.ObjectChannel(r.ai.ID), &wire.ServeUberDOG{Context: r.a.Requests.Add(serving{id}), Role: r.ai, UberDOG: id})
+	r.s.send(do.ObjectChannel(r.ai.ID), &wire.ServeUberDOG{Context: r.s.Requests.Add(serving{id}), Role: r.ai, UberDOG: id})
 }
 
 // keepsOrder takes a message to an UberDOG that has to wait for those that came before it.
@@ -269,19 +269,19 @@ func (r *role) serves(id do.ID) {
 	early := r.early[id]
 	delete(r.early, id)
 	for _, m := range early {
-		r.a.dispatch(m)
+		r.s.dispatch(m)
 	}
 }
 
 // serveNoMore leaves the UberDOGs to the next process. The answer comes behind the last that was sent to this one.
 func (r *role) serveNoMore() {
 	var channels []do.Channel
-	for _, id := range slices.SortedFunc(maps.Keys(r.a.uberdogs), do.ID.Compare) {
+	for _, id := range slices.SortedFunc(maps.Keys(r.s.uberdogs), do.ID.Compare) {
 		channels = append(channels, do.UberDOG(id))
 	}
-	r.context = r.a.Requests.Add(roleQuestion{})
-	r.a.control(&wire.RemoveChannels{Channels: channels})
-	r.a.control(&wire.AddChannels{Context: r.context, Channels: []do.Channel{r.process}})
+	r.context = r.s.Requests.Add(roleQuestion{})
+	r.s.control(&wire.RemoveChannels{Channels: channels})
+	r.s.control(&wire.AddChannels{Context: r.context, Channels: []do.Channel{r.process}})
 }
 
 // waitsForBegin reports whether objects must not be made yet.
@@ -290,40 +290,40 @@ func (r *role) waitsForBegin() bool { return r.wanted() && !r.begun }
 // Begin takes in the objects that the process before this one has left, and what was kept for them. It is called when the game is
 // ready: its functions make the Go objects. No handler runs before all objects are here.
 func (r *role) Begin() {
-	a := r.a
+	s := r.s
 	if !r.waitsForBegin() {
 		return
 	}
 	r.begun = true
-	a.trial.begin()
-	a.restorer.need, a.restorer.doubts = false, false // the game makes what is missing when it begins
-	early := a.earlyMessages
-	a.earlyMessages = nil
-	a.takeIn(early, func() {
-		a.inherited.doubtAll()
-		a.pool.begin()
+	s.trial.begin()
+	s.restorer.need, s.restorer.doubts = false, false // the game makes what is missing when it begins
+	early := s.earlyMessages
+	s.earlyMessages = nil
+	s.takeIn(early, func() {
+		s.inherited.doubtAll()
+		s.pool.begin()
 	})
-	a.settleLocal()
+	s.settleLocal()
 }
 
 // Loads reports whether this process has its role, and waits for the objects.
-func (r *role) Loads() bool { return r.taken && (!r.loaded || r.a.inherited.delays()) }
+func (r *role) Loads() bool { return r.taken && (!r.loaded || r.s.inherited.delays()) }
 
 // Waits reports whether another process has the role of this one.
-func (r *role) Waits() bool { return r.wanted() && !r.taken && r.asked > 1 && !r.a.ac.Pool }
+func (r *role) Waits() bool { return r.wanted() && !r.taken && r.asked > 1 && !r.s.ac.Pool }
 
 // LeaveRole has the States keep the calls and events that come from now on for the next process of the role. This one goes on with
 // what it has.
 func (r *role) LeaveRole(now int64) {
-	r.a.Advance(now)
-	if r.taken && r.a.failure == nil {
+	r.s.Advance(now)
+	if r.taken && r.s.failure == nil {
 		r.leaving = true
-		r.a.WindDown()
-		r.a.trial.end()
-		r.a.Writes.ReturnLoans()
+		r.s.WindDown()
+		r.s.trial.end()
+		r.s.Writes.ReturnLoans()
 		r.rest()
-		r.a.Timers.Add(r.a.Now()+restAgain, restAgain, func() {
-			if r.silent && r.a.HandlersWait() {
+		r.s.Timers.Add(r.s.Now()+restAgain, restAgain, func() {
+			if r.silent && r.s.HandlersWait() {
 				r.rest()
 			}
 		})
@@ -341,9 +341,9 @@ func (r *role) rest() {
 
 // Left reports whether nothing comes any more after LeaveRole, and all that came is done and answered.
 func (r *role) Left() bool {
-	a := r.a
-	if !r.leaving || a.failure != nil {
+	s := r.s
+	if !r.leaving || s.failure != nil {
 		return true
 	}
-	return r.silent && a.WoundDown()
+	return r.silent && s.WoundDown()
 }

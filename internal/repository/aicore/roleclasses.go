@@ -29,10 +29,10 @@ func (m *Mover) Classes(ctx context.Context) ([]string, time.Duration, error) {
 	}
 }
 
-func (a *AI) classesInUse() (names []string) {
+func (s *State) classesInUse() (names []string) {
 	seen := map[*do.Class]bool{}
-	for id, o := range a.Objects {
-		if !seen[o.Class] && (o.Runs || a.uberdogs[id] != nil) {
+	for id, o := range s.Objects {
+		if !seen[o.Class] && (o.Runs || s.uberdogs[id] != nil) {
 			seen[o.Class] = true
 			names = append(names, o.Class.Name())
 		}

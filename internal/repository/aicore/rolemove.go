@@ -6,13 +6,12 @@ import (
 	"sync/atomic"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/loop"
 )
 
 // MoveTime is how long a role that is to move waits for its handlers: first while it serves, and then once more while
 // the States keep new calls for the next process.
-const MoveTime = repository.LeaveTime
+const MoveTime = LeaveTime
 
 var (
 	errHandlerWaits = errors.New("one of its handlers has been waiting for more than " + MoveTime.String())
@@ -23,7 +22,7 @@ var (
 type Mover struct{ game atomic.Pointer[movable] }
 
 type movable struct {
-	ai   *AI
+	ai   *State
 	loop *loop.Loop
 }
 
@@ -35,33 +34,33 @@ func WithMover(ctx context.Context, m *Mover) context.Context {
 }
 
 // AttachMover connects the Mover of a context, if it has one, with an AI.
-func AttachMover(ctx context.Context, a *AI, loop *loop.Loop) {
+func AttachMover(ctx context.Context, s *State, loop *loop.Loop) {
 	if m, ok := ctx.Value(moverKey{}).(*Mover); ok {
-		m.game.Store(&movable{a, loop})
+		m.game.Store(&movable{s, loop})
 	}
 }
 
 // Prepare waits for a lull. Unless it returns an error, the caller then stops the game.
 func (m *Mover) Prepare(ctx context.Context) error {
-	return m.await(ctx, func(a *AI, then func(bool)) {
-		a.AwaitLull(func(*repository.Handler) bool { return true }, then)
+	return m.await(ctx, func(s *State, then func(bool)) {
+		s.AwaitLull(func(*Handler) bool { return true }, then)
 	})
 }
 
 // AwaitPlayersHandlers waits until the handlers that are waiting for a player now have ended. They may still have to
 // change an object that leaves with the player's session.
 func (m *Mover) AwaitPlayersHandlers(ctx context.Context) {
-	_ = m.await(ctx, func(a *AI, then func(bool)) { a.AwaitMidway(servesPlayer, then) }) // the daemon stops in any case
+	_ = m.await(ctx, func(s *State, then func(bool)) { s.AwaitMidway(servesPlayer, then) }) // the daemon stops in any case
 }
 
 // servesPlayer reports whether a handler is that of a call or event from a session, or to a player's object.
-func servesPlayer(h *repository.Handler) bool {
+func servesPlayer(h *Handler) bool {
 	owned := h.Object != nil && h.Object.Owner.Kind == do.KindSession
 	return h.From.Channel.Kind == do.KindSession || (owned && !h.From.Channel.IsZero())
 }
 
 // await begins a wait on the game's loop, and returns its outcome.
-func (m *Mover) await(ctx context.Context, begin func(a *AI, then func(ok bool))) error {
+func (m *Mover) await(ctx context.Context, begin func(s *State, then func(ok bool))) error {
 	game, outcome := m.game.Load(), make(chan bool, 1)
 	if game == nil {
 		return errNotRunning

@@ -25,7 +25,7 @@ import (
 // schemaSync keeps an AI's schema that of the cluster. When the AI joins, it offers the game's schema, and asks for a newer one
 // when it meets an unknown class.
 type schemaSync struct {
-	a         *AI
+	s         *State
 	context   uint32      // of the newest schemaRequest
 	version   uint32      // of the schema record
 	joined    bool        // the AI has the present schema of the cluster
@@ -50,30 +50,30 @@ func (y *schemaSync) offer() { y.offerAndWait(offerPauses.First) }
 var offerPauses = backoff.Doubling{First: time.Second, Max: 8 * time.Second}
 
 func (y *schemaSync) offerAndWait(pause time.Duration) {
-	if y.joined && !y.claims || y.a.failure != nil {
+	if y.joined && !y.claims || y.s.failure != nil {
 		return
 	}
 	y.newRequest()
 	var m wire.Body = &wire.SchemaGet{Context: y.context}
-	if !y.asksFirst && !y.a.ac.Guest && y.a.Config.Registry != nil {
+	if !y.asksFirst && !y.s.ac.Guest && y.s.Config.Registry != nil {
 		text := y.known().Text()
-		if y.a.role.wanted() && !y.a.role.taken {
+		if y.s.role.wanted() && !y.s.role.taken {
 			text = append([]byte(wire.StandbyOffer), text...)
 		}
 		m = &wire.SchemaSet{Context: y.context, Text: text}
 	}
-	y.a.send(do.Control(do.RoleDatabase), m)
+	y.s.send(do.Control(do.RoleDatabase), m)
 	y.repeatAfter(pause)
 }
 
 // repeatAfter sets the time of the next offer, which is made only if it is still needed.
 func (y *schemaSync) repeatAfter(pause time.Duration) {
-	y.a.Timers.Stop(y.timer)
-	y.timer = y.a.Timers.After(pause, func() { y.offerAndWait(offerPauses.Next(pause)) })
+	y.s.Timers.Stop(y.timer)
+	y.timer = y.s.Timers.After(pause, func() { y.offerAndWait(offerPauses.Next(pause)) })
 }
 
 // known returns the game's schema in the shape of the cluster's.
-func (y *schemaSync) known() *do.Schema { return cmp.Or(y.longer, y.a.Config.Registry.Schema()) }
+func (y *schemaSync) known() *do.Schema { return cmp.Or(y.longer, y.s.Config.Registry.Schema()) }
 
 // retires reports whether the class with a number has a retired field in the cluster.
 func (y *schemaSync) retires(class uint32) bool {
@@ -86,7 +86,7 @@ func (y *schemaSync) retires(class uint32) bool {
 
 // claim is called when this process gets its role. From now on its schema says which fields are in use.
 func (y *schemaSync) claim() {
-	if y.newest == nil || y.a.ac.Guest {
+	if y.newest == nil || y.s.ac.Guest {
 		return
 	}
 	if both, err := evolve.Merge(y.newest, y.known()); err == nil && both != y.newest {
@@ -109,24 +109,24 @@ func (y *schemaSync) changed(b *wire.SchemaRecord) {
 
 // compare makes the game's limits count where they are tighter than those of a schema of the cluster, and tells the differences.
 func (y *schemaSync) compare(cluster *do.Schema, version uint32) {
-	if y.a.Config.Registry == nil {
+	if y.s.Config.Registry == nil {
 		return
 	}
 	y.newest, y.newestVersion = cluster, version
-	y.a.Limits.Compare(y.a.Config.Registry.Schema(), y.known(), cluster)
+	y.s.Limits.Compare(y.s.Config.Registry.Schema(), y.known(), cluster)
 	y.tell()
 }
 
 // tell passes on the differences that are new. Which fields are in use is not settled before the process has its role.
 func (y *schemaSync) tell() {
-	if y.a.ac.Differs == nil {
+	if y.s.ac.Differs == nil {
 		return
 	}
-	runs := !y.claims && (y.a.role.taken || !y.a.role.wanted())
-	all := differences(y.a.Config.Registry.Schema(), y.known(), y.newest, runs)
+	runs := !y.claims && (y.s.role.taken || !y.s.role.wanted())
+	all := differences(y.s.Config.Registry.Schema(), y.known(), y.newest, runs)
 	for _, text := range all {
 		if !slices.Contains(y.told, text) {
-			y.a.ac.Differs(text)
+			y.s.ac.Differs(text)
 		}
 	}
 	y.told = all
@@ -138,13 +138,13 @@ func (y *schemaSync) refused(code wire.Code, err error) {
 	if y.joined {
 		if y.claims {
 			y.claims = false
-			y.a.Report(err)
+			y.s.Report(err)
 			y.tell()
 		}
 		return
 	}
 	if code != wire.CodeSchema || y.refusal != nil || y.longer != nil {
-		y.a.fail(err)
+		y.s.fail(err)
 		return
 	}
 	y.refusal, y.asksFirst = err, true
@@ -161,17 +161,17 @@ func (y *schemaSync) unreadable(why string) {
 
 	keywords := strings.TrimSpace(rest[:strings.IndexAny(rest+";", ";.")])
 	text := "the daemon is older than this game, which " + decl.GuardNotice + " " + keywords + ". Update otpd first"
-	y.a.fail(fmt.Errorf("repository: offer schema: %w", &wire.Error{Code: wire.CodeSchema, Text: text}))
+	y.s.fail(fmt.Errorf("repository: offer schema: %w", &wire.Error{Code: wire.CodeSchema, Text: text}))
 }
 
 // fit compares the cluster's schema with the game's. adds reports whether the game's has something that the cluster's lacks.
 func (y *schemaSync) fit(cluster *do.Schema) (adds bool, err error) {
-	own := y.a.Config.Registry.Schema()
+	own := y.s.Config.Registry.Schema()
 	if y.longer = evolve.Grow(own, cluster); y.longer == own {
 		y.longer = nil
 	}
 	known := cmp.Or(y.longer, own)
-	if held := y.a.ClusterSchema; held != nil && evolve.Grow(held, cluster) != held {
+	if held := y.s.ClusterSchema; held != nil && evolve.Grow(held, cluster) != held {
 		known = held // this process has values of the shorter types, and has to start again
 	}
 	fit, why := evolve.Compare(cluster, known)
@@ -198,8 +198,8 @@ type schemaRequest struct{}
 
 // newRequest replaces the open request.
 func (y *schemaSync) newRequest() (context uint32) {
-	y.a.Requests.Remove(y.context)
-	y.context = y.a.Requests.Add(schemaRequest{})
+	y.s.Requests.Remove(y.context)
+	y.context = y.s.Requests.Add(schemaRequest{})
 	return y.context
 }
 
@@ -214,13 +214,13 @@ func (y *schemaSync) requestNewer() {
 }
 
 func (y *schemaSync) ask() {
-	if !y.outdated || y.a.failure != nil {
+	if !y.outdated || y.s.failure != nil {
 		return
 	}
 	if y.joined {
-		y.a.send(do.Control(do.RoleDatabase), &wire.SchemaGet{Context: y.newRequest()})
+		y.s.send(do.Control(do.RoleDatabase), &wire.SchemaGet{Context: y.newRequest()})
 	}
-	y.a.Timers.After(time.Second, y.ask)
+	y.s.Timers.After(time.Second, y.ask)
 }
 
 // receive takes in the cluster's schema, if that contains the game's.
@@ -245,14 +245,14 @@ func (y *schemaSync) receive(b *wire.SchemaRecord) {
 	adds := false
 	if err != nil {
 		err = fmt.Errorf("repository: schema of the cluster: %w", err)
-	} else if y.a.Config.Registry != nil {
+	} else if y.s.Config.Registry != nil {
 		adds, err = y.fit(s)
 	}
 	switch {
 	case err != nil:
-		y.a.fail(err)
+		y.s.fail(err)
 		return
-	case adds && y.asksFirst && !y.joined && !y.a.ac.Guest:
+	case adds && y.asksFirst && !y.joined && !y.s.ac.Guest:
 		y.asksFirst = false
 		y.offer()
 		return
@@ -263,20 +263,20 @@ func (y *schemaSync) receive(b *wire.SchemaRecord) {
 	}
 	y.refusal = nil
 	grown := y.joined || y.outdated
-	y.a.ClusterSchema, y.version, y.a.partitions, y.a.ready, y.joined = s, b.Version, b.Partitions, true, true
+	y.s.ClusterSchema, y.version, y.s.partitions, y.s.ready, y.joined = s, b.Version, b.Partitions, true, true
 	if grown {
 		y.outdated = false
 		// Objects of new classes were ignored so far. The present objects keep their classes, since this process was built
 		// without the new fields.
-		y.a.reloads.askHeld()
-		y.a.view.reopen()
+		y.s.reloads.askHeld()
+		y.s.view.reopen()
 	}
-	y.a.settled()
-	early := y.a.earlyMessages
-	y.a.earlyMessages = nil
+	y.s.settled()
+	early := y.s.earlyMessages
+	y.s.earlyMessages = nil
 	for _, m := range early {
-		y.a.dispatch(m)
-		y.a.Scheduler.Drain()
+		y.s.dispatch(m)
+		y.s.Scheduler.Drain()
 	}
 }
 

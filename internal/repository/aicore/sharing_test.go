@@ -6,7 +6,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/test/coretest"
 )
 
@@ -25,7 +24,7 @@ type satchelPocket struct {
 }
 
 func TestCreateCopiesWhatIsPartOfAValue(t *testing.T) {
-	x := newAITest(t, func(c *repository.Config) { require.NoError(t, c.Registry.Class(Satchel{})) })
+	x := newAITest(t, func(c *Config) { require.NoError(t, c.Registry.Class(Satchel{})) })
 	kit, s := []int32{1}, do.New[Satchel]()
 	s.Slots, s.Pockets[0] = kit, satchelPocket{Items: kit, Cache: kit}
 	s.Pouches["left"], s.Pouches["right"] = kit, kit

@@ -44,7 +44,7 @@ func (x *isleTest) phase(at do.Location, p wire.ZonePhase, turn uint32) {
 }
 
 func (x *isleTest) crabsIn(parent do.ID, zones ...do.Zone) []string {
-	return namesOf(x, repository.In[CrabAI](&x.a.State, parent, zones))
+	return namesOf(x, In[CrabAI](x.a, parent, zones))
 }
 
 // looksInto runs a handler that notes which crabs it finds.
@@ -53,7 +53,7 @@ func (x *isleTest) looksInto(parent do.ID, zones ...do.Zone) *error {
 }
 
 func tooManyZones() (zones []do.Zone) {
-	for z := range do.Zone(repository.MostZonesAtOnce + 1) {
+	for z := range do.Zone(MostZonesAtOnce + 1) {
 		zones = append(zones, z)
 	}
 	return zones
@@ -229,7 +229,7 @@ func TestHookOfAZoneLeavesWithItsAnswer(t *testing.T) {
 	at := zoneOf(isle, 21)
 	crab := x.crab("crab", at)
 	x.hook = func(_ context.Context, z do.Zone) error {
-		repository.In[CrabAI](&x.a.State, isle.ID(), []do.Zone{z})[0].Mood++ // it sees its zone in each phase
+		In[CrabAI](x.a, isle.ID(), []do.Zone{z})[0].Mood++ // it sees its zone in each phase
 		return nil
 	}
 	for i, c := range []struct {

@@ -10,14 +10,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
 )
 
 // eachCrab visits all crabs each 100 ms.
-func (x *isleTest) eachCrab(fn func(ctx context.Context, c *CrabAI) error) *repository.Timer {
-	return repository.TickEach(&x.a.State, 2*period, func(ctx context.Context, c *CrabAI, _ time.Duration) error { return fn(ctx, c) })
+func (x *isleTest) eachCrab(fn func(ctx context.Context, c *CrabAI) error) *Timer {
+	return TickEach(x.a, 2*period, func(ctx context.Context, c *CrabAI, _ time.Duration) error { return fn(ctx, c) })
 }
 
 // visitOnce is one period of eachCrab.
@@ -29,7 +28,7 @@ func (x *isleTest) visitOnce(fn func(ctx context.Context, c *CrabAI) error) {
 
 // fourCrabs returns an AI with the crabs a to d, in the zones 1 to 4 of a meadow. Two are worth a part.
 func fourCrabs(t *testing.T) (x *isleTest, meadow *Meadow, all []*CrabAI) {
-	x = newIsleTest(t, func(c *repository.Config) { c.PartLeast = 2 })
+	x = newIsleTest(t, func(c *Config) { c.PartLeast = 2 })
 	meadow = x.meadow()
 	for i, name := range []string{"a", "b", "c", "d"} {
 		all = append(all, x.crab(name, zoneOf(meadow, do.Zone(i+1))))
@@ -80,7 +79,7 @@ func TestPartsOfASpreadTickSayWhichTheyAre(t *testing.T) {
 // Players see across the border of two parts, and so wait for the later one.
 func TestOnlyALargeGridIsDividedIntoParts(t *testing.T) {
 	for _, c := range []struct{ meadows, crabsEach, parts int }{{1, 6, 1}, {2, 6, 2}, {1, 9, 3}} {
-		x := newIsleTest(t, func(c *repository.Config) { c.PartLeast = 2 })
+		x := newIsleTest(t, func(c *Config) { c.PartLeast = 2 })
 		for range c.meadows {
 			meadow := x.meadow()
 			for i := range c.crabsEach {
@@ -107,7 +106,7 @@ func TestOnlyALargeGridIsDividedIntoParts(t *testing.T) {
 
 // Otherwise agents would write to a player for the steps, and again for the objects that enter and leave.
 func TestAgentsGatherTheOnePartOfAGrid(t *testing.T) {
-	x := newIsleTest(t, func(c *repository.Config) { c.PartLeast = 2 })
+	x := newIsleTest(t, func(c *Config) { c.PartLeast = 2 })
 	meadow := x.meadow()
 	for i := range 4 {
 		x.crab("crab", zoneOf(meadow, threeCells.Start+do.Zone(i%3)))
@@ -129,7 +128,7 @@ func TestAgentsGatherTheOnePartOfAGrid(t *testing.T) {
 
 func TestSpreadTickEndsWithItsLastLoop(t *testing.T) {
 	x, _, _ := newCrab(t)
-	loop := func(name string) *repository.Timer {
+	loop := func(name string) *Timer {
 		return x.eachCrab(func(context.Context, *CrabAI) error { x.Note("%s", name); return nil })
 	}
 	first, second := loop("first"), loop("second")

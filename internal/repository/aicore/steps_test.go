@@ -8,7 +8,6 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
 )
@@ -34,7 +33,7 @@ func (c *CartAI) OnPedal(in pedal) { c.Body.X += int32(in.By) }
 
 // carts returns an AI with some carts, and a function that gives each its next input in one round.
 func carts(tb testing.TB, n int) (x *aiTest, all []*CartAI, round func()) {
-	x = newAITest(tb, func(c *repository.Config) {
+	x = newAITest(tb, func(c *Config) {
 		require.NoError(tb, c.Registry.Class(Cart{}))
 		require.NoError(tb, c.Registry.Behave(func() *CartAI { return new(CartAI) }))
 	})

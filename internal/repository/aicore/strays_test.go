@@ -7,12 +7,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/test/coretest"
 )
 
 // manyCrabs returns an AI with more objects than are compared after each failure.
-func manyCrabs(t *testing.T, edit ...func(*repository.Config)) (x *isleTest, all []*CrabAI) {
+func manyCrabs(t *testing.T, edit ...func(*Config)) (x *isleTest, all []*CrabAI) {
 	x = newIsleTest(t, edit...)
 	for range 20 {
 		all = append(all, x.crab("crab", coretest.StreetAt))

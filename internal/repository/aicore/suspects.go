@@ -21,11 +21,11 @@ func BuildID(p wire.Program) string {
 }
 
 // BuildID returns that of this process.
-func (a *AI) BuildID() string { return a.ac.BuildID }
+func (s *State) BuildID() string { return s.ac.BuildID }
 
 type cleanStartKey struct{}
 
-// WithCleanStart returns a context that carries AIConfig.CleanStart from a daemon to the game in its process.
+// WithCleanStart returns a context that carries courier.Config.CleanStart from a daemon to the game in its process.
 func WithCleanStart(ctx context.Context) context.Context {
 	return context.WithValue(ctx, cleanStartKey{}, true)
 }

@@ -33,7 +33,7 @@ func (t *takeover) complete() bool {
 
 // takeovers are those under way.
 type takeovers struct {
-	a      *AI
+	s      *State
 	byRoot map[do.ID]*takeover
 }
 
@@ -46,10 +46,10 @@ func (ts *takeovers) TakeOver(ctx context.Context, id do.ID) error {
 	t := &takeover{named: map[do.ID]bool{id: true}, done: make(map[do.ID]bool)}
 	ts.byRoot[id] = t
 	defer delete(ts.byRoot, id)
-	if err := ts.a.SetAI(ctx, id, ts.a.channel); err != nil {
+	if err := ts.s.SetAI(ctx, id, ts.s.channel); err != nil {
 		return err
 	}
-	err := t.waiting.Until(&ts.a.Scheduler, ctx, "take over "+id.String(), func() bool { return t.err != nil || t.complete() })
+	err := t.waiting.Until(&ts.s.Scheduler, ctx, "take over "+id.String(), func() bool { return t.err != nil || t.complete() })
 	if err = cmp.Or(err, t.err); err != nil {
 		return fmt.Errorf("repository: take over %s: %w", id, err)
 	}
@@ -69,20 +69,20 @@ func (ts *takeovers) entered(b *wire.AIEntered) {
 		t.done[id] = true
 	}
 	if t.complete() {
-		t.end(ts.a, nil)
+		t.end(ts.s, nil)
 	}
 }
 
 // lose ends the waits for which a message may have been lost.
 func (ts *takeovers) lose() {
 	for _, id := range slices.SortedFunc(maps.Keys(ts.byRoot), do.ID.Compare) {
-		ts.byRoot[id].end(ts.a, &wire.Error{Code: wire.CodeLinkLost})
+		ts.byRoot[id].end(ts.s, &wire.Error{Code: wire.CodeLinkLost})
 	}
 }
 
-func (t *takeover) end(a *AI, err error) {
+func (t *takeover) end(s *State, err error) {
 	t.err = err
-	t.waiting.Wake(&a.Scheduler)
+	t.waiting.Wake(&s.Scheduler)
 }
 
 // An AI takes a zone by listening to it like any interest, and claiming each object whose entry names another AI. The objects are not
@@ -91,17 +91,17 @@ func (t *takeover) end(a *AI, err error) {
 
 // TakeZones opens an interest that makes this the AI of all objects that are in some zones, or come there. It is complete when those
 // that were there have entered.
-func (a *AI) TakeZones(parent do.ID, zones ...do.Zone) (*Watch, error) {
-	return a.watch(parent, zones, true)
+func (s *State) TakeZones(parent do.ID, zones ...do.Zone) (*Watch, error) {
+	return s.watch(parent, zones, true)
 }
 
 // claim claims the object of an entry that has arrived in a taken zone, or that was there when the zone was taken.
 func (v *zoneView) claim(e *wire.Entry, arrived bool) {
 	x := v.watched[e.Location]
-	if x == nil || x.takers == 0 || e.AI == v.a.channel || !arrived && x.taken {
+	if x == nil || x.takers == 0 || e.AI == v.s.channel || !arrived && x.taken {
 		return
 	}
-	v.a.send(do.ObjectChannel(e.DO), &wire.ClaimObject{DO: e.DO, AI: v.a.channel, At: e.Location})
+	v.s.send(do.ObjectChannel(e.DO), &wire.ClaimObject{DO: e.DO, AI: v.s.channel, At: e.Location})
 	if p := x.opening; p != nil && (!p.last || p.listed[e.DO]) { // later arrivals must not keep it open for ever
 		v.openings.claim(p, e.DO)
 	}
@@ -114,107 +114,107 @@ func (v *zoneView) claimed(id do.ID) {
 }
 
 // takeEntry applies an entry. mark notes the reason why the object is here.
-func (a *AI) takeEntry(e *wire.Entry, as fields.Relation, mark func(o *repository.Object)) *repository.Object {
-	if o := a.Objects[e.DO]; o != nil && e.Version.Compare(o.Version) < 0 {
+func (s *State) takeEntry(e *wire.Entry, as fields.Relation, mark func(o *Object)) *Object {
+	if o := s.Objects[e.DO]; o != nil && e.Version.Compare(o.Version) < 0 {
 		// The entry is old: it only shows why the object is here.
 		mark(o)
 		o.ReindexZone()
 		return o
 	}
-	if o := a.Objects[e.DO]; o != nil && o.Runs && as != fields.Runs && a.schemas.retires(e.Class) {
+	if o := s.Objects[e.DO]; o != nil && o.Runs && as != fields.Runs && s.schemas.retires(e.Class) {
 		as = 0 // the entry lacks the retired fields, which are not unset
 	}
-	o, err := a.Enter(repository.Entry{
+	o, err := s.Enter(repository.Entry{
 		ID: e.DO, Class: e.Class, At: e.Location, AI: e.AI, Owner: e.Owner, Version: e.Version, Serial: e.Serial,
 		Fields: e.Fields, As: as,
 	}, mark)
 	if err != nil {
-		if a.ClusterSchema.ByNumber(e.Class) == nil {
-			a.schemas.requestNewer()
+		if s.ClusterSchema.ByNumber(e.Class) == nil {
+			s.schemas.requestNewer()
 		}
-		a.Report(err)
+		s.Report(err)
 		return nil
 	}
-	a.transactions.entered(o)
-	if o.Visible && !a.view.sees(o.ConfirmedLocation()) {
+	s.transactions.entered(o)
+	if o.Visible && !s.view.sees(o.ConfirmedLocation()) {
 		o.Visible = false // it has moved out of view unnoticed
 		o.EndIfUnreferenced()
 	}
 	return o
 }
 
-func (a *AI) receiveEnterAI(e *wire.Entry) {
-	if class := a.ClusterSchema.ByNumber(e.Class); class != nil {
-		a.ExpectZones(e.DO, class, false)
+func (s *State) receiveEnterAI(e *wire.Entry) {
+	if class := s.ClusterSchema.ByNumber(e.Class); class != nil {
+		s.ExpectZones(e.DO, class, false)
 	}
 
-	zone := a.view.watched[e.Location]
+	zone := s.view.watched[e.Location]
 	claimed := zone != nil && zone.takers > 0
-	arrives := !a.Runs(e.DO)
-	if o := a.reloads.brought(e); o != nil {
+	arrives := !s.Runs(e.DO)
+	if o := s.reloads.brought(e); o != nil {
 		if arrives && !claimed {
 			o.MayHaveOvertaken()
 		} else if arrives {
 			o.Claimed()
 		}
-		a.mistakes.reportOverlooked(o)
+		s.mistakes.reportOverlooked(o)
 		o.TakenOver()
 		o.BeginTenure()
 	}
-	a.view.claimed(e.DO)
+	s.view.claimed(e.DO)
 }
 
-func (a *AI) receiveEnterOwner(e *wire.Entry) {
-	a.takeEntry(e, fields.Owns, func(o *repository.Object) {
+func (s *State) receiveEnterOwner(e *wire.Entry) {
+	s.takeEntry(e, fields.Owns, func(o *Object) {
 		o.Owned = true
-		o.Owner = a.channel
+		o.Owner = s.channel
 	})
 }
 
-func (a *AI) receiveChangingAI(b *wire.ChangingAI) {
-	o := a.Objects[b.DO]
-	if o == nil || b.Old != a.channel {
+func (s *State) receiveChangingAI(b *wire.ChangingAI) {
+	o := s.Objects[b.DO]
+	if o == nil || b.Old != s.channel {
 		return
 	}
-	if b.New == a.channel {
+	if b.New == s.channel {
 		o.BeginsToInherit()
 		return
 	}
 
 	o.Runs, o.RanBefore, o.AI = false, true, b.New
 	o.HandedOver()
-	a.ForgetZones(o.ID)
+	s.ForgetZones(o.ID)
 	o.Renew(b.Version)
 	o.EndIfUnreferenced()
 }
 
-// AskAI implements the port.
-func (a *AI) AskAI(context uint32, id do.ID) {
-	a.send(do.ObjectChannel(id), &wire.GetAI{Context: context, DO: id, How: true})
+// AskAI asks for the AI of an object, and whether that is inherited.
+func (s *State) AskAI(context uint32, id do.ID) {
+	s.send(do.ObjectChannel(id), &wire.GetAI{Context: context, DO: id, How: true})
 }
 
-func (a *AI) receiveAI(b *wire.GetAIResp) {
-	if q, ok := a.Requests.Open[b.Context].(*repository.TransitQuestion); ok {
+func (s *State) receiveAI(b *wire.GetAIResp) {
+	if q, ok := s.Requests.Open[b.Context].(*TransitQuestion); ok {
 		q.Answered(b)
 		return
 	}
-	a.Answer(b.Context, b, nil)
+	s.Answer(b.Context, b, nil)
 }
 
-func (a *AI) receiveChangingOwner(b *wire.ChangingOwner) {
-	o := a.Objects[b.DO]
+func (s *State) receiveChangingOwner(b *wire.ChangingOwner) {
+	o := s.Objects[b.DO]
 	if o == nil {
 		return
 	}
 	o.Owner = b.New
-	o.Owned = b.New == a.channel
+	o.Owned = b.New == s.channel
 	o.Renew(b.Version)
 	o.EndIfUnreferenced()
 }
 
 // receiveOwnerAway runs OnOwnerAway or OnOwnerBack.
-func (a *AI) receiveOwnerAway(b *wire.OwnerAway) {
-	o := a.Objects[b.DO]
+func (s *State) receiveOwnerAway(b *wire.OwnerAway) {
+	o := s.Objects[b.DO]
 	if o == nil || !o.Runs || o.Behaviour == nil || !o.Behaviour.HearsOwner(b.Away) {
 		return
 	}
@@ -222,23 +222,23 @@ func (a *AI) receiveOwnerAway(b *wire.OwnerAway) {
 	if b.Away {
 		what = "OnOwnerAway"
 	}
-	a.Spawn(&repository.Handler{
+	s.Spawn(&Handler{
 		What: what, Object: o,
 		Task: func(ctx context.Context) error { return o.Behaviour.Owner(ctx, o.Instance, b.Away) },
 	})
 }
 
-func (a *AI) receiveDeleted(from do.Channel, b *wire.Deleted) {
-	a.view.closeBelow(b.DO)
-	o := a.Objects[b.DO]
+func (s *State) receiveDeleted(from do.Channel, b *wire.Deleted) {
+	s.view.closeBelow(b.DO)
+	o := s.Objects[b.DO]
 	if o != nil && !b.Version.IsZero() && b.Version.Inc < o.Version.Inc {
 		return
 	}
-	if a.HideBelow(b.DO); o == nil {
+	if s.HideBelow(b.DO); o == nil {
 		return
 	}
 	if comesBack := b.Unloaded && o.Class.Traits().Persistent && o.Owner.IsZero(); from.Kind == do.KindObject && !comesBack {
-		a.lose(o) // its parent was lost with another State, whose end may be known since long
+		s.lose(o) // its parent was lost with another State, whose end may be known since long
 	}
 	if b.Unloaded {
 		o.End(repository.Disable)

@@ -22,7 +22,7 @@ const period = 50 * time.Millisecond
 // once runs fn as one tick, which has found all avatars.
 func (x *aiTest) once(fn func(ctx context.Context) error) {
 	timer := x.a.StartTicks(period, func(ctx context.Context, _ time.Duration) error {
-		repository.FindAll[coretest.AvatarAI](&x.a.State)
+		FindAll[coretest.AvatarAI](x.a)
 		return fn(ctx)
 	})
 	x.tick(int64(period))
@@ -87,7 +87,7 @@ func TestTickSendsEachObjectByItself(t *testing.T) {
 func TestTickLosesOnlyTheObjectWithARefusedValue(t *testing.T) {
 	x, all := crowded(t, 2)
 	x.a.StartTicks(period, func(context.Context, time.Duration) error {
-		for _, a := range repository.FindAll[coretest.AvatarAI](&x.a.State) {
+		for _, a := range FindAll[coretest.AvatarAI](x.a) {
 			a.Look++
 		}
 		all[0].HP = 101
@@ -155,7 +155,7 @@ func TestTickCannotMakeGold(t *testing.T) {
 		require.Zero(t, all[0].Gold, name)
 		require.EqualValues(t, 100, all[0].HP, name)
 		err := x.reported()
-		require.ErrorIs(t, err, repository.ErrTick, name)
+		require.ErrorIs(t, err, ErrTick, name)
 		require.ErrorContains(t, err, "Avatar.Gold of "+all[0].ID().String(), name)
 		require.ErrorContains(t, err, "inside ai.Atomic(ctx, func", name)
 	}
@@ -170,10 +170,10 @@ func TestTickCannotWait(t *testing.T) {
 			x.a.Transact(ctx, func() error { all[0].Gold++; return nil }, []*do.Object{&all[0].Object}))
 		return nil
 	}
-	x.once(func(ctx context.Context) error { return errors.Join(waits(ctx), repository.Atomic(ctx, waits)) })
+	x.once(func(ctx context.Context) error { return errors.Join(waits(ctx), Atomic(ctx, waits)) })
 	require.Len(t, errs, 10)
 	for _, err := range errs {
-		require.ErrorIs(t, err, repository.ErrTick)
+		require.ErrorIs(t, err, ErrTick)
 		require.ErrorContains(t, err, "repo.Do(")
 	}
 	require.Empty(t, x.sent())
@@ -184,7 +184,7 @@ func TestAtomicInATickIsOneBundle(t *testing.T) {
 	hero, rat := all[0], all[1]
 	x.once(func(ctx context.Context) error {
 		hero.Look = 1
-		err := repository.Atomic(ctx, func(context.Context) error { hero.Gold += 5; return rat.Delete() })
+		err := Atomic(ctx, func(context.Context) error { hero.Gold += 5; return rat.Delete() })
 		hero.Look = 2
 		return err
 	})
@@ -217,7 +217,7 @@ func TestFailedAtomicUndoesOnlyItsOwnChanges(t *testing.T) {
 			fn := func(ctx context.Context) error {
 				x.a.Find(hero.ID()).(*coretest.AvatarAI).HP = 50
 				defer func() { failed = recover() != nil || failed }()
-				failed = nil != repository.Atomic(ctx, func(context.Context) error {
+				failed = nil != Atomic(ctx, func(context.Context) error {
 					hero.Gold, hero.HP = 5, 60
 					return errors.Join(hero.Save(), rat.Delete(), x.a.Create(loot, Place{}), end(hero))
 				})
@@ -236,13 +236,13 @@ func TestFailedAtomicUndoesOnlyItsOwnChanges(t *testing.T) {
 			require.Nil(t, x.a.Find(loot.ID()), name)
 		}
 	}
-	require.ErrorIs(t, repository.Atomic(t.Context(), nil), loop.ErrNoHandler)
+	require.ErrorIs(t, Atomic(t.Context(), nil), loop.ErrNoHandler)
 }
 
 func TestAtomicInAHandlerLeavesWithTheRest(t *testing.T) {
 	x, all := crowded(t, 1)
 	result := x.do(func(ctx context.Context) error {
-		return errors.Join(repository.Atomic(ctx, func(context.Context) error { all[0].Gold++; return all[0].Save() }), errTooPoor)
+		return errors.Join(Atomic(ctx, func(context.Context) error { all[0].Gold++; return all[0].Save() }), errTooPoor)
 	})
 	require.ErrorIs(t, *result, errTooPoor)
 	require.Empty(t, x.sent())
@@ -348,7 +348,7 @@ func TestTickDoesNotWaitForAnObjectInDoubt(t *testing.T) {
 	var paid error
 	x.once(func(ctx context.Context) error {
 		a.Look, other.Look = 1, 1
-		paid = repository.Atomic(ctx, func(context.Context) error { a.Name, other.Gold = "Rich", 1; return nil })
+		paid = Atomic(ctx, func(context.Context) error { a.Name, other.Gold = "Rich", 1; return nil })
 		return nil
 	})
 	require.ErrorIs(t, paid, wire.CodeConflict)
@@ -374,13 +374,13 @@ func TestLateTicksAreCountedAndNotMadeUpFor(t *testing.T) {
 	for range 500 {
 		x.tick(int64(2 * period))
 	}
-	require.ErrorIs(t, x.reported(), repository.ErrLate, "once a minute")
+	require.ErrorIs(t, x.reported(), ErrLate, "once a minute")
 }
 
 func TestHandlerRunsAgainWhenAnObjectWent(t *testing.T) {
 	x, all := crowded(t, 7)
 	result := x.do(func(context.Context) error {
-		for _, a := range repository.FindAll[coretest.AvatarAI](&x.a.State) {
+		for _, a := range FindAll[coretest.AvatarAI](x.a) {
 			a.Gold++
 		}
 		return nil
@@ -498,7 +498,7 @@ func TestSetsOfATickDoNotOvertakeItsMoves(t *testing.T) {
 	x.once(func(context.Context) error {
 		purse.HP = 1
 		err := errors.Join(purse.Save(), door.Move(do.Location{Parent: purse.ID(), Zone: 1}))
-		for _, a := range repository.FindAll[coretest.AvatarAI](&x.a.State) {
+		for _, a := range FindAll[coretest.AvatarAI](x.a) {
 			a.Look++
 		}
 		return err
@@ -514,7 +514,7 @@ func TestTickAllocatesNothingForEachObject(t *testing.T) {
 	x, all := crowded(t, 1000)
 	x.step(shardOf(1))
 	x.a.StartTicks(period, func(context.Context, time.Duration) error {
-		for _, a := range repository.FindAll[coretest.AvatarAI](&x.a.State) {
+		for _, a := range FindAll[coretest.AvatarAI](x.a) {
 			a.Look++
 		}
 		return nil

@@ -33,11 +33,11 @@ func TestWhatTheDatabaseKeepsNeedsAtomicInATick(t *testing.T) {
 	} {
 		var plain, atomic error
 		x.once(func(context.Context) error { plain = c.do(); return nil })
-		require.ErrorIs(t, plain, repository.ErrTick, c.sent)
+		require.ErrorIs(t, plain, ErrTick, c.sent)
 		require.ErrorContains(t, plain, c.what+" inside ai.Atomic")
 		x.sends()
 		x.once(func(ctx context.Context) error {
-			atomic = repository.Atomic(ctx, func(context.Context) error { return c.do() })
+			atomic = Atomic(ctx, func(context.Context) error { return c.do() })
 			return nil
 		})
 		require.NoError(t, atomic, c.sent)
@@ -49,7 +49,7 @@ func TestWhatTheDatabaseKeepsNeedsAtomicInATick(t *testing.T) {
 func TestTickCreatesNothingThatItWouldWaitFor(t *testing.T) {
 	x := newIsleTest(t)
 	x.once(func(ctx context.Context) error { return x.a.CreateWait(ctx, do.New[CrabAI](), Place{}) })
-	require.ErrorIs(t, x.reported(), repository.ErrTick)
+	require.ErrorIs(t, x.reported(), ErrTick)
 	x.sends()
 }
 
@@ -72,8 +72,8 @@ func TestRefusedAtomicOfATickNamesTheObjectAtFault(t *testing.T) {
 	x, meadow, crab := newCrab(t)
 	other := x.crab("other", zoneOf(meadow, 21))
 	x.once(func(ctx context.Context) error {
-		repository.FindAll[CrabAI](&x.a.State)
-		return repository.Atomic(ctx, func(context.Context) error { crab.Pearls, other.Shells = 1, 1; return nil })
+		FindAll[CrabAI](x.a)
+		return Atomic(ctx, func(context.Context) error { crab.Pearls, other.Shells = 1, 1; return nil })
 	})
 	x.sends("set crab Pearls + set other Shells")
 	x.step(&wire.Failed{Context: x.newest().Facts().Asked(), DO: other.ID(), Code: wire.CodeConflict})
@@ -105,19 +105,19 @@ func TestAtomicDoesNotBegin(t *testing.T) {
 	x.do(func(ctx context.Context) error {
 		x.a.Find(crab.ID())
 		crab.Mood = 10
-		kept, err = ctx, repository.Atomic(ctx, never)
+		kept, err = ctx, Atomic(ctx, never)
 		return nil
 	})
 	require.ErrorIs(t, err, fields.ErrRange, "after a change that cannot be saved")
-	require.ErrorIs(t, repository.Atomic(kept, never), loop.ErrNoHandler, "after the end of its handler")
+	require.ErrorIs(t, Atomic(kept, never), loop.ErrNoHandler, "after the end of its handler")
 
 	y := newAITest(t)
 	stored := y.stored("Flippy")
 	done := y.do(func(ctx context.Context) error {
-		return y.a.Transact(ctx, func() error { return repository.Atomic(ctx, never) }, []*do.Object{&stored.Object})
+		return y.a.Transact(ctx, func() error { return Atomic(ctx, never) }, []*do.Object{&stored.Object})
 	})
 	y.afterRoundTrips()
-	require.ErrorIs(t, *done, repository.ErrTransaction)
+	require.ErrorIs(t, *done, ErrTransaction)
 }
 
 func TestAtomicThatHasWaitedIsUndoneBackToItsWait(t *testing.T) {
@@ -125,7 +125,7 @@ func TestAtomicThatHasWaitedIsUndoneBackToItsWait(t *testing.T) {
 	done := x.do(func(ctx context.Context) error {
 		x.a.Find(crab.ID())
 		crab.Mood = 1
-		err := repository.Atomic(ctx, func(ctx context.Context) error {
+		err := Atomic(ctx, func(ctx context.Context) error {
 			err := x.a.Sleep(ctx, period)
 			crab.Pearls = 1
 			return errors.Join(err, crab.Save(), errTooPoor)

@@ -10,7 +10,6 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
 )
@@ -79,7 +78,7 @@ func encodeNested(t testing.TB, v any) (b []byte) {
 
 // newKioskTest gives the AI a kiosk that has the value of a field from the time of the looser limits, unless that is nil.
 func newKioskTest(t *testing.T, field string, stored any) *kioskTest {
-	x := &kioskTest{version: do.Version{Inc: 1, N: 1}, aiTest: newAITest(t, func(c *repository.Config) {
+	x := &kioskTest{version: do.Version{Inc: 1, N: 1}, aiTest: newAITest(t, func(c *Config) {
 		require.NoError(t, c.Registry.Behave(func() *KioskAI { return new(KioskAI) }))
 	})}
 	type line struct{ Count int32 }

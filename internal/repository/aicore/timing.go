@@ -10,26 +10,26 @@ import (
 // maxSlowSteps is how many steps one SlowSteps has.
 const maxSlowSteps = 1000
 
-// TellSlowStep implements the port.
-func (a *AI) TellSlowStep(step wire.SlowStep) {
+// TellSlowStep has the agents told of a step, before they get the step itself.
+func (s *State) TellSlowStep(step wire.SlowStep) {
 	if !step.At.IsZero() {
-		a.steps.slow = append(a.steps.slow, step)
+		s.steps.slow = append(s.steps.slow, step)
 	}
 }
 
 // sendSlowSteps puts the slow steps of the round in front of its other messages.
-func (a *AI) sendSlowSteps() {
+func (s *State) sendSlowSteps() {
 	var messages []wire.Message
-	for steps := range slices.Chunk(a.steps.slow, maxSlowSteps) {
+	for steps := range slices.Chunk(s.steps.slow, maxSlowSteps) {
 		agents := []do.Channel{do.Control(do.RoleClientAgent)}
-		messages = append(messages, wire.Message{To: agents, From: a.channel, Body: &wire.SlowSteps{Steps: steps}})
+		messages = append(messages, wire.Message{To: agents, From: s.channel, Body: &wire.SlowSteps{Steps: steps}})
 	}
 
-	a.out.Messages = slices.Insert(a.out.Messages, 0, messages...)
-	a.steps.slow = nil
+	s.out.Messages = slices.Insert(s.out.Messages, 0, messages...)
+	s.steps.slow = nil
 }
 
-// TellInputsWait implements the port.
-func (a *AI) TellInputsWait(session do.Channel, b *wire.InputsWait) {
-	a.send(session, b)
+// TellInputsWait tells a session that its inputs are queued.
+func (s *State) TellInputsWait(session do.Channel, b *wire.InputsWait) {
+	s.send(session, b)
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/test/coretest"
 )
 
@@ -17,7 +16,7 @@ func TestAgentsAreToldOfAQueueAndOfASlowTick(t *testing.T) {
 	raft := placed[Raft](x, "raft", coretest.StreetAt)
 	placed[Crab](x, "crab", coretest.StreetAt)
 	x.a.StartTicks(500*time.Millisecond, func(context.Context, time.Duration) error {
-		repository.FindAll[Crab](&x.a.State)[0].Pos.X++
+		FindAll[Crab](x.a)[0].Pos.X++
 		for in := range raft.Helm.Take() {
 			raft.Body.X += float32(in.By)
 		}

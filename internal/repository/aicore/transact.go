@@ -22,7 +22,7 @@ import (
 // transactions are this repository's transactions without an outcome. Until it is known, handlers of their objects wait: they would
 // use values that the transaction may change.
 type transactions struct {
-	a        *AI
+	s        *State
 	parts    map[do.ID][]*transactionPart // by their objects, in the order of their transactions
 	requests map[uint32]*transaction      // those that wait for the answer to a DBTransact, by its context
 }
@@ -31,8 +31,8 @@ type transactions struct {
 type transaction struct {
 	tx    do.ID
 	parts []transactionPart
-	rows  repository.TakenRows // of the last run of its function
-	held  tracking.Held        // the maps and slices of its parts, which the game may have in variables
+	rows  TakenRows     // of the last run of its function
+	held  tracking.Held // the maps and slices of its parts, which the game may have in variables
 	attempts
 }
 
@@ -40,8 +40,8 @@ type transaction struct {
 type transactionPart struct {
 	in    *binding.Instance
 	id    do.ID
-	o     *repository.Object // the object's record; nil: it is not here, and in is a loaded row
-	late  bool               // it entered, or its values were told again, during the transaction
+	o     *Object // the object's record; nil: it is not here, and in is a loaded row
+	late  bool    // it entered, or its values were told again, during the transaction
 	sets  []transactionSet
 	where wire.DBPart
 	news  []*do.Field // db fields that somebody else has set since fn first ran
@@ -68,8 +68,8 @@ type transactionSet struct {
 // asked for the outcome. CodeUnknown means that this has no answer yet either. The request is then repeated in the
 // background. Until the outcome is known, handlers of the objects here wait, and the fields cannot be saved.
 func (ts *transactions) Transact(ctx context.Context, fn func() error, objects []*do.Object) error {
-	a := ts.a
-	h, err := a.CurrentHandler()
+	s := ts.s
+	h, err := s.CurrentHandler()
 	if err != nil {
 		return fmt.Errorf("repository: transact: %w", err)
 	}
@@ -83,7 +83,7 @@ func (ts *transactions) Transact(ctx context.Context, fn func() error, objects [
 		return err
 	}
 	defer t.restoreHeld()
-	if t.tx, err = a.newID(Place{Partition: 1}); err != nil {
+	if t.tx, err = s.newID(Place{Partition: 1}); err != nil {
 		return err
 	}
 	if err := ts.prepare(ctx, h, t, fn); err != nil {
@@ -96,7 +96,7 @@ func (ts *transactions) Transact(ctx context.Context, fn func() error, objects [
 			return err
 		}
 
-		began := a.Now()
+		began := s.Now()
 		h.AwaitsTransaction = true
 		err = h.Attempt(func() error { return ts.decide(ctx, t) })
 		h.AwaitsTransaction = false
@@ -112,7 +112,7 @@ func (ts *transactions) Transact(ctx context.Context, fn func() error, objects [
 	if errors.Is(err, wire.CodeUnknown) {
 		h.Transacted(&t.rows, err)
 		if !errors.Is(err, loop.ErrClosed) {
-			a.Spawn(&repository.Handler{
+			s.Spawn(&Handler{
 				What: "outcome",
 				Task: func(ctx context.Context) error { return ts.findOut(ctx, t) },
 			})
@@ -133,20 +133,20 @@ func (ts *transactions) doubt(t *transaction) {
 	for i := range t.parts {
 		p := &t.parts[i]
 		ts.parts[p.id] = append(ts.parts[p.id], p)
-		if o := ts.a.Objects[p.id]; o != nil {
+		if o := ts.s.Objects[p.id]; o != nil {
 			ts.doubtPart(p, o)
 		}
 	}
 }
 
-func (ts *transactions) doubtPart(p *transactionPart, o *repository.Object) {
+func (ts *transactions) doubtPart(p *transactionPart, o *Object) {
 	p.o = o
 	d := o.RaiseDoubt()
 	d.Transactions = append(d.Transactions, p)
 }
 
 // entered puts an object in doubt that enters during a transaction over it. Its entry may be older or newer than that.
-func (ts *transactions) entered(o *repository.Object) {
+func (ts *transactions) entered(o *Object) {
 	for _, p := range ts.parts[o.ID] {
 		if p.late = true; p.o != o {
 			ts.doubtPart(p, o)
@@ -158,8 +158,9 @@ func (ts *transactions) entered(o *repository.Object) {
 func (ts *transactions) decided(t *transaction, committed bool) {
 	if committed {
 		ts.apply(t)
-		ts.a.courier.Committed(t.rows.Ops)
-		ts.a.scores.Committed(t.rows.Ops)
+		for _, f := range ts.s.features {
+			f.Committed(t.rows.Ops)
+		}
 	}
 	for i := range t.parts {
 		unlist(ts.parts, t.parts[i].id, &t.parts[i])
@@ -169,7 +170,7 @@ func (ts *transactions) decided(t *transaction, committed bool) {
 		if p.o == nil || p.o.Doubt == nil {
 			continue
 		}
-		p.o.Doubt.Transactions = ordered.Without(p.o.Doubt.Transactions, repository.OpenTransaction(p))
+		p.o.Doubt.Transactions = ordered.Without(p.o.Doubt.Transactions, OpenTransaction(p))
 		p.o.Doubt.Settle()
 		f := p.o.Class.Marked(fields.Position)
 		if committed && f != nil && slices.ContainsFunc(p.sets, func(x transactionSet) bool { return x.Number == f.Number }) {
@@ -182,18 +183,18 @@ func (ts *transactions) decided(t *transaction, committed bool) {
 func (ts *transactions) decide(ctx context.Context, t *transaction) error {
 	// The State of the first object answers, so the request has to end when that is lost.
 	to := do.ObjectChannel(t.parts[0].id)
-	if ts.a.Delivery(to) == loop.NotSent {
-		return cmp.Or(ts.a.failure, errLinkLost)
+	if ts.s.Delivery(to) == loop.NotSent {
+		return cmp.Or(ts.s.failure, errLinkLost)
 	}
 	var request uint32
-	_, err := ts.a.Request(ctx, "transact "+t.tx.String(), to, func(c uint32) wire.Body {
+	_, err := ts.s.Request(ctx, "transact "+t.tx.String(), to, func(c uint32) wire.Body {
 		request, ts.requests[c] = c, t
 		b := &wire.DBTransact{Context: c, Tx: t.tx}
 		for i := range t.parts {
 			b.Parts = append(b.Parts, t.parts[i].where)
 		}
 		for i := range t.rows.Ops {
-			b.Rows = append(b.Rows, ts.a.rowWrite(&t.rows.Ops[i]))
+			b.Rows = append(b.Rows, ts.s.rowWrite(&t.rows.Ops[i]))
 		}
 		return b
 	})
@@ -205,21 +206,21 @@ func (ts *transactions) decide(ctx context.Context, t *transaction) error {
 }
 
 // begin sends what the handler and the objects have not sent yet, so that fn's changes stand alone.
-func (ts *transactions) begin(h *repository.Handler, t *transaction, objects []*do.Object) error {
+func (ts *transactions) begin(h *Handler, t *transaction, objects []*do.Object) error {
 	var rows []*binding.Instance // an object that is gone counts as a row, too
 	seen := make(map[do.ID]bool)
 	for i, x := range objects {
 		in := binding.InstanceOf(x)
 		if in == nil || x.ID().IsZero() {
-			return fmt.Errorf("repository: transact: %w: object %d has no id", repository.ErrTransaction, i)
+			return fmt.Errorf("repository: transact: %w: object %d has no id", ErrTransaction, i)
 		}
 		if seen[x.ID()] {
-			return fmt.Errorf("repository: transact: %w: %s is there twice", repository.ErrTransaction, x.ID())
+			return fmt.Errorf("repository: transact: %w: %s is there twice", ErrTransaction, x.ID())
 		}
 		seen[x.ID()] = true
-		if o := ts.a.Objects[x.ID()]; o != nil && o.Instance == in {
+		if o := ts.s.Objects[x.ID()]; o != nil && o.Instance == in {
 			h.BuildOn(o)
-			if err := ts.a.Save(x); err != nil {
+			if err := ts.s.Save(x); err != nil {
 				return err
 			}
 		} else {
@@ -228,7 +229,7 @@ func (ts *transactions) begin(h *repository.Handler, t *transaction, objects []*
 		t.parts = append(t.parts, transactionPart{in: in, id: x.ID(), where: wire.DBPart{DO: x.ID()}})
 	}
 	if len(t.parts) == 0 {
-		return fmt.Errorf("repository: transact: %w: no objects", repository.ErrTransaction)
+		return fmt.Errorf("repository: transact: %w: no objects", ErrTransaction)
 	}
 	if err := h.SavePoint(); err != nil {
 		return err
@@ -258,10 +259,10 @@ func (t *transaction) restoreHeld() {
 }
 
 // collect runs fn and takes what it changed. The objects are afterwards as they were, whatever happens.
-func (ts *transactions) collect(h *repository.Handler, t *transaction, fn func() error) error {
-	ts.a.InTransaction = true
+func (ts *transactions) collect(h *Handler, t *transaction, fn func() error) error {
+	ts.s.InTransaction = true
 	defer func() {
-		ts.a.InTransaction = false
+		ts.s.InTransaction = false
 		for i := range t.parts {
 			t.parts[i].in.Undo()
 		}
@@ -282,7 +283,7 @@ func (ts *transactions) collect(h *repository.Handler, t *transaction, fn func()
 	}
 
 	for i := range t.parts {
-		ts.a.StampPart(t.parts[i].in)
+		ts.s.StampPart(t.parts[i].in)
 	}
 	if err := t.gather(); err != nil {
 		return err
@@ -296,14 +297,14 @@ func (ts *transactions) collect(h *repository.Handler, t *transaction, fn func()
 
 // checkLatest refuses a transaction of the game that changes a latest field of an object which this process does not
 // run. A message is only delivered by Transact if no AI takes it.
-func (ts *transactions) checkLatest(h *repository.Handler, t *transaction) error {
+func (ts *transactions) checkLatest(h *Handler, t *transaction) error {
 	if h.Durable {
 		return nil
 	}
 
 	for i := range t.parts {
 		p := &t.parts[i]
-		if ts.isHere(p) && ts.a.Objects[p.id].Runs {
+		if ts.isHere(p) && ts.s.Objects[p.id].Runs {
 			continue
 		}
 
@@ -326,13 +327,13 @@ func (t *transaction) gather() error {
 			return fmt.Errorf("repository: transact: %w", err)
 		}
 		if removed := p.in.Removed(nil); len(removed) > 0 {
-			return fmt.Errorf("repository: transact %s: %w: field %s is unset", p.id, repository.ErrTransaction, removed[0])
+			return fmt.Errorf("repository: transact %s: %w: field %s is unset", p.id, ErrTransaction, removed[0])
 		}
 		var pairs, expect []fields.Pair
 		for it := build.Map().Iter(); it.Next(); {
 			f := p.in.Object().Class().Field(it.Number())
 			if f == nil || f.Kind != do.FieldState || !f.Keywords.Has(fields.DB) {
-				return fmt.Errorf("repository: transact %s: %w: %v is not a db field", p.id, repository.ErrTransaction, f)
+				return fmt.Errorf("repository: transact %s: %w: %v is not a db field", p.id, ErrTransaction, f)
 			}
 			set := transactionSet{Pair: fields.Pair{Number: f.Number, Value: bytes.Clone(it.Value())}}
 			saved, _ := p.in.Saved(f.Number)
@@ -346,17 +347,17 @@ func (t *transaction) gather() error {
 		}
 		if len(pairs) > 0 && removedAnyVersion[p.id] {
 			return fmt.Errorf("repository: transact %s: %w: its row is changed and removed, but Remove got no version "+
-				"to compare: pass it the Row that was read", p.id, repository.ErrTransaction)
+				"to compare: pass it the Row that was read", p.id, ErrTransaction)
 		}
 		if p.showsAndMoves() {
 			return fmt.Errorf("repository: transact %s: %w: it stops hiding and gets a new position, which its "+
-				"old cell would see: change both after Transact", p.id, repository.ErrTransaction)
+				"old cell would see: change both after Transact", p.id, ErrTransaction)
 		}
 		p.where.Fields, p.where.Expect = fields.MapOf(pairs...), fields.MapOf(expect...)
 		changed = changed || len(pairs) > 0
 	}
 	if !changed {
-		return fmt.Errorf("repository: transact: %w", repository.ErrUnchanged)
+		return fmt.Errorf("repository: transact: %w", ErrUnchanged)
 	}
 	return nil
 }
@@ -387,7 +388,7 @@ func (p *transactionPart) showsAndMoves() bool {
 }
 
 // noteSaved tells the handler of a committed transaction which fields that has changed.
-func (t *transaction) noteSaved(h *repository.Handler) {
+func (t *transaction) noteSaved(h *Handler) {
 	for i := range t.parts {
 		for _, set := range t.parts[i].sets {
 			h.NoteSaved(t.parts[i].id, set.Number)
@@ -398,7 +399,7 @@ func (t *transaction) noteSaved(h *repository.Handler) {
 // removedAnyVersion returns the rows that the transaction removes, whatever they contain by now. It may be nil.
 func (t *transaction) removedAnyVersion() (ids map[do.ID]bool) {
 	for i := range t.rows.Ops {
-		if p := &t.rows.Ops[i]; p.Kind == repository.OpRemove && p.Row == 0 {
+		if p := &t.rows.Ops[i]; p.Kind == OpRemove && p.Row == 0 {
 			if ids == nil {
 				ids = make(map[do.ID]bool)
 			}
@@ -416,12 +417,12 @@ func unsure(err error) bool {
 
 // settle asks for the outcome of a transaction without an answer, for as long as a request may take.
 func (ts *transactions) settle(ctx context.Context, t *transaction, why error) error {
-	committed, err := ts.outcome(limited{context.WithoutCancel(ctx), ts.a.Now() + int64(ts.a.Config.Timeout)}, t.tx)
+	committed, err := ts.outcome(limited{context.WithoutCancel(ctx), ts.s.Now() + int64(ts.s.Config.Timeout)}, t.tx)
 	if err != nil {
 		return fmt.Errorf("repository: transact %s: %w: %w, and then %w", t.tx, &wire.Error{Code: wire.CodeUnknown}, why, err)
 	}
 	if !committed {
-		return fmt.Errorf("repository: transact %s: %w: nothing was done: %w", t.tx, &wire.Error{Code: wire.CodeTimeout}, repository.NotDone(why))
+		return fmt.Errorf("repository: transact %s: %w: nothing was done: %w", t.tx, &wire.Error{Code: wire.CodeTimeout}, NotDone(why))
 	}
 	return nil
 }
@@ -440,10 +441,10 @@ const outcomeEvery = 500 * time.Millisecond
 // outcome asks for the outcome of a transaction until there is an answer, or ctx ends.
 func (ts *transactions) outcome(ctx context.Context, tx do.ID) (committed bool, err error) {
 	for {
-		if committed, err = ts.Outcome(ctx, tx); err == nil || ts.a.failure != nil || errors.Is(err, loop.ErrClosed) {
+		if committed, err = ts.Outcome(ctx, tx); err == nil || ts.s.failure != nil || errors.Is(err, loop.ErrClosed) {
 			return committed, err
 		}
-		if late := ts.a.Sleep(ctx, outcomeEvery); late != nil {
+		if late := ts.s.Sleep(ctx, outcomeEvery); late != nil {
 			return false, err
 		}
 	}
@@ -462,7 +463,7 @@ func (ts *transactions) findOut(ctx context.Context, t *transaction) error {
 
 // Outcome asks for the outcome of a transaction. If it was not committed, it never will be.
 func (ts *transactions) Outcome(ctx context.Context, tx do.ID) (committed bool, err error) {
-	b, err := ts.a.Request(ctx, "outcome of "+tx.String(), do.Control(do.RoleDatabase), func(c uint32) wire.Body {
+	b, err := ts.s.Request(ctx, "outcome of "+tx.String(), do.Control(do.RoleDatabase), func(c uint32) wire.Body {
 		return &wire.DBOutcome{Context: c, Tx: tx}
 	})
 	if err != nil {
@@ -480,7 +481,7 @@ func (ts *transactions) Outcome(ctx context.Context, tx do.ID) (committed bool, 
 func (ts *transactions) apply(t *transaction) {
 	for i := range t.parts {
 		p := &t.parts[i]
-		o := ts.a.Objects[p.id]
+		o := ts.s.Objects[p.id]
 		ask := o != nil && p.late // the State has applied it, and knows the present values
 		row := o == nil || o.Instance != p.in
 		for _, set := range p.sets {
@@ -509,8 +510,8 @@ func (ts *transactions) apply(t *transaction) {
 			}
 		}
 		if ask {
-			ts.a.reloads.doubtLink(o)
-			ts.a.reloads.askAgain()
+			ts.s.reloads.doubtLink(o)
+			ts.s.reloads.askAgain()
 		}
 	}
 }

@@ -11,7 +11,6 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/class/binding"
-	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
 )
@@ -84,7 +83,7 @@ func TestTransactionOnlyChangesFields(t *testing.T) {
 					return nil
 				}, []*do.Object{&a.Object, &b.Object})
 			})
-			require.ErrorIs(t, inside, repository.ErrTransaction)
+			require.ErrorIs(t, inside, ErrTransaction)
 			if name == "move" || name == "create" { // the gold may have paid for that
 				require.Empty(t, x.afterRoundTrips())
 				require.ErrorIs(t, *result, inside)

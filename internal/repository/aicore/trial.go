@@ -20,20 +20,20 @@ func OnTrial(ctx context.Context) bool { return ctx.Value(trialKey{}) != nil }
 // succeeded, and what Start has sent stays in this process until they have handed those over. If it left earlier, an
 // interest could bring an event that is also kept.
 type trial struct {
-	a        *AI
+	s        *State
 	open     bool // the output is withheld
 	withheld []wire.Message
 	since    atomic.Int64 // when the game's Start was called; 0: it is not running. Any goroutine may read it
 }
 
 // holds reports whether the States are to keep the calls and events after they have sent the objects.
-func (t *trial) holds() bool { return t.a.ac.Trial && t.a.role.waitsForBegin() }
+func (t *trial) holds() bool { return t.s.ac.Trial && t.s.role.waitsForBegin() }
 
 // AwaitStart is called when the AI is ready, before the game gets it.
-func (a *AI) AwaitStart() {
-	a.trial.open = a.trial.holds()
-	if a.trial.open {
-		a.trial.since.Store(a.Now())
+func (s *State) AwaitStart() {
+	s.trial.open = s.trial.holds()
+	if s.trial.open {
+		s.trial.since.Store(s.Now())
 	}
 }
 
@@ -53,14 +53,14 @@ func (m *Mover) Starting(now time.Time) time.Duration {
 // begin asks for the kept messages. A game that has failed is closed by now, and its output is never sent.
 func (t *trial) begin() {
 	t.since.Store(0)
-	if r := &t.a.role; t.open && !t.a.Scheduler.Closed.Load() {
+	if r := &t.s.role; t.open && !t.s.Scheduler.Closed.Load() {
 		r.askStates(func(context uint32) wire.Body { return &wire.BeginAI{Context: context, AI: r.ai, Turn: r.turn} })
 	}
 }
 
 // end releases the output, if the game has started.
 func (t *trial) end() {
-	if t.a.role.begun {
+	if t.s.role.begun {
 		t.open = false
 	}
 }

@@ -14,47 +14,47 @@ import (
 
 // Serve makes this repository serve an UberDOG by a Go object of a registered type, which handles the events and calls to
 // its id (rule 171).
-func (a *AI) Serve(id do.ID, target any) error {
-	in, b, class, err := a.creatable(target)
+func (s *State) Serve(id do.ID, target any) error {
+	in, b, class, err := s.creatable(target)
 	if err != nil {
 		return fmt.Errorf("repository: serve %s: %w", id, err)
 	}
-	if a.Objects[id] != nil {
+	if s.Objects[id] != nil {
 		return fmt.Errorf("repository: serve %s: %w", id, &wire.Error{Code: wire.CodeExists})
 	}
-	if err = a.mistakes.refuseOverlooked(b, do.SideUberDOG); err == nil {
-		if err = a.mistakes.checkBinding(id, class); err != nil && !a.Config.Dev {
-			a.Report(fmt.Errorf("repository: serve %s: %w", id, err))
+	if err = s.mistakes.refuseOverlooked(b, do.SideUberDOG); err == nil {
+		if err = s.mistakes.checkBinding(id, class); err != nil && !s.Config.Dev {
+			s.Report(fmt.Errorf("repository: serve %s: %w", id, err))
 			err = nil
 		}
 	}
 	if err == nil {
-		err = a.CompleteTarget(b, in)
+		err = s.CompleteTarget(b, in)
 	}
 	if err != nil {
 		return fmt.Errorf("repository: serve %s: %w", id, err)
 	}
-	o := a.NewObject(id, class)
+	o := s.NewObject(id, class)
 	o.UberDOG = true
 	o.Attach(in, b)
-	a.Objects[id] = o
-	a.listen(id, o)
-	a.mistakes.reportOverlooked(o)
+	s.Objects[id] = o
+	s.listen(id, o)
+	s.mistakes.reportOverlooked(o)
 	o.Generate()
-	a.Scheduler.Drain()
+	s.Scheduler.Drain()
 	return nil
 }
 
 // listen subscribes to what is sent to an UberDOG at an id.
-func (a *AI) listen(id do.ID, o *repository.Object) {
-	a.uberdogs[id] = o
-	a.control(&wire.AddChannels{Channels: []do.Channel{do.UberDOG(id)}})
-	a.role.serve(id)
+func (s *State) listen(id do.ID, o *Object) {
+	s.uberdogs[id] = o
+	s.control(&wire.AddChannels{Channels: []do.Channel{do.UberDOG(id)}})
+	s.role.serve(id)
 }
 
 // UberDOG returns the Go object of an UberDOG: the one that is served here, or one to send and call through.
-func (a *AI) UberDOG(id do.ID) (any, error) {
-	o, err := a.UberDOGRecord(id, do.SideAny)
+func (s *State) UberDOG(id do.ID) (any, error) {
+	o, err := s.UberDOGRecord(id, do.SideAny)
 	if err != nil {
 		return nil, err
 	}
@@ -67,7 +67,7 @@ func (a *AI) UberDOG(id do.ID) (any, error) {
 // route chooses the process for each call to an UberDOG.
 type route struct {
 	name   string // of this process
-	choose func(ctx context.Context, call repository.Invocation) (name string, err error)
+	choose func(ctx context.Context, call Invocation) (name string, err error)
 }
 
 // namedID returns the id at which the processes with a name serve an UberDOG.
@@ -78,18 +78,18 @@ func namedID(id do.ID, name string) do.ID {
 }
 
 // Route gives this process a name among those that serve an UberDOG, and has choose decide which of them gets each call.
-func (a *AI) Route(id do.ID, name string, choose func(context.Context, repository.Invocation) (string, error)) error {
-	o := a.uberdogs[id]
+func (s *State) Route(id do.ID, name string, choose func(context.Context, Invocation) (string, error)) error {
+	o := s.uberdogs[id]
 	switch {
 	case o == nil:
 		return fmt.Errorf("repository: route %s: this process does not serve it: call Serve first: %w", id, repository.ErrNoObject)
-	case a.routes[id] != nil:
+	case s.routes[id] != nil:
 		return fmt.Errorf("repository: route %s: %w", id, &wire.Error{Code: wire.CodeExists})
 	case name == "" || choose == nil:
 		return fmt.Errorf("repository: route %s: it needs a name and a function", id)
 	}
-	a.routes[id] = &route{name: name, choose: choose}
-	a.listen(namedID(id, name), o)
+	s.routes[id] = &route{name: name, choose: choose}
+	s.listen(namedID(id, name), o)
 	return nil
 }
 
@@ -98,12 +98,12 @@ var errChosen = errors.New("a process was chosen")
 
 // routeCall has the game choose the process for a call that none has chosen yet. It returns false if the call is to be handled here at once.
 // The choice is a handler of its own, so that its waits do not keep the call's handler from running again after a conflict.
-func (a *AI) routeCall(m wire.Message, b *wire.Call) bool {
-	r, o := a.routes[b.DO], a.uberdogs[b.DO]
+func (s *State) routeCall(m wire.Message, b *wire.Call) bool {
+	r, o := s.routes[b.DO], s.uberdogs[b.DO]
 	if r == nil || len(m.To) != 1 || m.To[0] != do.UberDOG(b.DO) {
 		return false
 	}
-	if code, _ := a.Answerable(o, b.Field, b.Args, b.Deadline); code != wire.CodeOK {
+	if code, _ := s.Answerable(o, b.Field, b.Args, b.Deadline); code != wire.CodeOK {
 		return false
 	}
 	if o.Exceeds(b.Field, b.Args, b.Caller) { // the game's choice must not see it either
@@ -111,14 +111,14 @@ func (a *AI) routeCall(m wire.Message, b *wire.Call) bool {
 	}
 	call, f, name := *b, o.Class.Field(b.Field), ""
 	call.Args = bytes.Clone(b.Args)
-	choose := repository.Middleware(func(ctx context.Context, in repository.Invocation, _ repository.Next) (_ any, err error) {
+	choose := Middleware(func(ctx context.Context, in Invocation, _ Next) (_ any, err error) {
 		if name, err = r.choose(ctx, in); err == nil {
 			err = errChosen
 		}
 		return nil, err
 	})
-	a.Spawn(&repository.Handler{
-		What: "route of " + f.Name, From: repository.Caller{Channel: b.Caller, Account: b.Account},
+	s.Spawn(&Handler{
+		What: "route of " + f.Name, From: Caller{Channel: b.Caller, Account: b.Account},
 		Task: func(ctx context.Context) error {
 			if _, err := o.Behaviour.HandleThrough(ctx, o.Instance, f.Number, call.Args, choose.Around(o, f)); !errors.Is(err, errChosen) {
 				return err
@@ -128,11 +128,11 @@ func (a *AI) routeCall(m wire.Message, b *wire.Call) bool {
 		After: func(err error) {
 			switch {
 			case err != nil:
-				a.refuseRouted(&call, f, err)
+				s.refuseRouted(&call, f, err)
 			case name == "" || name == r.name:
-				a.receiveCall(&call)
+				s.receiveCall(&call)
 			default: // in the caller's name, so that it hears if no process has that name
-				a.out.SendTo(do.UberDOG(namedID(call.DO, name)), call.Caller, &call)
+				s.out.SendTo(do.UberDOG(namedID(call.DO, name)), call.Caller, &call)
 			}
 		},
 	})
@@ -140,20 +140,20 @@ func (a *AI) routeCall(m wire.Message, b *wire.Call) bool {
 }
 
 // refuseRouted answers a call for which the game has chosen no process.
-func (a *AI) refuseRouted(b *wire.Call, f *do.Field, err error) {
-	in := &repository.Incoming{Context: b.Context, Caller: b.Caller, ID: b.DO, Field: b.Field}
-	reply, concealed := repository.PublicReply(in, err)
+func (s *State) refuseRouted(b *wire.Call, f *do.Field, err error) {
+	in := &Incoming{Context: b.Context, Caller: b.Caller, ID: b.DO, Field: b.Field}
+	reply, concealed := PublicReply(in, err)
 	if concealed || errors.Is(err, repository.ErrPanic) {
-		a.Report(fmt.Errorf("repository: route %s: %w", f, err))
+		s.Report(fmt.Errorf("repository: route %s: %w", f, err))
 	}
-	a.AnswerCall(in, reply)
+	s.AnswerCall(in, reply)
 }
 
 // receiveReply ends the wait for a call. A director that has nobody for a routed call may answer this process in place of the caller.
-func (a *AI) receiveReply(m wire.Message, b *wire.CallReply) {
-	if a.routes != nil && len(m.To) == 1 && m.To[0] != a.channel {
-		a.send(m.To[0], b)
+func (s *State) receiveReply(m wire.Message, b *wire.CallReply) {
+	if s.routes != nil && len(m.To) == 1 && m.To[0] != s.channel {
+		s.send(m.To[0], b)
 		return
 	}
-	a.Answer(b.Context, bytes.Clone(b.Result), repository.ReplyError(b))
+	s.Answer(b.Context, bytes.Clone(b.Result), ReplyError(b))
 }

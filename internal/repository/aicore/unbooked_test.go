@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
@@ -74,7 +73,7 @@ func TestSetOfATickFollowsAMoveAboveIt(t *testing.T) {
 
 // Dev mode remembers from where a handler has asked. That must not vouch for a goroutine that it starts.
 func TestOffLoopFailsWhileAHandlerWaitsForIt(t *testing.T) {
-	x := newAITest(t, func(c *repository.Config) { c.Dev = true })
+	x := newAITest(t, func(c *Config) { c.Dev = true })
 	x.a.Scheduler.OwnLoop()
 	a := x.made("Flippy", Place{})
 	result := make(chan error, 1)
@@ -92,7 +91,7 @@ func TestOffLoopFailsWhileAHandlerWaitsForIt(t *testing.T) {
 
 // BenchmarkCheckLoop measures what dev mode adds to each call of a handler that uses an object.
 func BenchmarkCheckLoop(b *testing.B) {
-	x := newAITest(b, func(c *repository.Config) { c.Dev = true })
+	x := newAITest(b, func(c *Config) { c.Dev = true })
 	x.a.Scheduler.OwnLoop()
 	x.do(func(context.Context) (err error) {
 		for b.Loop() && err == nil {

@@ -177,7 +177,7 @@ func TestUberDOGIsOfTheClassThatItsIDIsBoundTo(t *testing.T) {
 	_, err = x.a.UberDOG(coretest.Street)
 	require.ErrorIs(t, err, repository.ErrNoObject)
 
-	_, err = NewAI(x.a.Config, AIConfig{}).UberDOG(harborID)
+	_, err = New(x.a.Config, AIConfig{}).UberDOG(harborID)
 	require.ErrorIs(t, err, repository.ErrSchema, "before it has joined")
 }
 
@@ -190,16 +190,16 @@ func TestEntryOfAnUnknownClassIsReported(t *testing.T) {
 
 func TestListsHaveSubclassesOnlyIfTheClassSaysSo(t *testing.T) {
 	x, _, crab := newCrab(t, inDevMode)
-	s, at := &x.a.State, crab.Location()
+	s, at := x.a, crab.Location()
 	hermit := placed[Hermit](x, "hermit", at)
 	placed[Weed](x, "weed", at)
 	kelp := placed[Kelp](x, "kelp", at)
-	require.Equal(t, []string{"weed", "kelp"}, namesOf(x, repository.FindAll[Weed](s)))
-	require.Equal(t, []string{"hermit"}, namesOf(x, repository.FindAll[Hermit](s)))
-	require.Equal(t, []string{"crab"}, namesOf(x, repository.FindAll[CrabAI](s)))
+	require.Equal(t, []string{"weed", "kelp"}, namesOf(x, FindAll[Weed](s)))
+	require.Equal(t, []string{"hermit"}, namesOf(x, FindAll[Hermit](s)))
+	require.Equal(t, []string{"crab"}, namesOf(x, FindAll[CrabAI](s)))
 
-	require.Equal(t, []string{"crab"}, namesOf(x, repository.FindAll[Crab](s)))
-	require.Equal(t, []string{"crab"}, namesOf(x, repository.In[Crab](s, at.Parent, nil)))
+	require.Equal(t, []string{"crab"}, namesOf(x, FindAll[Crab](s)))
+	require.Equal(t, []string{"crab"}, namesOf(x, In[Crab](s, at.Parent, nil)))
 	require.Empty(t, x.Errs)
 
 	listings := repository.NewListings(s.Config.Registry)

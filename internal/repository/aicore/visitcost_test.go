@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
 )
@@ -25,7 +24,7 @@ type Mule struct {
 
 // mules returns an AI with 400 mules, each with an inventory of some entries.
 func mules(b *testing.B, entries int) *aiTest {
-	x := newAITest(b, func(c *repository.Config) { require.NoError(b, c.Registry.Class(Mule{})) })
+	x := newAITest(b, func(c *Config) { require.NoError(b, c.Registry.Class(Mule{})) })
 	x.step(shardOf(0, 1, 2, 3, 4))
 	for range 400 {
 		m := &Mule{Load: map[string]int32{}}
@@ -55,7 +54,7 @@ func BenchmarkVisits(b *testing.B) {
 		for _, v := range visits {
 			b.Run(fmt.Sprintf("%s/entries=%d", v.name, entries), func(b *testing.B) {
 				x := mules(b, entries)
-				repository.TickEach(&x.a.State, period, func(_ context.Context, m *Mule, _ time.Duration) error {
+				TickEach(x.a, period, func(_ context.Context, m *Mule, _ time.Duration) error {
 					v.visit(m)
 					return nil
 				})

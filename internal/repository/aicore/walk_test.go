@@ -24,7 +24,7 @@ type Sheep struct {
 
 // rules 164, 169: what an AI walks over a grid goes to the next cell with the position that is there.
 func TestRule169AIWalks(t *testing.T) {
-	x := newAITest(t, func(c *repository.Config) {
+	x := newAITest(t, func(c *Config) {
 		c.Registry = do.NewRegistry()
 		require.NoError(t, c.Registry.Class(Meadow{}))
 		require.NoError(t, c.Registry.Class(Sheep{}))

@@ -9,7 +9,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/test/coretest"
 )
@@ -65,7 +64,7 @@ func TestNobodyRunsTheLoop(t *testing.T) {
 func TestNobodyRunsTheLoopInDevMode(t *testing.T) {
 	nothing := func(context.Context) error { return nil }
 	synctest.Test(t, func(t *testing.T) {
-		x := newAITest(t, func(c *repository.Config) { c.Dev = true })
+		x := newAITest(t, func(c *Config) { c.Dev = true })
 		l := loop.New(x.a, &x.a.Scheduler, loop.Shell{Flush: func() {}, Dev: true})
 		require.ErrorIs(t, l.DoWait(t.Context(), nothing), loop.ErrNotRun)
 
@@ -89,7 +88,7 @@ func TestNobodyRunsTheLoopInDevMode(t *testing.T) {
 func TestHandlersHaveKeptTheLoop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var w warnings
-		x := newAITest(t, func(c *repository.Config) { c.Dev = false })
+		x := newAITest(t, func(c *Config) { c.Dev = false })
 		l := loop.New(x.a, &x.a.Scheduler, loop.Shell{Flush: func() {}, Warn: w.add})
 		for range 2 {
 			require.NoError(t, l.Do(thinksLong))
@@ -106,7 +105,7 @@ func TestHandlersHaveKeptTheLoop(t *testing.T) {
 func TestAHandlerKeepsTheLoop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var w warnings
-		x := newAITest(t, func(c *repository.Config) { c.Dev = true })
+		x := newAITest(t, func(c *Config) { c.Dev = true })
 		l := loop.New(x.a, &x.a.Scheduler, loop.Shell{Flush: func() {}, Warn: w.add, Dev: true})
 		ctx, stop := context.WithCancel(t.Context())
 		var running sync.WaitGroup

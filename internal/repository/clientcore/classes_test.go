@@ -106,6 +106,5 @@ func (x *clientTest) do(fn func(ctx context.Context) error) *error {
 
 // configOf returns the Config of a client in a world.
 func configOf(t testing.TB, w *coretest.World) Config {
-	cfg := w.Config(t)
-	return Config{Registry: cfg.Registry, Report: cfg.Report}
+	return Config{Registry: w.Registry(t), Report: w.Report}
 }

@@ -1,4 +1,4 @@
-// Package clientcore is the pure core of a game's client. [Client] connects a [repository.State] to an agent: it takes frames by Receive,
+// Package clientcore is the pure core of a game's client. [Client] connects a [State] to an agent: it takes frames by Receive,
 // and returns what it wants to send by TakeOutput. Package client runs it behind a connection, and the simulation runs it without one.
 //
 // # Parts

@@ -66,7 +66,7 @@ func (a *AvatarAI) OnOwnerBack() { a.World.Note("owner of %s back", a.Name) }
 func (a *AvatarAI) OnHP(old int16) { a.World.Note("hp %d -> %d", old, a.HP) }
 
 func (a *AvatarAI) OnSay(ctx context.Context, text string) error {
-	a.World.Note("say %s from %s", text, repository.CallerOf(ctx).Channel)
+	a.World.Note("say %s from %s", text, a.World.callerOf(ctx))
 	if a.World.Say != nil {
 		return a.World.Say(ctx, a, text)
 	}
@@ -143,6 +143,7 @@ type World struct {
 	Duel   func(ctx context.Context, a *Avatar, with string) (Answer, error)
 	Login  func(ctx context.Context, a *AuthUD, name string) (int64, error)
 	Random uint64
+	Caller func(ctx context.Context) do.Channel // nil in a client, whose handlers have no caller
 }
 
 func (w *World) Note(format string, args ...any) {
@@ -156,7 +157,8 @@ func (w *World) Heard() []string {
 	return l
 }
 
-func (w *World) registry(t testing.TB) *do.Registry {
+// Registry returns a registry with the classes and behaviours of the game.
+func (w *World) Registry(t testing.TB) *do.Registry {
 	r := do.NewRegistry()
 	require.NoError(t, r.Class(Avatar{}))
 	require.NoError(t, r.UberDOG(AuthID, Auth{}, true))
@@ -166,12 +168,20 @@ func (w *World) registry(t testing.TB) *do.Registry {
 	return r
 }
 
-func (w *World) Config(t testing.TB) repository.Config {
-	return repository.Config{
-		Registry: w.registry(t),
-		Random:   func() uint64 { w.Random += 0x9e3779b97f4a7c15; return w.Random },
-		Report:   func(err error) { w.Errs = append(w.Errs, err) },
+// NextRandom is the source of ids.
+func (w *World) NextRandom() uint64 {
+	w.Random += 0x9e3779b97f4a7c15
+	return w.Random
+}
+
+// Report adds to Errs.
+func (w *World) Report(err error) { w.Errs = append(w.Errs, err) }
+
+func (w *World) callerOf(ctx context.Context) do.Channel {
+	if w.Caller == nil {
+		return do.Channel{}
 	}
+	return w.Caller(ctx)
 }
 
 // Values encodes fields of Avatar: name, value, ...

@@ -6,7 +6,7 @@ import (
 
 	"github.com/otpd/otpd/ai/jobs"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 )
 
 // All games have the same classes and the same small world: two maps of two cells, each run by a role of its own.
@@ -147,7 +147,7 @@ func (b *behaviour) hook(ctx context.Context, event Event, s scope) error {
 		b.hooks = map[Event]*order{}
 	}
 
-	if b.hooks[event] == nil || !repository.Again(ctx) {
+	if b.hooks[event] == nil || !aicore.Again(ctx) {
 		b.hooks[event] = b.p.t.hookOrder(event)
 	}
 

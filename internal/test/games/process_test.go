@@ -65,7 +65,7 @@ func (p *process) context() context.Context {
 // testHost is what an AI asks of otpdtest.
 type testHost interface {
 	repository.Host
-	Borrowing() repository.Borrowing
+	Borrowing() aicore.Borrowing
 	PrefersRows() bool
 }
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 )
 
 // Script is the body of a handler. It ends at the first error, and returns that.
@@ -105,7 +105,7 @@ func (p *process) perform(ctx context.Context, o *order, s scope) ([]string, err
 		return nil, nil
 	}
 
-	if !repository.Again(ctx) {
+	if !aicore.Again(ctx) {
 		clear(o.timers)
 	}
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 )
 
 // The verbs that do what the manual forbids, and ignore the error. Nothing that their run has not sent before may take
@@ -195,7 +195,7 @@ func (v Smuggle) run(h *handler) error {
 		return nil
 	}, passed...)
 
-	if h.doomed && errors.Is(err, ai.ErrTransaction) && repository.IsMistake(err) {
+	if h.doomed && errors.Is(err, ai.ErrTransaction) && aicore.IsMistake(err) {
 		return nil
 	}
 

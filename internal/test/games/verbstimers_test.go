@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/ai"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 )
 
 // After starts a timer of the handler's object that runs a script once.
@@ -37,7 +37,7 @@ func (v Every) run(h *handler) error {
 			t.p.repo.Stop(t.timer)
 		}
 
-		if !repository.Again(ctx) {
+		if !aicore.Again(ctx) {
 			orders[ctx] = t.p.t.order("a timer of "+t.stamp, v.Do)
 		}
 
@@ -78,7 +78,7 @@ func (t *timer) tie(started *ai.Timer) {
 }
 
 func (t *timer) fire(ctx context.Context, o *order) error {
-	if !repository.Again(ctx) {
+	if !aicore.Again(ctx) {
 		t.fired++
 		t.p.t.checkStart(t.start)
 

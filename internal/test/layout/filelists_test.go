@@ -13,7 +13,7 @@ import (
 var listedFile = regexp.MustCompile(`(?m)^//\t(\w+\.go) `)
 
 func TestDocListsEachFile(t *testing.T) {
-	for _, dir := range []string{"clientagent", "stateserver", "internal/repository", "internal/repository/courier"} {
+	for _, dir := range []string{"clientagent", "stateserver", "internal/repository", "internal/repository/aicore/courier"} {
 		listed := []string{"doc.go"}
 		for _, line := range listedFile.FindAllStringSubmatch(textOf(t, dir+"/doc.go"), -1) {
 			listed = append(listed, line[1])

@@ -48,7 +48,7 @@ clientagent/...     : messagedirector internal/transport internal/rules/... inte
 database/...        : messagedirector internal/stored/... internal/rules/... internal/class/... internal/sys/... wire do fields # the same
 ai                  : internal/repository/... internal/web/... messagedirector internal/stored/... internal/class/... internal/sys/... wire do fields # joins the cluster's bus; no server role
 ai/jobs             : ai internal/repository/... internal/stored/crashes internal/class/... internal/sys/... wire do fields # durable jobs; the repository says what a run has done
-ai/boards           : ai internal/repository/aicore internal/repository/scorekeeper internal/stored/scores do # leaderboards; operators share the code of their rows
+ai/boards           : ai internal/repository/aicore internal/repository/aicore/scorekeeper internal/stored/scores do # leaderboards; operators share the code of their rows
 ai/groups           : ai do                             # groups of accounts, as a game could have written them
 ai/matchmaking      :                                   # one pure function
 tracing             : ai internal/repository internal/rules/... wire do # OpenTelemetry, for otpd and the games that import it
@@ -108,7 +108,7 @@ client              : messagedirector                 # a game client carries no
 ai                  : stateserver clientagent database messagedirector/natsserver # an AI needs no server role
 client              : stateserver clientagent database internal/repository/aicore
 ai                  : internal/repository/clientcore
-client              : internal/repository/courier
+client              : internal/repository/aicore/courier
 internal/repository/... : stateserver clientagent database messagedirector internal/transport
 internal/repository/loop       : internal/repository internal/stored/... internal/rules/... # the loop knows no objects
 internal/repository/aicore     : internal/repository/clientcore

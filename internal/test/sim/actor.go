@@ -32,7 +32,7 @@ type actor struct {
 // process is an AI process.
 type process struct {
 	actor
-	ai       *aicore.AI
+	ai       *aicore.State
 	part     *participant
 	instance do.ID
 	watches  []*aicore.Watch
@@ -124,13 +124,13 @@ func (a *actor) later(mean int64, alive func() bool, act func()) {
 }
 
 // config is the configuration of the repositories.
-func (a *actor) config() repository.Config {
-	var borrowing repository.Borrowing
+func (a *actor) config() aicore.Config {
+	var borrowing aicore.Borrowing
 	if a.w.opts.Bypass {
-		borrowing = repository.EagerBorrowing()
+		borrowing = aicore.EagerBorrowing()
 	}
 
-	return repository.Config{
+	return aicore.Config{
 		PartLeast: 1,
 		Borrowing: borrowing,
 		Registry:  a.w.game, Side: do.SideAI, Random: a.w.rand.Uint64, Timeout: actorTimeout,
@@ -159,7 +159,7 @@ func (w *world) startAI(i int) {
 	if w.chance(30) {
 		cfg.Registry = w.tickedGame
 	}
-	a.ai = aicore.NewAI(cfg, aicore.AIConfig{Instance: a.instance, Restore: a.restore})
+	a.ai = aicore.New(cfg, aicore.AIConfig{Instance: a.instance, Restore: a.restore})
 	a.ai.Writes.NeverAsks = true // States still have to cope with children that come before their parent
 	a.join()
 	w.ais[i] = a

@@ -7,7 +7,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/internal/rules/bypass"
 	"github.com/otpd/otpd/internal/rules/serials"
 	"github.com/otpd/otpd/wire"
@@ -48,20 +48,20 @@ func (a *process) startDrift() {
 	w := a.w
 	moves := func(id do.ID) bool { return (a.ai.Runs(id) && w.chance(60)) || w.chance(2) }
 
-	var loop *repository.Timer
+	var loop *aicore.Timer
 	loop = a.ai.StartTicks(30*time.Millisecond, func(context.Context, time.Duration) error {
 		if !w.playing {
 			a.ai.StopTimer(loop)
 			return nil
 		}
 
-		for _, x := range repository.FindAll[Avatar](&a.ai.State) {
+		for _, x := range aicore.FindAll[Avatar](a.ai) {
 			if moves(x.ID()) {
 				x.Body.Path = w.rand.Uint32()
 				w.tellings.drifted[x.Body.Path] = true
 			}
 		}
-		for _, x := range repository.FindAll[Vault](&a.ai.State) {
+		for _, x := range aicore.FindAll[Vault](a.ai) {
 			if moves(x.ID()) {
 				x.Glow = w.rand.Uint32()
 			}

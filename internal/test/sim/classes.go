@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
-	"github.com/otpd/otpd/internal/repository/predict"
+	"github.com/otpd/otpd/internal/repository/aicore"
+	"github.com/otpd/otpd/internal/repository/clientcore/predict"
 	"github.com/otpd/otpd/uberdog/sessions"
 )
 
@@ -169,7 +169,7 @@ func (x *avatarAI) CleanTitle(title string) (string, error) {
 
 // OnSay answers a shout by a mood, now and then.
 func (x *avatarAI) OnSay(ctx context.Context, text string) error {
-	if !repository.Again(ctx) {
+	if !aicore.Again(ctx) {
 		x.p.hearsSay(x.ID(), text)
 	}
 	if len(text)%3 == 0 {
@@ -256,7 +256,7 @@ type gateUD struct {
 
 // OnLogin establishes the session that asks, and gives it an avatar.
 func (x *gateUD) OnLogin(ctx context.Context, mode uint32) (do.ID, error) {
-	return x.p.process.login(ctx, repository.CallerOf(ctx).Channel, mode)
+	return x.p.process.login(ctx, aicore.CallerOf(ctx).Channel, mode)
 }
 
 // The behaviours of clients.

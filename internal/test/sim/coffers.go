@@ -10,7 +10,6 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/wire"
 )
@@ -299,7 +298,7 @@ func open(a *process, to *cofferAI, l letter) error {
 // letters asks the database for some.
 func (c *coffers) letters(ctx context.Context, a *process) (found []letter, err error) {
 	class := a.ai.Schema().Class("Letter")
-	if err := a.ai.AwaitRows(ctx, "letters", repository.Reading{Class: class}); err != nil {
+	if err := a.ai.AwaitRows(ctx, "letters", aicore.Reading{Class: class}); err != nil {
 		return nil, err
 	}
 	b, err := a.ai.Request(ctx, "letters", do.Control(do.RoleDatabase), func(n uint32) wire.Body {
@@ -328,7 +327,7 @@ func (c *coffers) tickLetters(ctx context.Context, a *process, x *cofferAI, isVi
 		c.known, act = c.known[:n-1], func(context.Context) error { return open(a, x, l) }
 	}
 	if !w.chance(15) {
-		a.attempt("mail in a tick", repository.Atomic(ctx, act))
+		a.attempt("mail in a tick", aicore.Atomic(ctx, act))
 		return nil
 	}
 	if isVisit {

@@ -5,21 +5,21 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/wire"
 )
 
 // startBustle starts a game loop that changes latest values all the time, so that small values have bases, and budgets
 // run out.
 func (a *process) startBustle() {
-	var loop *repository.Timer
+	var loop *aicore.Timer
 	loop = a.ai.StartTicks(25*time.Millisecond, func(context.Context, time.Duration) error {
 		if !a.w.playing {
 			a.ai.StopTimer(loop)
 			return nil
 		}
 
-		for _, x := range repository.FindAll[Avatar](&a.ai.State) {
+		for _, x := range aicore.FindAll[Avatar](a.ai) {
 			if a.w.chance(80) && (!a.w.opts.Bypass || a.w.chance(2)) { // or no loan would last
 				x.Look++
 			}
@@ -27,7 +27,7 @@ func (a *process) startBustle() {
 				a.ai.TellSlowStep(wire.SlowStep{DO: x.ID(), At: x.Location(), Period: x.Look / 16 % 4 * 300})
 			}
 		}
-		for _, spy := range repository.FindAll[Spy](&a.ai.State) {
+		for _, spy := range aicore.FindAll[Spy](a.ai) {
 			spy.Steps += a.w.rand.Int32N(100)
 		}
 		return nil

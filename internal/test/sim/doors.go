@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/uberdog/sessions"
 	"github.com/otpd/otpd/wire"
 )
@@ -54,7 +54,7 @@ func (a *process) serveDoor() error {
 
 // OnConnect lets most clients in, sometimes after a while.
 func (x *doorUD) OnConnect(ctx context.Context, _ sessions.Client) (map[string]string, error) {
-	w, a, session := x.p.w, x.p.process, repository.CallerOf(ctx).Channel
+	w, a, session := x.p.w, x.p.process, aicore.CallerOf(ctx).Channel
 	v := w.doors.visits[session]
 	if v == nil {
 		v = &visit{heard: map[*participant]*heardVisit{}}
@@ -79,7 +79,7 @@ func (x *doorUD) OnConnect(ctx context.Context, _ sessions.Client) (map[string]s
 
 // hears returns what the AI has heard of the session.
 func (x *doorUD) hears(ctx context.Context) (*heardVisit, do.Channel) {
-	w, session := x.p.w, repository.CallerOf(ctx).Channel
+	w, session := x.p.w, aicore.CallerOf(ctx).Channel
 	v := w.doors.visits[session]
 	if v == nil {
 		return &heardVisit{}, session // who was asked died with the question

@@ -10,8 +10,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/repository"
-	"github.com/otpd/otpd/internal/repository/predict"
+	"github.com/otpd/otpd/internal/repository/aicore"
+	"github.com/otpd/otpd/internal/repository/clientcore/predict"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -211,13 +211,13 @@ func (a *process) startTicks() {
 		a.startDrift()
 	}
 	if a.ai.Config.Registry == a.w.tickedGame { // it goes on after the play, until all inputs are used
-		repository.TickEach(&a.ai.State, 50*time.Millisecond, takeInputs)
+		aicore.TickEach(a.ai, 50*time.Millisecond, takeInputs)
 	}
 	if a.w.chance(50) {
 		return
 	}
 	period, spread := time.Duration(20*ms+a.w.within(100*ms)), a.w.chance(50)
-	var loops []*repository.Timer
+	var loops []*aicore.Timer
 	loops = append(loops, a.ai.StartTicks(period, func(ctx context.Context, _ time.Duration) error {
 		if !a.w.playing {
 			for _, loop := range loops {
@@ -232,8 +232,8 @@ func (a *process) startTicks() {
 		return a.tickAvatar()
 	}))
 	if spread {
-		loops = append(loops, repository.TickEach(&a.ai.State, period, a.visitAvatar),
-			repository.TickEach(&a.ai.State, period, func(ctx context.Context, _ *cofferAI, _ time.Duration) error {
+		loops = append(loops, aicore.TickEach(a.ai, period, a.visitAvatar),
+			aicore.TickEach(a.ai, period, func(ctx context.Context, _ *cofferAI, _ time.Duration) error {
 				if a.w.playing && a.w.chance(30) {
 					return a.tickCoffers(ctx, true)
 				}
@@ -289,7 +289,7 @@ func (a *process) tickCoffers(ctx context.Context, isVisit bool) error {
 			continue
 		}
 		fails := w.chance(20)
-		err := repository.Atomic(ctx, func(context.Context) error {
+		err := aicore.Atomic(ctx, func(context.Context) error {
 			if to.Gold += amount; fails {
 				return errors.Join(to.Save(), errNo)
 			}
@@ -309,7 +309,7 @@ func (a *process) tickLooks() {
 	if !a.w.chance(40) || (a.w.opts.Bypass && a.w.chance(80)) {
 		return
 	}
-	for _, x := range repository.FindAll[Avatar](&a.ai.State) {
+	for _, x := range aicore.FindAll[Avatar](a.ai) {
 		if a.w.chance(80) {
 			x.Look++
 		}

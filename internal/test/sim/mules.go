@@ -5,7 +5,6 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/wire"
 )
@@ -51,12 +50,12 @@ func (a *process) leaveTrails() {
 		return
 	}
 
-	for _, spy := range repository.FindAll[Spy](&a.ai.State) {
+	for _, spy := range aicore.FindAll[Spy](a.ai) {
 		if a.ai.Runs(spy.ID()) && w.chance(30) {
 			spy.Trail = w.leaks.marker()
 		}
 	}
-	for _, mule := range repository.FindAll[Mule](&a.ai.State) {
+	for _, mule := range aicore.FindAll[Mule](a.ai) {
 		if a.ai.Runs(mule.ID()) && w.chance(60) {
 			mule.Trail = w.leaks.marker()
 		}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/class/binding"
-	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/wire"
 )
@@ -153,7 +152,7 @@ type gateUD struct {
 
 // OnLogin establishes the caller's session and gives it an avatar, which is deleted with the session.
 func (x *gateUD) OnLogin(ctx context.Context, t Ticket) (do.ID, error) {
-	ai, session := x.p.ai, repository.CallerOf(ctx).Channel
+	ai, session := x.p.ai, aicore.CallerOf(ctx).Channel
 	if _, err := ai.Request(ctx, "establish", session, func(context uint32) wire.Body {
 		return &wire.SetState{Context: context, State: wire.StateEstablished}
 	}); err != nil {

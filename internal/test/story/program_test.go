@@ -23,7 +23,7 @@ type program struct {
 	w      *world
 	name   string
 	id     do.ID // of its session or process
-	ai     *aicore.AI
+	ai     *aicore.State
 	part   *cluster.Part
 	client *clientcore.Client
 	conn   *cluster.Conn
@@ -40,8 +40,8 @@ func (w *world) newProgram(name string) *program {
 	return p
 }
 
-func (p *program) config() repository.Config {
-	return repository.Config{
+func (p *program) config() aicore.Config {
+	return aicore.Config{
 		Registry: p.w.game, Side: do.SideAI, Random: p.w.random, Timeout: 5 * time.Second,
 		Report: func(err error) { p.say("reports: %v", err) },
 	}
@@ -53,7 +53,7 @@ func (p *program) say(format string, args ...any) { p.w.say(p.name+": "+format, 
 func (w *world) startAI(name string) {
 	p := w.newProgram(name)
 	p.id = w.names.ID(name)
-	p.ai = aicore.NewAI(p.config(), aicore.AIConfig{Instance: p.id})
+	p.ai = aicore.New(p.config(), aicore.AIConfig{Instance: p.id})
 	p.part = w.Join(name, func(m wire.Message) []wire.Message {
 		p.on(func() { p.ai.Step(m, w.Now()) })
 		return p.ai.TakeOutput()

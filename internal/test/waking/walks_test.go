@@ -9,7 +9,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 )
 
 func (w *world) spawnDeer() {
@@ -150,7 +150,7 @@ func TestWalkersKeepOnlySoManyZonesAwake(t *testing.T) {
 
 	for range 10 {
 		w.Advance(time.Second)
-		require.LessOrEqual(t, len(w.awake()), repository.MaxWalkerZones+3)
+		require.LessOrEqual(t, len(w.awake()), aicore.MaxWalkerZones+3)
 	}
 	require.NotEmpty(t, ai.FindAll[Wagon](w.repo), "zones that sleep make room for others")
 	require.Greater(t, drill.Location().Zone, do.Zone(2506), "another class has its own limit")

@@ -15,7 +15,7 @@ namespace Otpd
 
     /// <summary>
     /// The core of the timeline: it decides which server time is drawn, and which tracks exist at that time. It reads
-    /// no clock and knows no schema. The conformance suite compares its frames with those of Go's internal/repository/playback.
+    /// no clock and knows no schema. The conformance suite compares its frames with those of Go's internal/repository/clientcore/playback.
     /// </summary>
     internal sealed class Playback
     {

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/repository/predict"
+	"github.com/otpd/otpd/internal/repository/clientcore/predict"
 	"github.com/otpd/otpd/wire"
 )
 

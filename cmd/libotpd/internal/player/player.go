@@ -19,8 +19,8 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/do/dc"
 	"github.com/otpd/otpd/internal/repository/clientcore"
+	"github.com/otpd/otpd/internal/repository/clientcore/stage"
 	"github.com/otpd/otpd/internal/repository/loop"
-	"github.com/otpd/otpd/internal/repository/stage"
 	"github.com/otpd/otpd/wire"
 )
 

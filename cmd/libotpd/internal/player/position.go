@@ -7,8 +7,8 @@ import (
 
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository/clientcore"
-	"github.com/otpd/otpd/internal/repository/playback"
-	"github.com/otpd/otpd/internal/repository/stage"
+	"github.com/otpd/otpd/internal/repository/clientcore/playback"
+	"github.com/otpd/otpd/internal/repository/clientcore/stage"
 )
 
 // position is a struct whose floats can be interpolated. It is immutable.

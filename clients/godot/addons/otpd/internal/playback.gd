@@ -1,6 +1,6 @@
 extends RefCounted
 ## The core of the timeline: which server time is drawn, and which objects exist then. It reads no clock and knows no
-## schema. The conformance suite compares it with Go's internal/repository/playback. Times are milliseconds.
+## schema. The conformance suite compares it with Go's internal/repository/clientcore/playback. Times are milliseconds.
 
 ## An entry is drawn. A launched track has none.
 signal appeared(track: Track)

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository/playback"
+	"github.com/otpd/otpd/internal/repository/clientcore/playback"
 )
 
 // Shot is one input of an Archer.

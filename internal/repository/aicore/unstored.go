@@ -1,0 +1,174 @@
+package aicore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/persist"
+	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/wire"
+)
+
+// HoldZones wakes some zones.
+func (s *State) HoldZones(parent do.ID, zones []do.Zone) {
+	s.send(do.ObjectChannel(parent), &wire.HoldZones{Parent: parent, Zones: zones})
+}
+
+// HoldZonesFor is HoldZones with another reason than a request of the game.
+func (s *State) HoldZonesFor(parent do.ID, zones []do.Zone, why wire.WakeReasons) {
+	if why == wire.ForGame {
+		why = 0
+	}
+	s.send(do.ObjectChannel(parent), &wire.HoldZones{Parent: parent, Zones: zones, Why: why})
+}
+
+// AskHeldZones asks to be told which zones are held.
+func (s *State) AskHeldZones(parent do.ID, all bool) {
+	s.send(do.ObjectChannel(parent), &wire.AskHeldZones{Parent: parent, Process: s.process, All: all})
+}
+
+// hold holds those of some zones that an interest shows, and has all holds repeated.
+func (v *zoneView) hold(parent do.ID, zones []do.Zone) {
+	if v.s.ClusterSchema == nil || v.s.ClusterSchema.Traits().Paged == 0 {
+		return
+	}
+	zones = slices.DeleteFunc(slices.Clone(zones), func(z do.Zone) bool { return !v.sees(do.Location{Parent: parent, Zone: z}) })
+	if len(zones) > 0 {
+		v.s.HoldZonesFor(parent, zones, wire.ForInterest)
+	}
+	if v.holds {
+		return
+	}
+	v.holds = true
+	v.s.Timers.After(time.Duration(wire.HoldEvery), func() {
+		v.holds = false
+		for w := range v.watches.All {
+			v.hold(w.Parent, w.Zones)
+		}
+	})
+}
+
+// receiveZoneState runs the hooks of a zone. If one fails, the zone goes on without what it did.
+func (s *State) receiveZoneState(b *wire.ZoneState) {
+	s.ZoneChanged(b, func() {
+		s.send(do.ObjectChannel(b.DO), &wire.Bundle{DO: b.DO, Ops: []wire.Op{{Kind: wire.OpZone, DO: b.DO, Had: b.Turn, Class: wire.AnyClass}}})
+	})
+}
+
+// createRow adds the row of a new persistent object to the running handler, if only the database can tell whether it may have one: its id
+// was given, or it has a unique value. Otherwise the State writes it in passing.
+func (cs *creations) createRow(id do.ID, class *do.Class, p Place) error {
+	s := cs.s
+	if !class.Traits().Persistent {
+		return nil
+	}
+	if err := s.NotInTick("create persistent objects"); err != nil {
+		return err
+	}
+	if parent := s.Objects[p.At.Parent]; persist.ComesWithZone(class) && parent != nil &&
+		!parent.ID.IsWellKnown() && !parent.Class.Traits().Persistent {
+		return fmt.Errorf("%w: a persistent %s needs a parent that is persistent or well-known, and that is a %s", repository.ErrDenied, class, parent.Class)
+	}
+	unique := slices.ContainsFunc(class.Fields(), func(f *do.Field) bool { return f.Keywords.Has(fields.Unique) })
+	if p.ID.IsZero() && !unique || s.Inserts(id) {
+		return nil
+	}
+	return s.InsertRow(id, class, fields.EmptyMap(), nil)
+}
+
+// wakePlaceOf returns the stored location of an object that is not in memory, once its parent is: the ship in a cell that sleeps. It is zero
+// if there is none, or if an ancestor is gone or is not loaded with its zone.
+func (s *State) wakePlaceOf(ctx context.Context, id do.ID) (do.Location, error) {
+	const deepest, patience = 64, int64(5 * time.Second)
+	var chain []do.Location // of the object and of its ancestors, up to one that is in memory
+	for {
+		b, err := s.Request(ctx, "find the place of "+id.String(), do.ObjectChannel(id), func(c uint32) wire.Body { return &wire.GetAll{Context: c, DO: id} })
+		all, ok := b.(*wire.GetAllResp)
+		if errors.Is(err, wire.CodeNoObject) {
+			return do.Location{}, nil
+		} else if !ok {
+			return do.Location{}, err
+		}
+		e, class := &all.Entry, s.ClusterSchema.ByNumber(all.Entry.Class)
+		if e.Version.Inc != 0 && len(chain) > 0 {
+			break
+		}
+		if e.Version.Inc != 0 || e.Location.IsZero() || class == nil ||
+			(len(chain) > 0 && !persist.ComesWithZone(class)) || len(chain) == deepest {
+			return do.Location{}, nil
+		}
+		chain, id = append(chain, e.Location), e.Location.Parent
+	}
+	for i, began := len(chain)-1, s.Now(); i > 0; {
+		at, child := chain[i], chain[i-1].Parent
+		s.HoldZones(at.Parent, []do.Zone{at.Zone})
+		b, err := s.Request(ctx, "wake "+at.String(), do.ObjectChannel(child), func(c uint32) wire.Body { return &wire.GetActivated{Context: c, DO: child} })
+		switch is, _ := b.(*wire.Activated); {
+		case is != nil && is.Active:
+			i--
+		case err == nil && s.Now()-began > patience:
+			err = fmt.Errorf("zone %s: %w", at, &wire.Error{Code: wire.CodeAsleep})
+		case err == nil:
+			err = s.Sleep(ctx, 5*time.Millisecond+time.Duration(s.Now()-began)/4)
+		}
+		if err != nil {
+			return do.Location{}, err
+		}
+	}
+	return chain[0], nil
+}
+
+// unstored has, by shard, how many writes have created or deleted persistent objects, and how many of these the database is known to have.
+type unstored map[do.Partition]*unstoredWrites
+
+type unstoredWrites struct {
+	via          do.ID // an object of the shard
+	made, stored uint64
+}
+
+// note counts the ops of a write.
+func (u unstored) note(s *State, w *Write) {
+	for i := range w.Ops {
+		if p := &w.Ops[i]; p.CreatesOrErases() {
+			shard := s.Shards.Of(p.Object.ID)
+			if u[shard] == nil {
+				u[shard] = &unstoredWrites{via: p.Object.ID}
+			}
+			u[shard].made++
+		}
+	}
+}
+
+// AwaitRows is AwaitRowWrites, and also waits until the database has the persistent objects that this process has created or deleted.
+func (s *State) AwaitRows(ctx context.Context, what string, r Reading) (err error) {
+	h, noHandler := s.CurrentHandler()
+	if err = s.AwaitRowWrites(ctx, what, r); err != nil || noHandler != nil || r.Class != nil && !r.Class.Traits().Persistent {
+		return err
+	}
+	for _, shard := range slices.Sorted(maps.Keys(s.unstored)) {
+		u, ask := s.unstored[shard], wire.AwaitRows{DO: r.ID}
+		if u.stored == u.made || r.Class == nil && s.Shards.Of(r.ID) != s.Shards.Of(u.via) {
+			continue
+		}
+		if r.Class != nil {
+			ask.DO, ask.All = u.via, true
+		}
+		made := u.made
+		h.Query(func() {
+			err = s.ask(ctx, what, do.ObjectChannel(ask.DO), func(c uint32) wire.Body { ask.Context = c; return &ask })
+		})
+		if err != nil {
+			return err
+		}
+		if ask.All {
+			u.stored = max(u.stored, made)
+		}
+	}
+	return nil
+}
