@@ -269,19 +269,19 @@ func (r *Repository) Metrics() []Metric {
 		{
 			Name:  "otpd_ai_parents_loading",
 			Help:  "Parents that are not paged, and whose stored children are being loaded.",
-			Value: float64(r.core.ParentsLoading.Load()),
+			Value: float64(r.core.Zones.ParentsLoading.Load()),
 		},
 		{
 			Name:    "otpd_ai_steps_total",
 			Help:    "Plain steps: inputs and ticks that changed only one latest, broadcast field of an object.",
 			Counter: true,
-			Value:   float64(r.core.StepCounts.All.Load()),
+			Value:   float64(r.core.StepCounts().All.Load()),
 		},
 		{
 			Name:    "otpd_ai_steps_bypassed_total",
 			Help:    "Plain steps that went straight to the agents, and not through a state server.",
 			Counter: true,
-			Value:   float64(r.core.StepCounts.Bypassed.Load()),
+			Value:   float64(r.core.StepCounts().Bypassed.Load()),
 		},
 	}
 

@@ -304,14 +304,14 @@ func In[T any](r *Repository, parent do.ID, zones ...do.Zone) []*T {
 // for all of its children, and needs no zones. It is a save point, and takes at most 1,024 zones. They sleep again after the time of
 // paged=; an interest keeps them awake. The error is [CodeAsleep] if they are not awake at the deadline.
 func (r *Repository) WakeZones(ctx context.Context, parent do.ID, zones ...do.Zone) error {
-	return r.core.WakeZones(ctx, parent, zones)
+	return r.core.Waking.WakeZones(ctx, parent, zones)
 }
 
 // Awake reports whether all zones within a radius of obj are awake, so that [Near] misses nothing there. It wakes none,
 // and is for ticks, which cannot wait. Without a grid or a position it is about obj's own zone. It is false if obj is
 // not here, and true below a parent that this process does not run.
 func (r *Repository) Awake(obj *do.Object, radius float64) bool {
-	return r.core.AwakeAround(obj, radius)
+	return r.core.Zones.AwakeAround(obj, radius)
 }
 
 // Near is [FindAll] for the objects within a radius of obj, without obj itself, the nearest first. It looks in obj's zone, or on the whole

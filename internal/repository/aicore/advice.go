@@ -3,6 +3,7 @@ package aicore
 import (
 	"context"
 	"log/slog"
+	"time"
 )
 
 // Advice is a warning about code that works, but probably not as its author thinks. Unlike other warnings it does not
@@ -28,20 +29,30 @@ func AdviceIn(ctx context.Context) (advice Advice, ok bool) {
 }
 
 // Advise passes on advice in dev mode, once for each text. New advice must use AdviseSince.
-func (s *State) Advise(text string) { s.AdviseSince("", text) }
+func (e *env) Advise(text string) { e.AdviseSince("", text) }
 
 // AdviseSince is Advise for advice that came with a release, so that it fails no test that names an earlier one.
-func (s *State) AdviseSince(release, text string) {
-	if s.Config.Dev {
-		s.adviseOnce(Advice{Text: text, Since: release})
+func (e *env) AdviseSince(release, text string) {
+	if e.Config.Dev {
+		e.adviseOnce(Advice{Text: text, Since: release})
 	}
 }
 
 // adviseOnce passes on advice once for each text, also in production. So the text must not name an object.
-func (s *State) adviseOnce(advice Advice) {
-	if s.Config.Advise == nil || s.advised[advice.Text] {
+func (e *env) adviseOnce(advice Advice) {
+	if e.Config.Advise == nil || e.advised[advice.Text] {
 		return
 	}
-	s.advised[advice.Text] = true
-	s.Config.Advise(advice)
+	e.advised[advice.Text] = true
+	e.Config.Advise(advice)
+}
+
+// warnAgain is the least time between two equal warnings of warnSeldom.
+const warnAgain = 10 * time.Minute
+
+// warnSeldom passes on advice, also outside of dev mode. The text must not name an object.
+func (e *env) warnSeldom(text string) {
+	if e.Config.Advise != nil && e.warned.AllowAbout(text, time.Unix(0, e.Now()), warnAgain) {
+		e.Config.Advise(Advice{Text: text})
+	}
 }

@@ -46,8 +46,8 @@ func (o *Object) Apply(f *do.Field, value []byte, n repository.News) {
 		a.What, a.Task = repository.EntriesTask(o.Behaviour, o.Instance, f, old, value)
 		o.s.Spawn(a)
 	}
-	o.paceInputs(f, value)
-	if !o.inputsChanged(f) && n != repository.Snapshot && o.Behaviour != nil && o.Behaviour.Handles(f.Number) {
+	o.s.inputs.pace(o, f, value)
+	if !o.s.inputs.changed(o, f) && n != repository.Snapshot && o.Behaviour != nil && o.Behaviour.Handles(f.Number) {
 		before := old
 		if before == nil {
 			before = f.Initial()
@@ -79,8 +79,8 @@ func (o *Object) UpdateField(n fields.Number, value []byte, from Caller) {
 	case f.Kind == do.FieldEvent:
 		o.Event(f, value, from)
 	case f.Slot >= 0 && !o.outdated(n):
-		o.s.ApplyFor(from.Channel, func() { o.ApplyRemote(f, value, repository.Live) })
-		o.noteSender(f, from.Channel)
+		o.s.sessions.applyFor(from.Channel, func() { o.ApplyRemote(f, value, repository.Live) })
+		o.s.inputs.noteSender(o, f, from.Channel)
 	}
 }
 
@@ -244,7 +244,7 @@ func (o *Object) runLifeHandler(l repository.Life) (runs bool) {
 	}
 
 	a := &Handler{What: l.String(), Object: o, Task: l.Task(o.Behaviour, o.Instance)}
-	a.cause = o.causeOfLife(l)
+	a.cause = o.s.Waking.causeOfLife(o, l)
 	if o.Gone {
 		a.deadline = o.s.Now() + int64(repository.LastTime)
 		a.lastSets = o.lastSets()
@@ -280,14 +280,14 @@ func (o *Object) End(l repository.Life) {
 
 // remove takes an object out of the table without running handlers.
 func (o *Object) remove() {
-	o.endLoan()
-	o.book()
+	o.s.loans.end(o)
+	o.s.lane.book(o)
 	o.setDeleting(false)
 	o.stopTimers()
 	o.Gone, o.Visible, o.Owned, o.Runs = true, false, false, false
 	if o.s.Objects[o.ID] == o {
 		delete(o.s.Objects, o.ID)
-		o.s.ForgetZones(o.ID)
+		o.s.Zones.forget(o.ID)
 	}
 	o.untrack()
 	o.ReindexZone()
@@ -302,7 +302,7 @@ func (o *Object) remove() {
 // only for fields whose keywords say so.
 func (o *Object) ApplySets(m fields.Map, from Caller) {
 	if f, inputs := fieldset.Lone(o.Class, m); f != nil && f.Keywords.Has(fields.Input) {
-		o.receiveStoredInput(f, inputs, from)
+		o.s.loans.receiveStoredInput(o, f, inputs, from)
 		return
 	}
 

@@ -20,52 +20,46 @@ type roundSteps struct {
 	behind do.ID
 }
 
-// MayBorrow reports whether the process may ask the State of an object for a loan now.
-func (s *State) MayBorrow(id do.ID) bool {
-	linked := s.failure == nil && !s.reloads.away && s.Shards.Known(id)
-	return linked && !s.role.leaving
-}
-
 // SendStep sends a copy of a step to the agents.
-func (s *State) SendStep(o *Object, serial uint16, set fields.Map, ofTick bool) {
-	r, phase := &s.steps, stepPhase
+func (l *clusterLink) SendStep(o *Object, serial uint16, set fields.Map, ofTick bool) {
+	r, phase := &l.steps, stepPhase
 	if ofTick {
-		phase = s.Phase
+		phase = l.Phase
 	}
 	if !r.batch.HasRoom() || r.batch.Body.Phase != phase {
 		r.batch.Open(wire.Steps{Phase: phase})
-		r.messages = append(r.messages, wire.Message{From: s.channel, Body: r.batch.Body})
+		r.messages = append(r.messages, wire.Message{From: l.channel, Body: r.batch.Body})
 	}
 
-	step := wire.Step{DO: o.ID, Version: o.Version, Fields: s.ticks.keep(set), Serial: serial}
+	step := wire.Step{DO: o.ID, Version: o.Version, Fields: l.ticks.keep(set), Serial: serial}
 	r.batch.Add(step, o.At, do.Channel{})
 	r.messages[len(r.messages)-1].To = r.batch.To
 }
 
 // SendReport sends a copy of the newest step to the State. A report belongs to no tick, so it can join the sets of any.
-func (s *State) SendReport(context uint32, serial uint16, p *Op) {
+func (l *clusterLink) SendReport(context uint32, serial uint16, p *Op) {
 	phase := stepPhase
-	if len(s.ticks.open) > 0 {
-		phase = s.ticks.open[0].body.Phase
+	if len(l.ticks.open) > 0 {
+		phase = l.ticks.open[0].body.Phase
 	}
 
 	set := wire.Set{Context: context, DO: p.Object.ID, Fields: p.Fields, Had: had(p, p.Fields), Serial: serial}
-	s.sendInTick(s.Shards.Of(set.DO), set, phase)
+	l.sendInTick(l.Shards.Of(set.DO), set, phase)
 }
 
 // SendReturn ends a loan.
-func (s *State) SendReturn(b *wire.ReturnLoan) { s.send(do.ObjectChannel(b.DO), b) }
+func (l *clusterLink) SendReturn(b *wire.ReturnLoan) { l.send(do.ObjectChannel(b.DO), b) }
 
 // sendSteps puts the steps of the round in front of its other messages.
-func (s *State) sendSteps() {
-	r := &s.steps
+func (l *clusterLink) sendSteps() {
+	r := &l.steps
 	for _, m := range r.messages {
 		if b := m.Body.(*wire.Steps); !r.behind.IsZero() && b.Phase != stepPhase {
-			s.send(do.ObjectChannel(r.behind), bypass.TickEnd(m.To, b.Phase))
+			l.send(do.ObjectChannel(r.behind), bypass.TickEnd(m.To, b.Phase))
 			b.Phase = stepPhase
 		}
 	}
-	s.out.Messages = slices.Insert(s.out.Messages, 0, r.messages...)
+	l.out.Messages = slices.Insert(l.out.Messages, 0, r.messages...)
 
 	r.batch.Close()
 	r.messages = slices.Delete(r.messages, 0, len(r.messages))
@@ -85,20 +79,5 @@ func (s *State) receiveSteps(m wire.Message, b *wire.Steps) {
 			s.receiveUpdate(m, new(bypass.Update(step)))
 			s.Scheduler.Drain()
 		}
-	}
-}
-
-func (s *State) receiveInputs(b *wire.Inputs) {
-	for i := range b.Inputs {
-		if o := s.Objects[b.Inputs[i].DO]; o != nil {
-			o.ReceiveInput(&b.Inputs[i])
-			s.Scheduler.Drain()
-		}
-	}
-}
-
-func (s *State) receiveRecall(b *wire.RecallLoan) {
-	if o := s.Objects[b.DO]; o != nil {
-		o.Recall()
 	}
 }

@@ -36,3 +36,6 @@ func (a *Handler) Deadline() int64 {
 	}
 	return a.Call.Deadline
 }
+
+// OfHandler reports whether a context is that of a handler, or derived from one.
+func OfHandler(ctx context.Context) bool { return handlerOf(ctx) != nil }

@@ -74,7 +74,7 @@ func (cs *creations) create(target any, p Place) error {
 		return fmt.Errorf("repository: create: %w", err)
 	}
 	m := slices.Clone(s.Builder.Map())
-	if err = s.Put(nil, p.At); err == nil {
+	if err = s.Waking.put(nil, p.At); err == nil {
 		err = cs.createRow(id, class, p)
 	}
 	if err != nil {
@@ -157,8 +157,8 @@ func (cs *creations) newRecord(id do.ID, class *do.Class, p Place, m fields.Map)
 	}
 	o.Runs, o.Owned = o.AI == s.channel, o.Owner == s.channel
 	o.OwnAI = o.Runs && !persist.ComesWithZone(class)
-	if o.StartInputs(); o.Runs {
-		s.ExpectZones(id, class, true)
+	if o.s.inputs.start(o); o.Runs {
+		s.Zones.expect(id, class, true)
 	}
 	for _, f := range class.Stored() {
 		if v, ok := m.Get(f.Number); ok {

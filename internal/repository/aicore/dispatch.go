@@ -39,7 +39,7 @@ func (s *State) leaveOrders() {
 func (s *State) enterCluster(channels []do.Channel) {
 	s.control(&wire.AddChannels{Channels: channels})
 	s.leaveOrders()
-	s.leftHandBackOrder = false
+	s.handBacks.leftOrder = false
 	s.askShards()
 	s.schemas.offer()
 }
@@ -137,7 +137,7 @@ func (s *State) Step(m wire.Message, now int64) {
 // TakeOutput ends a round, and returns the messages to send, in order; they are the caller's.
 func (s *State) TakeOutput() []wire.Message {
 	s.courier.EndRound()
-	s.Writes.ReportDue(len(s.steps.messages) > 0)
+	s.loans.reportDue(len(s.steps.messages) > 0)
 	s.sendSteps()
 	s.sendSlowSteps()
 	return s.trial.filter(s.clusterLink.TakeOutput())
@@ -147,8 +147,8 @@ func (s *State) TakeOutput() []wire.Message {
 func (s *State) dispatch(m wire.Message) {
 	if b, ok := m.Body.(*wire.Shard); ok {
 		s.learnShard(b)
-		s.announceLeaveHook(m.From)
-		s.announceHandBacks(m.From)
+		s.leaving.announce(m.From)
+		s.handBacks.announce(m.From)
 		return
 	}
 	if m.From.Kind == do.KindObject && s.Shards.Heard(m.From.ID) {
@@ -190,9 +190,9 @@ func (s *State) handle(m wire.Message) {
 	case *wire.Steps:
 		s.receiveSteps(m, b)
 	case *wire.Inputs:
-		s.receiveInputs(b)
+		s.loans.receiveInputs(b)
 	case *wire.RecallLoan:
-		s.receiveRecall(b)
+		s.loans.receiveRecall(b)
 	case *wire.SendFields:
 		s.receiveSent(m, b)
 	case *wire.ReviewFields:
@@ -208,7 +208,7 @@ func (s *State) handle(m wire.Message) {
 	case *wire.ChangingAI:
 		s.receiveChangingAI(b)
 	case *wire.AskHandBack:
-		s.receiveAskHandBack(b)
+		s.handBacks.receiveAsk(b)
 	case *wire.ReleaseTrees:
 		s.pool.release(b)
 	case *wire.GetAIResp:
@@ -233,18 +233,18 @@ func (s *State) handle(m wire.Message) {
 	case *wire.ZonePaged:
 		s.send(do.ObjectChannel(b.At.Parent), b)
 	case *wire.ZoneState:
-		s.receiveZoneState(b)
+		s.Zones.receiveState(b)
 	case *wire.HeldZones:
-		s.HeldChanged(b)
+		s.Zones.heldChanged(b)
 	case *wire.AskLeave:
-		s.receiveAskLeave(m.From, b)
+		s.leaving.receiveAsk(m.From, b)
 	case *wire.AskLastWord:
 		s.lastWrites.askLastWord(b)
 	case *wire.AIEntered:
 		s.takeovers.entered(b)
 	case *wire.Call:
 		if b.IsBarrier() {
-			s.receiveBarrier(b)
+			s.sessions.receiveBarrier(b)
 		} else if !s.routeCall(m, b) {
 			s.receiveCall(b)
 		}
@@ -289,7 +289,7 @@ func beforeSchema(b wire.Body) bool {
 }
 
 func (s *State) receiveDone(b *wire.Done) {
-	s.Writes.Book(b.Context)
+	s.lane.bookContext(b.Context)
 	switch r := s.Requests.Open[b.Context].(type) {
 	case roleQuestion:
 		s.role.take(uint64(b.Version.Inc))
@@ -362,7 +362,7 @@ func (s *State) receiveFailed(b *wire.Failed) {
 	if b.Text != "" {
 		err = ClusterError(err)
 	}
-	s.Writes.Book(b.Context)
+	s.lane.bookContext(b.Context)
 	switch r := s.Requests.Open[b.Context].(type) {
 	case roleQuestion, roleClaim:
 		s.role.refused(b)
@@ -430,7 +430,7 @@ func (s *State) receiveUpdate(m wire.Message, b *wire.Update) {
 		o.ApplyOwn(b.Fields)
 	} else {
 		s.transactions.othersSet(b.DO, b.Fields)
-		o.ApplySets(s.admitted(o, s.withoutKept(o, m, b.Fields), m.From), Caller{Channel: m.From})
+		o.ApplySets(s.admitted(o, s.handBacks.withoutKept(o, m, b.Fields), m.From), Caller{Channel: m.From})
 	}
 }
 
@@ -451,7 +451,7 @@ func (s *State) receiveCall(b *wire.Call) {
 			s.AnswerCall(in, reply)
 		default:
 			if o == nil {
-				o = s.Absent(b.DO)
+				o = s.Writes.absent(b.DO)
 			}
 			s.Writes.EmitReply(nil, in, reply, o)
 		}
@@ -466,10 +466,10 @@ func (s *State) receiveCall(b *wire.Call) {
 }
 
 // AnswerCall answers a call directly, without a State.
-func (s *State) AnswerCall(in *Incoming, reply wire.CallReply) { s.send(in.Caller, &reply) }
+func (l *clusterLink) AnswerCall(in *Incoming, reply wire.CallReply) { l.send(in.Caller, &reply) }
 
 // TraceCommit tells the database role the span of a commit.
-func (s *State) TraceCommit(b *wire.TraceCommit) { s.send(wire.TraceChannel(), b) }
+func (l *clusterLink) TraceCommit(b *wire.TraceCommit) { l.send(wire.TraceChannel(), b) }
 
 // Close ends the AI. It saves the objects that the AI runs, ends the waits of handlers, and sends the queued last writes. It
 // waits for no answer: States write what they have.
@@ -481,7 +481,7 @@ func (s *State) Close() {
 		s.courier.Resign()
 	}
 	if open && s.role.leaving {
-		s.ReturnUnbegun()
+		s.handBacks.returnUnbegun()
 	}
 	s.closeHandlers()
 	if open {

@@ -43,7 +43,7 @@ type OpenTransaction interface {
 
 // RaiseDoubt returns the object's doubt, which it makes if there is none. The caller adds the reason.
 func (o *Object) RaiseDoubt() *doubt {
-	o.report()
+	o.s.loans.report(o)
 	o.loan.confirm(0) // a transaction may use serials
 
 	if o.Doubt == nil {
@@ -128,7 +128,7 @@ func (a *Handler) objectInDoubt() *Object {
 
 // HoldBack queues what must wait for an object in doubt. It returns false for what can run now.
 func (s *State) HoldBack(r loop.Runnable) bool {
-	if s.holdsForTransit(r) {
+	if s.transits.holdBack(r) {
 		return true
 	}
 	if s.Doubts == 0 {
@@ -238,7 +238,7 @@ func (d *doubt) end() {
 			d.Add(r)
 		case a.Call != nil || a.Refused != nil:
 			a.reject(&wire.Error{Code: wire.CodeGone})
-		case !a.passOn():
+		case !a.s.handBacks.passOn(a):
 			a.recycle()
 		}
 	}
@@ -270,7 +270,7 @@ const (
 
 // mustHold reports whether a tick's write of the object has to wait.
 func (o *Object) mustHold() bool {
-	if o.book(); o.Doubt != nil {
+	if o.s.lane.book(o); o.Doubt != nil {
 		return true
 	}
 	i := slices.IndexFunc(o.Unanswered, func(w *Write) bool { return w.tick != nil })
@@ -285,7 +285,7 @@ func (ws *writes) sendOrHold(w *Write) {
 		return
 	}
 
-	ws.loans.beforeWrite(w)
+	ws.s.loans.beforeWrite(w)
 	if o.held == nil {
 		o.held, ws.held[o] = &Write{tick: w.tick}, struct{}{}
 	}

@@ -73,6 +73,6 @@ func (a *Handler) sendTickAsOne(objects []*Object) {
 		a.ops = append(a.ops, ops...)
 	}
 
-	a.s.Writes.loans.beforeEffect(a)
+	a.s.loans.beforeEffect(a)
 	a.s.Writes.Emit(a.take(), &Write{tick: a.tick})
 }

@@ -83,7 +83,7 @@ func (s *State) Works() bool {
 }
 
 // SendNow puts a message into the output, whatever becomes of the running handler.
-func (s *State) SendNow(to do.Channel, b wire.Body) { s.send(to, b) }
+func (l *clusterLink) SendNow(to do.Channel, b wire.Body) { l.send(to, b) }
 
 // CopyLink returns the link through which a Go object of AttachCopy reaches its object.
 func (s *State) CopyLink() binding.Link { return remote{s} }

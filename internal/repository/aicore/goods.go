@@ -3,13 +3,10 @@ package aicore
 import (
 	"fmt"
 	"slices"
-	"time"
 
-	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/loop"
-	"github.com/otpd/otpd/wire"
 )
 
 // A Do whose starter has changed something stored may carry goods, so it is never dropped for a zone that sleeps. If it
@@ -23,8 +20,8 @@ import (
 func (a *Handler) carriesGoods() bool { return a.cause.ofDo && a.starter != nil && a.starter.run.paid }
 
 // noteSending is told of the ops that the run is about to send.
-func (a *Handler) noteSending(ops []Op) {
-	if !a.paid && a.s.hasPaged.Load() && slices.ContainsFunc(ops, changesRow) {
+func (wk *waking) noteSending(a *Handler, ops []Op) {
+	if !a.paid && wk.Zones.hasPaged.Load() && slices.ContainsFunc(ops, changesRow) {
 		a.notePaid()
 	}
 }
@@ -45,47 +42,26 @@ func (a *Handler) notePaid() {
 	}
 }
 
-// unheldPart returns when some quarters of the time have passed for which a zone stays awake without a holder. The
-// zone may well stay longer, as for a neighbor. It returns 0 if the zone is not awake, or is going to sleep.
-func (s *State) unheldPart(at do.Location, quarters int64) int64 {
-	if !s.pages(at.Parent) {
-		return 0
-	}
-
-	z := s.zones[at.Parent]
-	if phase := z.phases[at.Zone]; phase == 0 || phase > wire.ZoneAwake {
-		return 0
-	}
-	return z.unheldSince[at.Zone] + int64(s.Objects[at.Parent].Class.Traits().Paged)/4*quarters
-}
-
 // checkGoods ends the wait of a parked handler with goods if its time has come. Otherwise it has the wait checked
 // again then.
 func (p *parking) checkGoods() {
-	a, s := p.a, p.a.s
+	a := p.a
 	if !a.carriesGoods() {
 		return
 	}
 
-	due := s.unheldPart(p.by.home, 2)
-	if s.Now() < due {
-		s.Timers.Stop(p.timer)
-		p.timer = s.Timers.Add(due, 0, p.check)
+	due := p.parked.Zones.unheldPart(p.by.home, 2)
+	if p.parked.Now() < due {
+		p.parked.Timers.Stop(p.timer)
+		p.timer = p.parked.Timers.Add(due, 0, p.check)
 		return
 	}
 
-	s.warnSeldom(fmt.Sprintf("%s wakes a zone although nobody is near, because the handler that has started it by "+
+	p.parked.warnSeldom(fmt.Sprintf("%s wakes a zone although nobody is near, because the handler that has started it by "+
 		"repo.Do has changed stored fields. If that goes on, the map never comes to rest, and a crash loses what "+
 		"is under way: take and deliver goods in one handler, or send them by a message (do.Message)",
 		a.handlerName()))
 	p.urge()
-}
-
-// keepHome keeps the zone awake from which goods come, if it would otherwise go to sleep before they arrive.
-func (s *State) keepHome(home do.Location) {
-	if due := s.unheldPart(home, 3); due != 0 && s.Now() >= due && !s.held(home) {
-		s.renew(home.Parent, []do.Zone{home.Zone}, wire.ForNeighbor)
-	}
 }
 
 // backlog has the handlers with goods of one object that wait for zones. While there are maxParkedTasks of them, the
@@ -96,7 +72,7 @@ type backlog struct {
 }
 
 // joinBacklog counts a handler with goods, from its first wait for a zone until it ends. o may be nil.
-func (a *Handler) joinBacklog(o *Object) {
+func (ps *parkedHandlers) joinBacklog(a *Handler, o *Object) {
 	if a.backlog != nil || o == nil {
 		return
 	}
@@ -111,7 +87,7 @@ func (a *Handler) joinBacklog(o *Object) {
 	}
 }
 
-func (a *Handler) leaveBacklog() {
+func (ps *parkedHandlers) leaveBacklog(a *Handler) {
 	b := a.backlog
 	if b == nil {
 		return
@@ -120,7 +96,7 @@ func (a *Handler) leaveBacklog() {
 	a.backlog = nil
 	b.count--
 	if b.count == maxParkedTasks-1 {
-		b.full.Open(&a.s.Scheduler)
+		b.full.Open(&ps.Scheduler)
 	}
 }
 
@@ -133,20 +109,10 @@ func (o *Object) fullBacklog() *loop.Gate {
 }
 
 // warnOfDropped logs that a Do has ended because it may not wake a zone.
-func (a *Handler) warnOfDropped() {
+func (ps *parkedHandlers) warnOfDropped(a *Handler) {
 	if a.What != repository.TaskName || a.timer != nil {
 		return
 	}
-	a.s.warnSeldom(fmt.Sprintf("%s, started by repo.Do, has ended without effect: it needs a sleeping zone, and "+
+	ps.warnSeldom(fmt.Sprintf("%s, started by repo.Do, has ended without effect: it needs a sleeping zone, and "+
 		"nobody is near its own. Send what must arrive by a message (do.Message)", a.handlerName()))
-}
-
-// warnAgain is the least time between two equal warnings of warnSeldom.
-const warnAgain = 10 * time.Minute
-
-// warnSeldom passes on advice, also outside of dev mode. The text must not name an object.
-func (s *State) warnSeldom(text string) {
-	if s.Config.Advise != nil && s.warned.AllowAbout(text, time.Unix(0, s.Now()), warnAgain) {
-		s.Config.Advise(Advice{Text: text})
-	}
 }

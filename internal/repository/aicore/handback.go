@@ -22,6 +22,31 @@ import (
 // handBackPatience is how long a hand-back waits for handlers. It is less than the State waits for the hand-back.
 const handBackPatience = 4 * time.Second
 
+// handBacks returns the calls and events of objects that have gone to another AI.
+type handBacks struct {
+	*env
+	link   *clusterLink
+	role   *role
+	Writes *writes
+
+	undecided []*Handler // in no order
+	cutOffAt  uint64     // the number of the last handler when the cluster was last lost
+	keeps     bool       // AIConfig.Keep
+	leftOrder bool       // the director has the post-remove of announce
+}
+
+// handlerHandBack is what handBacks keeps in each handler.
+type handlerHandBack struct {
+	received uint64 // its first number, if it could be returned for the next AI; otherwise 0
+	listedAt int    // its place in handBacks.undecided, from 1; 0: it is not there
+}
+
+// objectHandBack is what handBacks keeps in each object.
+type objectHandBack struct {
+	undecided int       // its handlers in handBacks.undecided
+	handBack  *handBack // nil: its State is not waiting for one
+}
+
 // handBack is the answer that a State is waiting for.
 type handBack struct {
 	returns []returned
@@ -35,7 +60,7 @@ type returned struct {
 }
 
 // noteUndecided is called with each new handler, and lists those that could be returned.
-func (a *Handler) noteUndecided() {
+func (hb *handBacks) noteUndecided(a *Handler) {
 	if a.received != 0 || (!a.forAI && a.Call == nil && a.Refused == nil) {
 		return
 	}
@@ -43,48 +68,47 @@ func (a *Handler) noteUndecided() {
 		return
 	}
 
-	s := a.s
-	s.undecided = append(s.undecided, a)
-	a.received, a.listedAt = a.routine.Number, len(s.undecided)
+	hb.undecided = append(hb.undecided, a)
+	a.received, a.listedAt = a.routine.Number, len(hb.undecided)
 	a.Object.undecided++
 }
 
 // decided takes the handler off that list, if it is there.
-func (a *Handler) decided() {
+func (hb *handBacks) decided(a *Handler) {
 	if a.listedAt == 0 {
 		return
 	}
 
-	s, o, last := a.s, a.Object, len(a.s.undecided)-1
-	s.undecided[last].listedAt = a.listedAt
-	s.undecided[a.listedAt-1] = s.undecided[last]
-	s.undecided = slices.Delete(s.undecided, last, last+1)
+	o, last := a.Object, len(hb.undecided)-1
+	hb.undecided[last].listedAt = a.listedAt
+	hb.undecided[a.listedAt-1] = hb.undecided[last]
+	hb.undecided = slices.Delete(hb.undecided, last, last+1)
 	a.listedAt = 0
 
 	o.undecided--
 	if o.undecided == 0 {
-		o.finishHandBack()
+		hb.finish(o)
 	}
 }
 
-// HandBack calls answer when the object's calls and events so far are handled or returned. o may be nil.
-func (o *Object) HandBack(answer func()) {
+// begin calls answer when the object's calls and events so far are handled or returned. o may be nil.
+func (hb *handBacks) begin(o *Object, answer func()) {
 	if o == nil || o.undecided == 0 {
 		answer()
 		return
 	}
 
-	o.finishHandBack() // of an earlier time, for which the State has stopped waiting
-	o.handBack = &handBack{answer: answer, timer: o.s.Timers.After(handBackPatience, o.finishHandBack)}
+	hb.finish(o) // of an earlier time, for which the State has stopped waiting
+	o.handBack = &handBack{answer: answer, timer: hb.Timers.After(handBackPatience, func() { hb.finish(o) })}
 }
 
-func (o *Object) finishHandBack() {
+func (hb *handBacks) finish(o *Object) {
 	h := o.handBack
 	if h == nil {
 		return
 	}
 	o.handBack = nil
-	o.s.Timers.Stop(h.timer)
+	hb.Timers.Stop(h.timer)
 
 	slices.SortFunc(h.returns, func(a, b returned) int { return cmp.Compare(a.received, b.received) })
 	for _, r := range h.returns {
@@ -93,12 +117,12 @@ func (o *Object) finishHandBack() {
 	h.answer()
 }
 
-// handsBack reports whether a hand-back has to include what the handler returns.
-func (a *Handler) handsBack() bool { return a.received != 0 && a.Object.handBack != nil }
+// includes reports whether a hand-back has to include what the handler returns.
+func (hb *handBacks) includes(a *Handler) bool { return a.received != 0 && a.Object.handBack != nil }
 
 // inOrder calls send, which returns the handler's call or event, now or in its turn.
-func (a *Handler) inOrder(send func()) {
-	if !a.handsBack() {
+func (hb *handBacks) inOrder(a *Handler, send func()) {
+	if !hb.includes(a) {
 		send()
 		return
 	}
@@ -109,96 +133,95 @@ func (a *Handler) inOrder(send func()) {
 
 // lostObject reports whether the handler's object has left this process. If that has come back in the middle of a
 // hand-back, the handler still has to follow the others.
-func (a *Handler) lostObject() bool { return !a.Object.Runs || a.handsBack() }
+func (hb *handBacks) lostObject(a *Handler) bool { return !a.Object.Runs || hb.includes(a) }
 
 // passOn returns the handler's event, if the object has another AI by now and nothing that the handler did has left.
 // It reports whether it has.
-func (a *Handler) passOn() bool {
+func (hb *handBacks) passOn(a *Handler) bool {
 	o := a.Object
-	if !a.forAI || a.sent || !a.lostObject() || o.RanAtEnd || a.s.Scheduler.Closed.Load() {
+	if !a.forAI || a.sent || !hb.lostObject(a) || o.RanAtEnd || hb.Scheduler.Closed.Load() {
 		return false
 	}
 
-	a.returnEvent()
-	a.dropStarts(&a.starts)
-	a.leaveSessionWork()
-	a.decided()
+	hb.returnEvent(a)
+	a.drop()
+	hb.decided(a)
 	return true
 }
 
 // overheard reports whether the handler is that of an event for the AI which this process has heard as a viewer, and
 // the process has become the AI since. The last AI has handled that event, or it comes again.
-func (a *Handler) overheard() bool {
+func (hb *handBacks) overheard(a *Handler) bool {
 	f := a.Field
 	return f != nil && f.Kind == do.FieldEvent && f.Keywords.Has(fields.AIRecv) && !a.forAI && a.Object.Runs
 }
 
-// NoteCutOff is called when the process has lost the cluster. The events that it has by then are not returned any more,
+// noteCutOff is called when the process has lost the cluster. The events that it has by then are not returned any more,
 // since another process may have handled later ones.
-func (s *State) NoteCutOff() { s.cutOffAt = s.Scheduler.LastNumber() }
+func (hb *handBacks) noteCutOff() { hb.cutOffAt = hb.Scheduler.LastNumber() }
 
-func (a *Handler) returnEvent() {
-	if a.received != 0 && a.received <= a.s.cutOffAt {
+func (hb *handBacks) returnEvent(a *Handler) {
+	if a.received != 0 && a.received <= hb.cutOffAt {
 		return
 	}
 
 	o, caller := a.Object, a.From.Channel
 	event := fields.MapOf(fields.Pair{Number: a.Field.Number, Value: a.Arg})
-	a.inOrder(func() { o.s.PassEvents(o, event, caller) })
+	hb.inOrder(a, func() { hb.link.PassEvents(o, event, caller) })
 }
 
 // returnCall sends a refusal after which the State may ask the next AI. It waits behind no write of the object.
-func (a *Handler) returnCall(reply wire.CallReply) {
-	s, call := a.s, a.Call
-	a.inOrder(func() { s.Writes.EmitReply(nil, call, reply, s.Absent(call.ID)) })
+func (hb *handBacks) returnCall(a *Handler, reply wire.CallReply) {
+	call := a.Call
+	hb.inOrder(a, func() { hb.Writes.EmitReply(nil, call, reply, hb.Writes.absent(call.ID)) })
 }
 
-// ReturnUnbegun returns the calls and events whose handlers have not begun, when a process leaves its role. The
+// returnUnbegun returns the calls and events whose handlers have not begun, when a process leaves its role. The
 // repository must be closed next.
-func (s *State) ReturnUnbegun() {
-	all := slices.Clone(s.undecided)
+func (hb *handBacks) returnUnbegun() {
+	all := slices.Clone(hb.undecided)
 	slices.SortFunc(all, func(a, b *Handler) int { return cmp.Compare(a.received, b.received) })
 
 	for _, a := range all {
 		switch {
 		case a.begun || a.Object.RanAtEnd:
 		case a.forAI:
-			a.returnEvent()
+			hb.returnEvent(a)
 		case a.Call != nil:
-			a.returnCall(wire.CallReply{Context: a.Call.Context, DO: a.Call.ID, Field: a.Call.Field, Code: wire.CodeNoAI})
+			hb.returnCall(a, wire.CallReply{Context: a.Call.Context, DO: a.Call.ID, Field: a.Call.Field, Code: wire.CodeNoAI})
 			a.replied = true
 		default:
 			a.refuse(&wire.Error{Code: wire.CodeNoAI})
 		}
-		a.decided()
+		hb.decided(a)
 	}
 }
 
-// announceHandBacks tells one State, or all, that this AI answers AskHandBack.
-func (s *State) announceHandBacks(to do.Channel) {
-	if !s.Shards.Answered() || (s.role.wanted() && !s.role.taken) {
+// announce tells one State, or all, that this AI answers AskHandBack.
+func (hb *handBacks) announce(to do.Channel) {
+	if !hb.link.Shards.Answered() || (hb.role.wanted() && !hb.role.taken) {
 		return
 	}
 
-	if s.ac.Keep && !s.role.wanted() && !s.leftHandBackOrder { // nothing else tells the States of its end
-		s.leftHandBackOrder = true
-		s.control(&wire.AddPostRemove{Key: s.channel, Message: wire.Message{
-			To: []do.Channel{do.Control(do.RoleStateServer)}, From: s.channel, Body: &wire.HandsBack{Ended: true},
+	if hb.keeps && !hb.role.wanted() && !hb.leftOrder { // nothing else tells the States of its end
+		hb.leftOrder = true
+		hb.link.control(&wire.AddPostRemove{Key: hb.link.channel, Message: wire.Message{
+			To: []do.Channel{do.Control(do.RoleStateServer)}, From: hb.link.channel, Body: &wire.HandsBack{Ended: true},
 		}})
 	}
-	s.send(to, &wire.HandsBack{Turn: s.role.turn})
+	hb.link.send(to, &wire.HandsBack{Turn: hb.role.turn})
 }
 
-func (s *State) receiveAskHandBack(b *wire.AskHandBack) {
-	s.Objects[b.DO].HandBack(func() {
-		s.send(do.ObjectChannel(b.DO), &wire.HandedBack{DO: b.DO, Version: b.Version})
+func (hb *handBacks) receiveAsk(b *wire.AskHandBack) {
+	hb.begin(hb.Objects[b.DO], func() {
+		hb.link.send(do.ObjectChannel(b.DO), &wire.HandedBack{DO: b.DO, Version: b.Version})
 	})
 }
 
 // withoutKept leaves out the events of an update that the State keeps for the object's AI. Such an update is not
 // addressed to this process, which only hears it because it watches the zone.
-func (s *State) withoutKept(o *Object, m wire.Message, set fields.Map) fields.Map {
-	if !o.Runs || slices.Contains(m.To, s.channel) {
+func (hb *handBacks) withoutKept(o *Object, m wire.Message, set fields.Map) fields.Map {
+	if !o.Runs || slices.Contains(m.To, hb.link.channel) {
 		return set
 	}
 

@@ -20,7 +20,8 @@ import (
 // Handler is a piece of the game's code, from the moment when it is due until its outcome is known. It may take several
 // runs: run.go has what belongs to one of them, and retry.go says when there is another.
 //
-// Its life is Spawn, Perform, finish and ended. The last of these either retries it, or tells its caller.
+// Its life is Spawn, Perform, finish and ended. The last of these either retries it, or tells its caller. The parts of
+// the engine have their say in that life through the methods in stations.go.
 type Handler struct {
 	s *State
 
@@ -31,24 +32,22 @@ type Handler struct {
 	What   string  // names a Task in errors and logs
 	Object *Object // whose handler it is; nil: none
 
-	// What has started it. Call, timer and zone exclude each other.
-	Call      *Incoming       // the call that it answers
-	timer     *Timer          // the timer that has fired
-	zone      *wire.ZoneState // the zone whose hook it is
-	tick      *ticker         // the game loop whose tick it is. A tick never waits, and has one run
-	tenure    *tenure         // with which its timers end; nil: it is neither OnRunHere nor one of its timers
-	starter   *starter        // the run that has started it by a timer or by Do; nil: none has
+	// What has started it. Call, timer and handlerZones.zone exclude each other.
+	Call      *Incoming // the call that it answers
+	timer     *Timer    // the timer that has fired
+	tick      *ticker   // the game loop whose tick it is. A tick never waits, and has one run
+	tenure    *tenure   // with which its timers end; nil: it is neither OnRunHere nor one of its timers
+	starter   *starter  // the run that has started it by a timer or by Do; nil: none has
 	From      Caller
-	cause     cause // on whose behalf it wakes zones; zero: that follows from the rest, see origin
-	visit     bool  // it is a visit of TickEach, which is a transaction
-	steps     bool  // it handles an input, so its change may take the lane
-	forAI     bool  // it handles an event that this side was sent as the object's AI
-	missed    bool  // it handles a value that was set earlier, when this side was not told
-	AtStart   bool  // it runs at every start of the game: it is Restore, or Start has asked for it
-	Unhurried bool  // HangTimeout does not apply to it
-	Durable   bool  // its work is stored, so another process does it if this one is cut off
-	overtakes bool  // its requests do not wait for the writes of their object: see SaveAfter
-	reusable  bool  // its method takes no context, so the game cannot have kept a reference to it
+	visit     bool // it is a visit of TickEach, which is a transaction
+	steps     bool // it handles an input, so its change may take the lane
+	forAI     bool // it handles an event that this side was sent as the object's AI
+	missed    bool // it handles a value that was set earlier, when this side was not told
+	AtStart   bool // it runs at every start of the game: it is Restore, or Start has asked for it
+	Unhurried bool // HangTimeout does not apply to it
+	Durable   bool // its work is stored, so another process does it if this one is cut off
+	overtakes bool // its requests do not wait for the writes of their object: see SaveAfter
+	reusable  bool // its method takes no context, so the game cannot have kept a reference to it
 
 	// Who is told of its end.
 	After   func(error)     // is called once, when no other run follows
@@ -66,17 +65,17 @@ type Handler struct {
 	lastSets *lastSets // of its object, until it begins; nil: none
 	last     lastChanges
 
+	// What the parts keep.
+	handlerZones
+	handlerHandBack
+	work *sessionWork // in which it counts; nil: it runs for no session
+
 	// Its place among the other handlers.
-	arrival  uint64       // its number when it was first about to start, by which its line is sorted
-	received uint64       // its first number, if it could be returned for the next AI; otherwise 0
-	listedAt int          // its place in State.undecided, from 1; 0: it is not there
-	queuedAt int64        // when a write of it was first queued; 0: never
-	busy     bool         // it counts in timer.busy
-	fired    bool         // its first run has passed claimTimer
-	work     *sessionWork // in which it counts; nil: it runs for no session
-	turn     *turn        // not nil: it is in its line, and has not started its next run
-	parking  *parking     // not nil: it needs a zone that it may not wake
-	backlog  *backlog     // not nil: it carries goods, and has had to wait for a zone
+	arrival  uint64 // its number when it was first about to start, by which its line is sorted
+	queuedAt int64  // when a write of it was first queued; 0: never
+	busy     bool   // it counts in timer.busy
+	fired    bool   // its first run has passed claimTimer
+	turn     *turn  // not nil: it is in its line, and has not started its next run
 
 	run // the present run. Between two runs it is the next one, and still empty
 
@@ -104,22 +103,6 @@ func (o *Object) changeHandler(f *do.Field, before []byte, n repository.News) *H
 
 // maxSpare is how many handlers are kept for reuse.
 const maxSpare = 256
-
-// recycle releases what a handler that has ended still has, and keeps it for reuse if it can.
-func (a *Handler) recycle() {
-	s := a.s
-	if a.isOnGenerate() || a.isOnRunHere() {
-		a.Object.ungenerated = false
-	}
-	a.dropStarts(&a.starts) // those of an earlier run, if this one has not begun
-	a.leaveBacklog()
-	a.leaveSessionWork()
-	a.decided()
-	if a.leaveLine(); a.reusable && len(s.Spare) < maxSpare {
-		*a = Handler{Arg: a.Arg[:0]}
-		s.Spare = append(s.Spare, a)
-	}
-}
 
 // Caller is the sender of the event or call that a handler handles: the channel of a session or process, and the
 // account that the agent has added (rule 91). It is zero for tasks and callbacks.
@@ -164,28 +147,18 @@ func (a *Handler) start() bool {
 	if a.retries.total == 0 {
 		a.arrival = a.routine.Number
 	}
-
-	full := a.Object.fullBacklog()
-	if a.tick != nil && (full != nil || a.Object.inTransit() != nil) { // the next one gets a larger dt
+	if a.tick != nil && a.wouldWait() { // the next tick gets a larger dt
 		a.setBusy(false)
 		return false
-	}
-	if full != nil && a.timer != nil && a.turn == nil {
-		a.waitAt(full)
 	}
 
 	waited, err := a.awaitStart()
 	if err != nil {
-		a.setBusy(false)
-		a.ended(err)
+		a.abort(err)
 		return false
 	}
-
 	if (a.retries.total > 0 || waited) && !a.expired() {
-		_ = a.AwaitDoubts() // if the repository is closed, the next wait fails
-		a.routine.Number = a.s.Scheduler.NewNumber()
-		a.usedBefore = nil
-		a.waited = false // the game's code has seen nothing yet
+		a.startAfresh()
 	}
 	a.leaveLine()
 
@@ -193,16 +166,13 @@ func (a *Handler) start() bool {
 		a.reject(&wire.Error{Code: wire.CodeTimeout})
 		return false
 	}
-	claimed := a.claimTimer()
-	if !claimed || a.timer.orphaned() || a.tenure.isOver() || a.overheard() || a.passOn() {
+	if claimed := a.claim(); !claimed {
 		a.setBusy(false)
-		a.dropStarts(&a.starts)
-		a.leaveSessionWork()
+		a.drop()
 		return false
 	}
-	if err := a.checkSpill(); err != nil {
-		a.setBusy(false)
-		a.ended(err)
+	if err := a.refusal(); err != nil {
+		a.abort(err)
 		return false
 	}
 
@@ -211,13 +181,27 @@ func (a *Handler) start() bool {
 	return true
 }
 
+// abort ends a run whose code has not been called. The error may lead to another run.
+func (a *Handler) abort(err error) {
+	a.setBusy(false)
+	a.ended(err)
+}
+
+// startAfresh prepares a run before which other handlers have had their turn.
+func (a *Handler) startAfresh() {
+	_ = a.AwaitDoubts() // if the repository is closed, the next wait fails
+	a.routine.Number = a.s.Scheduler.NewNumber()
+	a.usedBefore = nil
+	a.waited = false // the game's code has seen nothing yet
+}
+
 // outcome returns the error of a run whose code has returned err. That does not count if the run has to be repeated.
 func (a *Handler) outcome(err error) error {
 	if a.s.inheritedDoubts > 0 && err != nil && a.repeatable() && !errors.Is(err, repository.ErrPanic) {
 		err = cmp.Or(a.checkInherited(), err) // it may have drawn its error from an old value
 	}
 	if need, ok := errors.AsType[*asleepError](a.mustRetry); ok {
-		a.findWalker(need)
+		a.s.Waking.findWalker(a, need)
 	}
 
 	if a.mustRetry != nil {
@@ -258,19 +242,6 @@ func (a *Handler) invoke() (reply []byte, err error) {
 	return a.Object.Behaviour.HandleThrough(ctx, a.Object.Instance, a.Field.Number, a.Arg, a.around())
 }
 
-// guarded runs a piece of the game's code that is no handler. Its panic is handled like a handler's.
-func (s *State) guarded(fn func() error) (err error) {
-	if s.Config.Recover {
-		defer func() {
-			if p := recover(); p != nil {
-				err = panicked(p)
-				s.health.panics++
-			}
-		}()
-	}
-	return fn()
-}
-
 // finish sends what the handler did, or undoes it.
 func (a *Handler) finish(reply []byte, err error) {
 	if err == nil {
@@ -280,7 +251,7 @@ func (a *Handler) finish(reply []byte, err error) {
 		err = a.gatherToSend()
 	}
 	if err == nil && a.generates() {
-		err = a.finishTerrain()
+		err = a.s.Waking.finishTerrain(a)
 	}
 	if err == nil && a.After != nil {
 		err = a.CommitLast()
@@ -402,43 +373,66 @@ func (a *Handler) awaitDoomed() {
 	a.lastSets = nil
 }
 
-// ended is called when the changes of the handler were applied or undone. It answers the caller of the handler, or runs
-// the handler again if that had used old values.
+// ended is called when the changes of a run were applied or undone. If the run has used old values, the handler runs
+// again, here or in its object's next AI. Otherwise whoever waits for the handler is told.
 func (a *Handler) ended(err error) {
 	a.endObserver(err)
-	if (errors.Is(err, errStale) || errors.Is(err, repository.ErrNoObject)) && a.passOn() {
-		a.leaveLine()
+	if passed := a.passOn(err); passed {
 		return
 	}
 	if err != nil && a.retry(err) {
 		return
 	}
+
 	a.endStarts(err)
-	err = a.unlessRefused(err)
-	if a.After == nil && errors.Is(err, errNotHeld) {
-		a.warnOfDropped()
+	err = a.finalError(err)
+	if err != nil && !a.isOrphaned() {
+		err = a.tellFailure(err)
 	}
-	if err != nil && !a.timer.orphaned() && !a.tenure.isOver() {
-		if a.retries.gone > 0 && errors.Is(err, repository.ErrNoObject) { // the first run has failed with the State's answer
-			err = fmt.Errorf("%w: %w", err, &wire.Error{Code: wire.CodeNoObject})
-		}
-		if a.refuse(err) {
-			err = fmt.Errorf("%w (%w)", err, repository.ErrConcealed)
-		}
-		if a.Call != nil && !errors.Is(err, repository.ErrPanic) {
-			err = fmt.Errorf("%w: %w", repository.ErrAnswered, err)
-		}
-		if a.After == nil && !errors.Is(err, loop.ErrClosed) && !isTransit(err) && !errors.Is(err, errNotHeld) {
-			a.s.Report(a.failed(err))
-		}
+	a.callAfter(err)
+
+	a.routine.EndContext()
+	a.recycle()
+}
+
+// tellFailure answers the caller of a handler that has failed, and reports the error unless After will get it. It returns
+// the error with what the caller was told.
+func (a *Handler) tellFailure(err error) error {
+	if a.retries.gone > 0 && errors.Is(err, repository.ErrNoObject) { // the first run has failed with the State's answer
+		err = fmt.Errorf("%w: %w", err, &wire.Error{Code: wire.CodeNoObject})
 	}
+	if concealed := a.refuse(err); concealed {
+		err = fmt.Errorf("%w (%w)", err, repository.ErrConcealed)
+	}
+	if a.Call != nil && !errors.Is(err, repository.ErrPanic) {
+		err = fmt.Errorf("%w: %w", repository.ErrAnswered, err)
+	}
+
+	if a.After == nil && !isExpected(err) {
+		a.s.Report(a.failed(err))
+	}
+	return err
+}
+
+// callAfter tells After of the handler's end. For DoWait, a success has to be stored first.
+func (a *Handler) callAfter(err error) {
 	if err == nil && a.waitedFor {
 		a.confirm(func(err error) { a.s.callBack(a.After, err) })
 	} else if a.After != nil {
 		a.s.callBack(a.After, err)
 	}
-	a.routine.EndContext()
-	a.recycle()
+}
+
+// recycle releases what a handler that has ended still has, and keeps it for reuse if it can.
+func (a *Handler) recycle() {
+	s := a.s
+	a.leaveParts()
+	a.leaveLine()
+
+	if a.reusable && len(s.Spare) < maxSpare {
+		*a = Handler{Arg: a.Arg[:0]}
+		s.Spare = append(s.Spare, a)
+	}
 }
 
 // Abandon implements loop.Handler.
@@ -462,7 +456,7 @@ func (a *Handler) gatherAll() error {
 			return err
 		}
 	}
-	if err := a.checkLatestInTransit(); err != nil {
+	if err := a.s.transits.checkLatest(a); err != nil {
 		return err
 	}
 	if err := a.checkLatestAbroad(); err != nil {
@@ -480,14 +474,14 @@ func (a *Handler) gatherAll() error {
 // gather appends what changed on o since its last save.
 func (a *Handler) gather(o *Object) error {
 	if o.Gone {
-		if a.s.hasPaged.Load() && o.ChangedAfterEnd(o.InDatabase) {
+		if a.s.Zones.hasPaged.Load() && o.ChangedAfterEnd(o.InDatabase) {
 			a.notePaid()
 		}
 		return a.gatherLast(o)
 	}
 	if a.steps && len(a.ops) == 0 {
 		var err error
-		a.ops, err = a.s.Writes.takeChanges(o)
+		a.ops, err = a.s.lane.takeChanges(o)
 		return err
 	}
 
@@ -507,7 +501,7 @@ func (a *Handler) gather(o *Object) error {
 func (a *Handler) send(reply []byte) {
 	ops := a.take()
 	if a.steps {
-		if sent := a.s.Writes.sendInLane(a, ops); sent {
+		if sent := a.s.lane.send(a, ops); sent {
 			return
 		}
 	}
@@ -588,17 +582,17 @@ func (a *Handler) refuse(err error) (concealed bool) {
 		reply, concealed = PublicReply(a.Call, err)
 		owner := a.Object
 		if isShed(err) && a.answersByState() {
-			owner = a.s.Absent(owner.ID) // or the answer would join the queue
+			owner = a.s.Writes.absent(owner.ID) // or the answer would join the queue
 		}
 		switch {
 		case a.replied:
-		case a.handsBack() && !a.Call.Acted:
-			a.returnCall(reply)
+		case a.s.handBacks.includes(a) && !a.Call.Acted:
+			a.s.handBacks.returnCall(a, reply)
 		default:
 			a.s.Writes.EmitReply(nil, a.Call, reply, owner)
 		}
 	case a.Refused != nil:
-		a.inOrder(func() { a.s.callBack(a.Refused, err) })
+		a.s.handBacks.inOrder(a, func() { a.s.callBack(a.Refused, err) })
 	}
 	return concealed
 }
@@ -609,7 +603,7 @@ func (a *Handler) HasActed(err error) bool { return a.sent || errors.Is(err, wir
 // isReplaced reports whether the handler answers a call to an object's AI, has done nothing yet, and this side is not
 // the AI any more.
 func (a *Handler) isReplaced() bool {
-	return a.Call != nil && !a.sent && a.followsObject() && a.lostObject()
+	return a.Call != nil && !a.sent && a.followsObject() && a.s.handBacks.lostObject(a)
 }
 
 var errHandedOver = &wire.Error{
@@ -637,12 +631,12 @@ func (a *Handler) take() []Op {
 	a.ops = a.foldRows(a.ops)
 	a.rows = rowIndex{}
 	if a.zone != nil {
-		a.s.zoneClasses.noteSpawned(a.ops)
+		a.s.Zones.classes.noteSpawned(a.ops)
 	}
-	a.noteSending(a.ops)
+	a.s.Waking.noteSending(a, a.ops)
 	a.ops = delayEvents(a.ops)
 	a.s.orderEvents(a.ops)
-	ops := deletionsOf(a.ops).setsFirst(a.s.setsBeforeTransit(a.ops))
+	ops := deletionsOf(a.ops).setsFirst(a.s.transits.setsFirst(a.ops))
 	a.ops, a.failedCalls = nil, nil
 	a.takes++
 	return ops

@@ -25,7 +25,7 @@ const (
 
 // health remembers slow handlers and panics, for operators.
 type health struct {
-	s            *State
+	*env
 	watchedUntil int64
 	panics       uint64
 	slow         []wire.Incident
@@ -48,8 +48,8 @@ func (s *State) Health() *wire.Health {
 // run resumes a handler and times it. Reusable handlers come with each value of each moving object, and may take less time than the clock. So they
 // are only timed while somebody looks.
 func (h *health) run(handler loop.Handler, resume func()) {
-	a, stopwatch := handler.(*Handler), h.s.Config.Stopwatch
-	if stopwatch == nil || a.reusable && h.s.Now() >= h.watchedUntil {
+	a, stopwatch := handler.(*Handler), h.Config.Stopwatch
+	if stopwatch == nil || a.reusable && h.Now() >= h.watchedUntil {
 		resume()
 		return
 	}
@@ -71,7 +71,7 @@ func (h *health) wasSlow(e *repository.HandlerError, took time.Duration) {
 		i, h.slow = len(h.slow), append(h.slow, wire.Incident{Handler: e.Handler, Class: e.Class})
 	}
 	x := &h.slow[i]
-	x.Unix, x.Count = h.s.Now(), x.Count+1
+	x.Unix, x.Count = h.Now(), x.Count+1
 	if int64(took) > x.Took {
 		x.Took, x.DO = int64(took), e.DO
 	}
@@ -88,5 +88,5 @@ func (h *health) reported(err error) {
 	}
 	text := e.Err.Error()
 	text = strings.ToValidUTF8(text[:min(len(text), maxPanicText)], "?")
-	h.panicked = append(h.panicked, wire.Incident{Handler: e.Handler, Class: e.Class, DO: e.DO, Unix: h.s.Now(), Text: text})
+	h.panicked = append(h.panicked, wire.Incident{Handler: e.Handler, Class: e.Class, DO: e.DO, Unix: h.Now(), Text: text})
 }

@@ -54,13 +54,13 @@ func newHeldZones() heldZones {
 }
 
 // held reports whether the State has said that a zone has a holder.
-func (s *State) held(at do.Location) bool {
-	z := s.zones[at.Parent]
+func (zs *zones) held(at do.Location) bool {
+	z := zs.byParent[at.Parent]
 	return z != nil && z.held[at.Zone]
 }
 
 // notePhase is told of each phase of a zone of a paged parent.
-func (s *State) notePhase(z *parentZones, at do.Location, phase wire.ZonePhase) {
+func (zs *zones) notePhase(z *parentZones, at do.Location, phase wire.ZonePhase) {
 	if phase == wire.ZoneAsleep {
 		delete(z.phases, at.Zone)
 		delete(z.wasHeld, at.Zone)
@@ -68,7 +68,7 @@ func (s *State) notePhase(z *parentZones, at do.Location, phase wire.ZonePhase) 
 		z.forgetWalker(at.Zone)
 	} else {
 		if z.phases[at.Zone] == 0 {
-			z.unheldSince[at.Zone] = s.Now()
+			z.unheldSince[at.Zone] = zs.Now()
 		}
 		z.phases[at.Zone] = phase
 	}
@@ -80,26 +80,26 @@ func (s *State) notePhase(z *parentZones, at do.Location, phase wire.ZonePhase) 
 	}
 
 	if !z.asking {
-		s.askHeld(at.Parent, z)
+		zs.askHeld(at.Parent, z)
 	}
-	s.recheckParked(at)
+	zs.parked.recheck(at)
 }
 
 // askHeld asks which zones of a parent are held, for as long as any is in memory.
-func (s *State) askHeld(parent do.ID, z *parentZones) {
-	z.asking = s.zones[parent] == z && len(z.phases) > 0
+func (zs *zones) askHeld(parent do.ID, z *parentZones) {
+	z.asking = zs.byParent[parent] == z && len(z.phases) > 0
 	if !z.asking {
 		z.told = false
 		return
 	}
 
-	s.AskHeldZones(parent, !z.told)
-	s.Timers.After(time.Duration(wire.HoldEvery), func() { s.askHeld(parent, z) })
+	zs.link.send(do.ObjectChannel(parent), &wire.AskHeldZones{Parent: parent, Process: zs.role.process, All: !z.told})
+	zs.Timers.After(time.Duration(wire.HoldEvery), func() { zs.askHeld(parent, z) })
 }
 
-// HeldChanged takes the news of which zones are held.
-func (s *State) HeldChanged(b *wire.HeldZones) {
-	z := s.zones[b.Parent]
+// heldChanged takes the news of which zones are held.
+func (zs *zones) heldChanged(b *wire.HeldZones) {
+	z := zs.byParent[b.Parent]
 	if z == nil {
 		return
 	}
@@ -121,23 +121,23 @@ func (s *State) HeldChanged(b *wire.HeldZones) {
 		if !b.Held {
 			delete(z.held, zone)
 			if z.phases[zone] != 0 {
-				z.unheldSince[zone] = s.Now()
+				z.unheldSince[zone] = zs.Now()
 			}
 			continue
 		}
 		z.held[zone] = true
 		z.wasHeld[zone] = true
 		z.forgetWalker(zone)
-		s.recheckParked(do.Location{Parent: b.Parent, Zone: zone})
+		zs.parked.recheck(do.Location{Parent: b.Parent, Zone: zone})
 	}
 }
 
 // renew wakes some zones, or keeps them awake. Objects ask in each tick, so their holds are sent once a second.
-func (s *State) renew(parent do.ID, zones []do.Zone, why wire.WakeReasons) {
+func (zs *zones) renew(parent do.ID, zones []do.Zone, why wire.WakeReasons) {
 	if why != wire.ForGame {
-		z := s.zones[parent]
+		z := zs.byParent[parent]
 		if len(z.renewed) == 0 {
-			s.Timers.After(time.Duration(wire.HoldEvery), func() { clear(z.renewed) })
+			zs.Timers.After(time.Duration(wire.HoldEvery), func() { clear(z.renewed) })
 		}
 
 		zones = slices.DeleteFunc(slices.Clone(zones), func(zone do.Zone) bool { return z.renewed[zone] })
@@ -147,13 +147,13 @@ func (s *State) renew(parent do.ID, zones []do.Zone, why wire.WakeReasons) {
 	}
 
 	if len(zones) > 0 {
-		s.HoldZonesFor(parent, zones, why)
+		zs.holdFor(parent, zones, why)
 	}
 }
 
 // unheld returns those of some zones that are known to be awake without a holder.
-func (s *State) unheld(parent do.ID, zones []do.Zone) (list []do.Zone) {
-	z := s.zones[parent]
+func (zs *zones) unheld(parent do.ID, zones []do.Zone) (list []do.Zone) {
+	z := zs.byParent[parent]
 	if z == nil || !z.told {
 		return nil
 	}
@@ -166,25 +166,9 @@ func (s *State) unheld(parent do.ID, zones []do.Zone) (list []do.Zone) {
 	return list
 }
 
-// keepNeighbors keeps the zones awake that an object in a held zone looks into. Otherwise a machine at a border would
-// have them unloaded and loaded again all day.
-func (a *Handler) keepNeighbors(parent do.ID, zones []do.Zone, subject *Object) {
-	c := a.origin()
-	if c.kind == byLoop {
-		c.object = subject
-	}
-	if !a.s.held(c.zone()) {
-		return
-	}
-
-	if unheld := a.s.unheld(parent, zones); len(unheld) > 0 {
-		a.s.renew(parent, unheld, wire.ForNeighbor)
-	}
-}
-
 // admitWalker counts the zones that a walker needs and returns ForWalker, or returns 0 if they would be too many.
-func (s *State) admitWalker(need *asleepError) wire.WakeReasons {
-	z, class := s.zones[need.parent], need.walker.Class.Name()
+func (zs *zones) admitWalker(need *asleepError) wire.WakeReasons {
+	z, class := zs.byParent[need.parent], need.walker.Class.Name()
 	w := z.walkers[class]
 	if w == nil {
 		w = new(walkers)
@@ -205,12 +189,12 @@ func (s *State) admitWalker(need *asleepError) wire.WakeReasons {
 		return wire.ForWalker
 	}
 
-	if s.Config.Advise != nil && w.warned.Allow(time.Unix(0, s.Now()), warnOfWalkersEvery) {
+	if zs.Config.Advise != nil && w.warned.Allow(time.Unix(0, zs.Now()), warnOfWalkersEvery) {
 		text := fmt.Sprintf("persistent objects of the class %s walk where nobody is, and would keep more "+
 			"than %d zones of %s awake, so some stop at a border: give those that must arrive a field with the "+
 			"keyword awake, and let the others stand still unless repo.Awake is true",
 			class, MaxWalkerZones, need.parent)
-		s.Config.Advise(Advice{Text: text})
+		zs.Config.Advise(Advice{Text: text})
 	}
 	return 0
 }
@@ -220,4 +204,79 @@ func (z *heldZones) forgetWalker(zone do.Zone) {
 		delete(z.walked, zone)
 		z.walkers[class].zones--
 	}
+}
+
+// holdFor is HoldZones with another reason than a request of the game.
+func (zs *zones) holdFor(parent do.ID, zones []do.Zone, why wire.WakeReasons) {
+	if why == wire.ForGame {
+		why = 0
+	}
+	zs.link.send(do.ObjectChannel(parent), &wire.HoldZones{Parent: parent, Zones: zones, Why: why})
+}
+
+// home returns the zone that the object is in at any depth, if this side runs its paged parent. o may be nil.
+func (zs *zones) home(o *Object) do.Location {
+	for x := range o.upward {
+		if zs.pages(x.At.Parent) {
+			return x.At
+		}
+	}
+	return do.Location{}
+}
+
+// pages reports whether this side runs a parent whose zones sleep.
+func (zs *zones) pages(parent do.ID) bool {
+	o := zs.Objects[parent]
+	return o != nil && o.Runs && o.Class.Traits().Paged != 0 && zs.byParent[parent] != nil
+}
+
+// awakeBeside returns a cell next to a location that is awake, a held one if there is any. A game loop that reaches
+// into a cell without naming an object is taken to come from there. The result is zero if all of them sleep.
+func (zs *zones) awakeBeside(at do.Location) (beside do.Location) {
+	grid, _ := zs.grids.GridBelow(at.Parent)
+	grid.Radius = 1
+
+	for _, zone := range grid.Around(nil, at.Zone) {
+		next := do.Location{Parent: at.Parent, Zone: zone}
+		if zs.Awake(next) && (beside.IsZero() || zs.held(next)) {
+			beside = next
+		}
+	}
+	return beside
+}
+
+// unheldPart returns when some quarters of the time have passed for which a zone stays awake without a holder. The
+// zone may well stay longer, as for a neighbor. It returns 0 if the zone is not awake, or is going to sleep.
+func (zs *zones) unheldPart(at do.Location, quarters int64) int64 {
+	if !zs.pages(at.Parent) {
+		return 0
+	}
+
+	z := zs.byParent[at.Parent]
+	if phase := z.phases[at.Zone]; phase == 0 || phase > wire.ZoneAwake {
+		return 0
+	}
+	return z.unheldSince[at.Zone] + int64(zs.Objects[at.Parent].Class.Traits().Paged)/4*quarters
+}
+
+// keepHome keeps the zone awake from which goods come, if it would otherwise go to sleep before they arrive.
+func (zs *zones) keepHome(home do.Location) {
+	if due := zs.unheldPart(home, 3); due != 0 && zs.Now() >= due && !zs.held(home) {
+		zs.renew(home.Parent, []do.Zone{home.Zone}, wire.ForNeighbor)
+	}
+}
+
+// mayBeOnItsWay reports whether the object has come from another zone, or a holder can have sent it off. Otherwise it
+// was only loaded for somebody else, like a cow in its pen, and the cows that its look would load would look, too.
+func (zs *zones) mayBeOnItsWay(o *Object) bool {
+	z := zs.byParent[o.At.Parent]
+	return o.hasCrossed || (z != nil && (z.wasHeld[o.At.Zone] || !z.told))
+}
+
+// homeOf returns the zone that has to be held for a cause to wake others, or the zero Location.
+func (zs *zones) homeOf(c cause) do.Location {
+	if at := zs.home(c.object); !at.IsZero() || (c.object != nil && !c.object.Gone) {
+		return at
+	}
+	return c.home
 }

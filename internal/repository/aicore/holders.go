@@ -2,7 +2,6 @@ package aicore
 
 import (
 	"bytes"
-	"context"
 	"slices"
 
 	"github.com/otpd/otpd/do"
@@ -36,7 +35,7 @@ const (
 )
 
 // origin returns the cause of the handler.
-func (a *Handler) origin() cause {
+func (wk *waking) origin(a *Handler) cause {
 	fromAI := a.Call != nil && a.Call.Caller.Kind == do.KindAI
 	switch {
 	case a.cause.kind != byGame:
@@ -47,7 +46,7 @@ func (a *Handler) origin() cause {
 		return cause{kind: byHeld}
 	case fromAI && a.Call.Context&wire.ContextUnheld != 0:
 		return cause{kind: byUnheld}
-	case a.tick != nil && a.Object.home().IsZero():
+	case a.tick != nil && wk.Zones.home(a.Object).IsZero():
 		return cause{kind: byLoop}
 	case a.Object != nil && (a.tick != nil || a.timer != nil):
 		return cause{kind: byObject, object: a.Object}
@@ -57,73 +56,24 @@ func (a *Handler) origin() cause {
 
 // causeOfLife returns the cause of OnGenerate, OnDisable or OnDelete. A persistent object is deleted only once, so a
 // refund in its OnDelete could not be made up for. That may wake what it needs, unless its zone is only going to sleep.
-func (o *Object) causeOfLife(l repository.Life) cause {
-	home := o.home()
-	if l == repository.Delete && o.Class.Traits().Persistent && !home.IsZero() && o.s.Awake(home) {
+func (wk *waking) causeOfLife(o *Object, l repository.Life) cause {
+	home := wk.Zones.home(o)
+	if l == repository.Delete && o.Class.Traits().Persistent && !home.IsZero() && wk.Zones.Awake(home) {
 		return cause{kind: byHeld}
 	}
 	return cause{kind: byObject, object: o}
 }
 
 // causeOf returns on whose behalf the handler needs some zones. That is never byLoop.
-func (a *Handler) causeOf(need *asleepError) cause {
-	c := a.origin()
+func (wk *waking) causeOf(a *Handler, need *asleepError) cause {
+	c := wk.origin(a)
 	switch {
 	case c.kind != byLoop:
 		return c
 	case need.subject != nil:
 		return cause{kind: byObject, object: need.subject}
 	}
-	return cause{kind: byObject, home: a.s.awakeBeside(need.first())}
-}
-
-// awakeBeside returns a cell next to a location that is awake, a held one if there is any. A game loop that reaches
-// into a cell without naming an object is taken to come from there. The result is zero if all of them sleep.
-func (s *State) awakeBeside(at do.Location) (beside do.Location) {
-	grid, _ := s.GridBelow(at.Parent)
-	grid.Radius = 1
-
-	for _, zone := range grid.Around(nil, at.Zone) {
-		next := do.Location{Parent: at.Parent, Zone: zone}
-		if s.Awake(next) && (beside.IsZero() || s.held(next)) {
-			beside = next
-		}
-	}
-	return beside
-}
-
-// pages reports whether this side runs a parent whose zones sleep.
-func (s *State) pages(parent do.ID) bool {
-	o := s.Objects[parent]
-	return o != nil && o.Runs && o.Class.Traits().Paged != 0 && s.zones[parent] != nil
-}
-
-// upward yields the object and its ancestors, as far as they are here. o may be nil.
-func (o *Object) upward(yield func(*Object) bool) {
-	for n := 0; o != nil && n <= len(o.s.Objects); n++ { // own moves may have made a cycle, which the State will refuse
-		if !yield(o) {
-			return
-		}
-		o = o.s.Objects[o.At.Parent]
-	}
-}
-
-// home returns the zone that the object is in at any depth, if this side runs its paged parent. o may be nil.
-func (o *Object) home() do.Location {
-	for x := range o.upward {
-		if x.s.pages(x.At.Parent) {
-			return x.At
-		}
-	}
-	return do.Location{}
-}
-
-// zone returns the zone that has to be held for a cause to wake others, or the zero Location.
-func (c cause) zone() do.Location {
-	if at := c.object.home(); !at.IsZero() || (c.object != nil && !c.object.Gone) {
-		return at
-	}
-	return c.home
+	return cause{kind: byObject, home: wk.Zones.awakeBeside(need.first())}
 }
 
 // isHolder reports whether the object holds its zone by itself. Its State may take seconds to notice.
@@ -141,7 +91,7 @@ func (o *Object) isHolder() bool {
 }
 
 // travelsWithHolder reports whether the object is a holder, rides on one, or has one as a child. o may be nil.
-func (o *Object) travelsWithHolder() bool {
+func (wk *waking) travelsWithHolder(o *Object) bool {
 	if o == nil {
 		return false
 	}
@@ -150,12 +100,12 @@ func (o *Object) travelsWithHolder() bool {
 		if x.isHolder() {
 			return true
 		}
-		if o.s.pages(x.At.Parent) {
+		if wk.Zones.pages(x.At.Parent) {
 			break
 		}
 	}
 
-	for _, byZone := range o.s.places[o.ID] {
+	for _, byZone := range wk.places[o.ID] {
 		for _, set := range byZone {
 			for child := range set {
 				if child.isHolder() {
@@ -168,35 +118,35 @@ func (o *Object) travelsWithHolder() bool {
 }
 
 // reasonFor returns the reason with which the handler wakes zones for a cause, or 0 if it may not.
-func (a *Handler) reasonFor(c cause) wire.WakeReasons {
-	s, home := a.s, c.zone()
+func (wk *waking) reasonFor(a *Handler, c cause) wire.WakeReasons {
+	home := wk.Zones.homeOf(c)
 	switch {
 	case c.kind == byHeld:
 		return wire.ForNeighbor
 	case c.kind == byUnheld:
 		return 0
-	case !s.pages(home.Parent):
+	case !wk.Zones.pages(home.Parent):
 		return wire.ForGame
-	case s.held(home) || c.object.travelsWithHolder():
+	case wk.Zones.held(home) || wk.travelsWithHolder(c.object):
 		return wire.ForNeighbor
-	case !s.zones[home.Parent].told && !a.repeatable(): // it cannot wait for the State's first answer
+	case !wk.Zones.byParent[home.Parent].told && !a.repeatable(): // it cannot wait for the State's first answer
 		return wire.ForNeighbor
 	}
 	return 0
 }
 
 // reasonToWake is reasonFor with the exception for persistent objects that walk, whose zones it counts.
-func (a *Handler) reasonToWake(need *asleepError) wire.WakeReasons {
-	if !a.s.pages(need.parent) { // its children are being loaded anyway
+func (wk *waking) reasonToWake(a *Handler, need *asleepError) wire.WakeReasons {
+	if !wk.Zones.pages(need.parent) { // its children are being loaded anyway
 		return wire.ForGame
 	}
 
-	switch why := a.reasonFor(a.causeOf(need)); {
+	switch why := wk.reasonFor(a, wk.causeOf(a, need)); {
 	case why != 0:
 		return why
 	case need.walker != nil:
-		return a.s.admitWalker(need)
-	case a.Call != nil && a.needsOnlyItsOwnZone(need):
+		return wk.Zones.admitWalker(need)
+	case a.Call != nil && wk.needsOnlyItsOwnZone(a, need):
 		return wire.ForNeighbor
 	}
 	return 0
@@ -204,29 +154,29 @@ func (a *Handler) reasonToWake(need *asleepError) wire.WakeReasons {
 
 // needsOnlyItsOwnZone reports whether the handler only has to wait for the rest of the zone that has just loaded its
 // object. That wakes nothing.
-func (a *Handler) needsOnlyItsOwnZone(need *asleepError) bool {
+func (wk *waking) needsOnlyItsOwnZone(a *Handler, need *asleepError) bool {
 	at := need.first()
-	return len(need.zones) == 1 && at == a.Object.home() && a.s.zones[at.Parent].phases[at.Zone] < wire.ZoneAwake
+	return len(need.zones) == 1 && at == wk.Zones.home(a.Object) && wk.Zones.byParent[at.Parent].phases[at.Zone] < wire.ZoneAwake
 }
 
 // walks reports whether a move by the handler is the step of a persistent object, rather than that of goods which
 // are put down somewhere.
-func (a *Handler) walks(o *Object, from, to do.Location) bool {
-	return o.Class.Traits().Persistent && (from.Parent == to.Parent || o == a.origin().object)
+func (wk *waking) walks(a *Handler, o *Object, from, to do.Location) bool {
+	return o.Class.Traits().Persistent && (from.Parent == to.Parent || o == wk.origin(a).object)
 }
 
 // findWalker notes which persistent object has walked in the handler's run, before that is undone. A caravan that
 // looks where it goes could not arrive if only its step woke a zone.
-func (a *Handler) findWalker(need *asleepError) {
+func (wk *waking) findWalker(a *Handler, need *asleepError) {
 	for i := range a.ops {
-		if p := &a.ops[i]; p.Kind == OpMove && a.walks(p.Object, p.from, p.To) {
+		if p := &a.ops[i]; p.Kind == OpMove && wk.walks(a, p.Object, p.from, p.To) {
 			need.walker = p.Object
 			return
 		}
 	}
 
-	o := a.causeOf(need).object
-	if o == nil || o.Gone || o.Instance == nil || !o.Class.Traits().Persistent || !o.mayBeOnItsWay() {
+	o := wk.causeOf(a, need).object
+	if o == nil || o.Gone || o.Instance == nil || !o.Class.Traits().Persistent || !wk.Zones.mayBeOnItsWay(o) {
 		return
 	}
 	if f := o.Class.Marked(fields.Position); f != nil {
@@ -236,28 +186,18 @@ func (a *Handler) findWalker(need *asleepError) {
 	}
 }
 
-// mayBeOnItsWay reports whether the object has come from another zone, or a holder can have sent it off. Otherwise it
-// was only loaded for somebody else, like a cow in its pen, and the cows that its look would load would look, too.
-func (o *Object) mayBeOnItsWay() bool {
-	z := o.s.zones[o.At.Parent]
-	return o.hasCrossed || (z != nil && (z.wasHeld[o.At.Zone] || !z.told))
-}
-
 // causeOfDo returns the cause that a function for Do inherits from the handler.
-func (a *Handler) causeOfDo() cause {
-	if !a.s.hasPaged.Load() {
+func (wk *waking) causeOfDo(a *Handler) cause {
+	if !wk.Zones.hasPaged.Load() {
 		return cause{}
 	}
 
-	c := a.origin()
-	if c.kind == byUnheld && !a.Object.home().IsZero() { // the call will be over, so there is no caller to wait for
+	c := wk.origin(a)
+	if c.kind == byUnheld && !wk.Zones.home(a.Object).IsZero() { // the call will be over, so there is no caller to wait for
 		c = cause{kind: byObject, object: a.Object}
 	}
-	c.home = c.zone()
+	c.home = wk.Zones.homeOf(c)
 	c.recurs = c.recurs || a.tick != nil || a.timer != nil
 	c.ofDo = true
 	return c
 }
-
-// OfHandler reports whether a context is that of a handler, or derived from one.
-func OfHandler(ctx context.Context) bool { return handlerOf(ctx) != nil }

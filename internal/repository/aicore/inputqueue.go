@@ -25,20 +25,20 @@ type toldQueue struct{ wait, at int64 }
 
 // tellQueue is called when an input has counted against the rate. It tells the sender if the rate keeps later ones
 // waiting.
-func (o *Object) tellQueue(number uint32) {
+func (pi *playerInputs) tellQueue(o *Object, number uint32) {
 	x := o.inputs
 	later, period := o.inputsAfter(number), o.inputPeriod()
-	wait := min(x.next+(later-1)*period-o.s.Now(), longestQueue)
+	wait := min(x.next+(later-1)*period-pi.Now(), longestQueue)
 	if later == 0 || wait < period/2 {
 		return
 	}
-	if o.s.Now()-x.told.at < queueRepeat && wait < x.told.wait+queueGrowth {
+	if pi.Now()-x.told.at < queueRepeat && wait < x.told.wait+queueGrowth {
 		return
 	}
 
 	session := cmp.Or(x.sender, o.Owner)
 	if session.Kind == do.KindSession {
-		x.told = toldQueue{wait: wait, at: o.s.Now()}
-		o.s.TellInputsWait(session, &wire.InputsWait{DO: o.ID, Wait: uint16(wait / 1e6)})
+		x.told = toldQueue{wait: wait, at: pi.Now()}
+		pi.link.TellInputsWait(session, &wire.InputsWait{DO: o.ID, Wait: uint16(wait / 1e6)})
 	}
 }

@@ -23,8 +23,18 @@ import (
 // InputBurst is for how long an unused rate is saved up, so that inputs which the network has held up can catch up.
 const InputBurst = 500 * time.Millisecond
 
-// inputs is what an AI knows of an object's inputs besides its fields.
-type inputs struct {
+// playerInputs runs the game's handler for the inputs of players, no faster than their rate.
+type playerInputs struct {
+	*env
+	link     *clusterLink
+	handlers *handlers
+	transits *transits
+
+	spare []*inputRun // to be used again
+}
+
+// objectInputs is what an AI knows of an object's inputs besides its fields.
+type objectInputs struct {
 	next int64  // the earliest time for the next input, as in the generic cell rate algorithm
 	paid uint32 // the last input that counted against the rate
 	owed int    // how many up to that one follow each other; they do not count again if they are undone
@@ -49,23 +59,23 @@ type inputs struct {
 	idle   *idling    // nil: it has made no steps without input
 
 	// What would otherwise be allocated for each input.
-	schedule loop.Runnable // scheduleInput
-	handler  string        // the name of the On method
+	scheduleLater loop.Runnable // calls playerInputs.schedule
+	handler       string        // the name of the On method
 }
 
 // maxOwed limits inputs.owed.
 const maxOwed = 128
 
-// StartInputs is called when this side becomes the object's AI. Nothing is saved up then, or a player would gain by each change of AI.
-func (o *Object) StartInputs() {
+// start is called when this side becomes the object's AI. Nothing is saved up then, or a player would gain by each change of AI.
+func (pi *playerInputs) start(o *Object) {
 	if period := o.inputPeriod(); period > 0 {
 		if o.inputs == nil {
 			f, _ := o.Class.Inputs()
-			o.inputs = &inputs{schedule: loop.Runnable{Step: o.scheduleInput}, handler: "On" + f.Name}
+			o.inputs = &objectInputs{scheduleLater: loop.Runnable{Step: func() { pi.schedule(o) }}, handler: "On" + f.Name}
 		}
-		o.inputs.next, o.inputs.owed = max(o.inputs.next, o.s.Now()-period), 0
-		o.wake()
-		o.s.Scheduler.Enqueue(o.inputs.schedule)
+		o.inputs.next, o.inputs.owed = max(o.inputs.next, pi.Now()-period), 0
+		pi.wake(o)
+		pi.Scheduler.Enqueue(o.inputs.scheduleLater)
 	}
 }
 
@@ -78,7 +88,7 @@ func (o *Object) inputPeriod() int64 {
 }
 
 // dueAt returns from when on an input may be used.
-func (x *inputs) dueAt(number uint32) int64 {
+func (x *objectInputs) dueAt(number uint32) int64 {
 	if x.paid-number < uint32(x.owed) {
 		return 0
 	}
@@ -92,22 +102,22 @@ type step struct {
 	idle   bool // nobody has sent it, and it has no number
 }
 
-// takeInput marks the next input as used and returns it, if it is due.
-func (o *Object) takeInput() (_ step, ok bool) {
+// take marks the next input as used and returns it, if it is due.
+func (pi *playerInputs) take(o *Object) (_ step, ok bool) {
 	x := o.inputs
-	if x == nil || !o.Runs || o.inTransit() != nil {
+	if x == nil || !o.Runs || pi.transits.of(o) != nil {
 		return step{}, false
 	}
 	number, arg, ok := o.Instance.NextInput()
 	if !ok {
-		arg, ok = o.takeIdle()
+		arg, ok = pi.takeIdle(o)
 		return step{arg: arg, idle: true}, ok
 	}
 	at := x.dueAt(number)
-	if at > o.s.Now() {
+	if at > pi.Now() {
 		return step{}, false
 	}
-	if o.wake(); x.idle != nil {
+	if pi.wake(o); x.idle != nil {
 		x.idle.on = false
 	}
 	o.recoverPosition()
@@ -115,9 +125,9 @@ func (o *Object) takeInput() (_ step, ok bool) {
 		if number != x.paid+1 {
 			x.owed = 0
 		}
-		x.next, x.usedAt = max(x.next, o.s.Now()-x.burst())+o.inputPeriod(), o.s.Now()
+		x.next, x.usedAt = max(x.next, pi.Now()-x.burst())+o.inputPeriod(), pi.Now()
 		x.paid, x.owed = number, min(x.owed+1, maxOwed)
-		o.tellQueue(number)
+		pi.tellQueue(o, number)
 	}
 	if o.trail != nil {
 		o.timeInput(number, at == 0)
@@ -126,21 +136,17 @@ func (o *Object) takeInput() (_ step, ok bool) {
 	return step{arg: arg, number: number}, true
 }
 
-// TakeInput is behind do.Input.Take.
-func (s *State) TakeInput(x *do.Object) (arg []byte, ok bool) {
-	o, err := s.Record(x, "take an input of")
-	if err != nil {
-		return nil, false
-	}
-	if a := s.running(); a != nil && a.tick != nil {
+// takeForGame is behind do.Input.Take.
+func (pi *playerInputs) takeForGame(o *Object) (arg []byte, ok bool) {
+	if a := pi.running(); a != nil && a.tick != nil {
 		a.tick.takes = true
 	}
 	for {
-		taken, ok := o.takeInput()
+		taken, ok := pi.take(o)
 		if !ok {
 			return nil, false
 		}
-		if a, err := s.CurrentHandler(); err == nil {
+		if a, err := pi.CurrentHandler(); err == nil {
 			a.involve(o)
 		}
 		if taken.idle || o.admitsInput(taken.arg) {
@@ -149,24 +155,24 @@ func (s *State) TakeInput(x *do.Object) (arg []byte, ok bool) {
 	}
 }
 
-// inputsChanged is told of each field that gets a value. It reports whether that is the input field, whose handler is not about changes.
-func (o *Object) inputsChanged(f *do.Field) bool {
+// changed is told of each field that gets a value. It reports whether that is the input field, whose handler is not about changes.
+func (pi *playerInputs) changed(o *Object, f *do.Field) bool {
 	if o.inputs != nil && f.Keywords.Any(fields.Input|fields.Predicted) {
-		o.s.Scheduler.Enqueue(o.inputs.schedule)
+		pi.Scheduler.Enqueue(o.inputs.scheduleLater)
 	}
-	o.noteSender(f, do.Channel{})
+	pi.noteSender(o, f, do.Channel{})
 	return f.Keywords.Has(fields.Input)
 }
 
 // noteSender is told who has set a field. The AI is not told when an object gets another owner, so this is how it knows whose inputs it has.
-func (o *Object) noteSender(f *do.Field, from do.Channel) {
+func (pi *playerInputs) noteSender(o *Object, f *do.Field, from do.Channel) {
 	if o.inputs != nil && f.Keywords.Has(fields.Input) {
 		o.inputs.sender = from
 	}
 }
 
-// scheduleInput has the handler of the input field run when the next input is due.
-func (o *Object) scheduleInput() {
+// schedule has the handler of the input field run when the next input is due.
+func (pi *playerInputs) schedule(o *Object) {
 	x := o.inputs
 	f, _ := o.Class.Inputs()
 	if x.queued || x.timer != nil || !o.Runs || o.Behaviour == nil {
@@ -175,51 +181,52 @@ func (o *Object) scheduleInput() {
 	if x.awaits.IsClosed() { // another handler would take the same input, and fail like that one
 		return
 	}
-	if o.s.Scheduler.Closed.Load() { // the handler would be undone, and its input be due again
+	if pi.Scheduler.Closed.Load() { // the handler would be undone, and its input be due again
 		return
 	}
 	if !o.Behaviour.Handles(f.Number) {
-		o.idles() // it notices a change that is taken back before the next Take
+		pi.idles(o) // it notices a change that is taken back before the next Take
 		return
 	}
 	number, _, ok := o.Instance.NextInput()
-	if !ok && !o.scheduleIdle() {
+	if !ok && !pi.scheduleIdle(o) {
 		return
 	}
-	if at := x.dueAt(number); ok && at > o.s.Now() {
-		o.scheduleInputAt(at)
+	if at := x.dueAt(number); ok && at > pi.Now() {
+		pi.scheduleAt(o, at)
 		return
 	}
 	x.queued = true
-	o.s.Spawn(&o.newInputRun().a)
+	pi.handlers.Spawn(&pi.newRun(o).a)
 }
 
-// newInputRun returns a run for the object's next input. It uses the one that has ended last, if there is one.
-func (o *Object) newInputRun() (r *inputRun) {
-	if spare := o.s.spareInputs; len(spare) > 0 {
+// newRun returns a run for the object's next input. It uses the one that has ended last, if there is one.
+func (pi *playerInputs) newRun(o *Object) (r *inputRun) {
+	if spare := pi.spare; len(spare) > 0 {
 		r = spare[len(spare)-1]
-		o.s.spareInputs = slices.Delete(spare, len(spare)-1, len(spare))
+		pi.spare = slices.Delete(spare, len(spare)-1, len(spare))
 	} else {
 		r = new(inputRun)
 		r.a.Task = r.run
 		r.a.After = r.ended
 	}
 
-	*r = inputRun{o: o, a: Handler{What: o.inputs.handler, Object: o, Task: r.a.Task, After: r.a.After, steps: true}}
+	*r = inputRun{inputs: pi, o: o, a: Handler{What: o.inputs.handler, Object: o, Task: r.a.Task, After: r.a.After, steps: true}}
 	return r
 }
 
-func (o *Object) scheduleInputAt(at int64) {
+func (pi *playerInputs) scheduleAt(o *Object, at int64) {
 	if x := o.inputs; x.timer == nil {
-		x.timer = o.s.Timers.Add(at, 0, func() {
+		x.timer = pi.Timers.Add(at, 0, func() {
 			x.timer = nil
-			o.scheduleInput()
+			pi.schedule(o)
 		})
 	}
 }
 
 // inputRun is one run of the handler of an input field. It takes whichever input is next when it starts.
 type inputRun struct {
+	inputs  *playerInputs
 	a       Handler
 	o       *Object
 	started bool
@@ -233,10 +240,10 @@ func (r *inputRun) run(ctx context.Context) error {
 	if !r.started {
 		r.started, x.queued = true, false
 	} else {
-		o.wake() // the run before was undone, which says nothing about rest
+		r.inputs.wake(o) // the run before was undone, which says nothing about rest
 	}
-	o.s.Scheduler.Enqueue(o.inputs.schedule)
-	if r.step, r.took = o.takeInput(); !r.took {
+	r.inputs.Scheduler.Enqueue(o.inputs.scheduleLater)
+	if r.step, r.took = r.inputs.take(o); !r.took {
 		return nil
 	}
 	if r.a.From = (Caller{}); !r.idle {
@@ -260,11 +267,11 @@ func (r *inputRun) run(ctx context.Context) error {
 		x.offGrid = 0
 		return nil
 	}
-	err := o.s.walk(o.Instance.Object())
+	err := o.walk()
 	if !errors.Is(err, repository.ErrOffGrid) {
 		x.offGrid = 0
 	} else if x.offGrid++; float64(x.offGrid) > f.Rate {
-		o.s.Advise(fmt.Sprintf("the steps of a %s keep ending outside of the grid, so each is undone as a whole, with any velocity in %s: "+
+		r.inputs.Advise(fmt.Sprintf("the steps of a %s keep ending outside of the grid, so each is undone as a whole, with any velocity in %s: "+
 			"clamp the position in On%s", o.Class, predicted, f.Name))
 	}
 	return err
@@ -281,30 +288,30 @@ func (r *inputRun) ended(err error) {
 	}
 	f, _ := o.Class.Inputs()
 	kept := o.Behaviour.TakesContext(f.Number) // the game could keep a context
-	if err == nil && !kept && len(o.s.spareInputs) < maxFree {
-		o.s.spareInputs = append(o.s.spareInputs, r)
+	if err == nil && !kept && len(r.inputs.spare) < maxFree {
+		r.inputs.spare = append(r.inputs.spare, r)
 	}
 	if err == nil || !o.Runs || errors.Is(err, loop.ErrClosed) {
 		return
 	}
 	if !r.took || errors.Is(err, errStale) || errors.Is(err, wire.CodeLinkLost) {
-		o.wake()
-		o.scheduleInputAt(o.s.Now() + o.inputPeriod()) // the predicted field will say whether it counted
+		r.inputs.wake(o)
+		r.inputs.scheduleAt(o, r.inputs.Now()+o.inputPeriod()) // the predicted field will say whether it counted
 		return
 	}
 	if !errors.Is(err, repository.ErrOffGrid) || errors.Is(err, repository.ErrNotFinite) { // the edge of the grid is a wall
-		o.s.Report(r.a.failed(err))
+		r.inputs.Report(r.a.failed(err))
 	}
 	if r.idle {
-		o.rest()
+		r.inputs.rest(o)
 		return
 	}
 	if x.failed && x.skip == r.number {
-		o.scheduleInputAt(o.s.Now() + o.inputPeriod()) // not even its number could be set
+		r.inputs.scheduleAt(o, r.inputs.Now()+o.inputPeriod()) // not even its number could be set
 		return
 	}
 	x.failed, x.skip = true, r.number
-	o.s.Scheduler.Enqueue(o.inputs.schedule)
+	r.inputs.Scheduler.Enqueue(o.inputs.scheduleLater)
 }
 
 // With the word idle, the steps that an owner leaves unused are made with an input of zero values, instead of being lost. They count against
@@ -326,7 +333,7 @@ const idleLag = int64(InputBurst) / 2
 
 // burst returns for how long unused steps are saved up. Inputs that follow steps without input begin idleLag behind, and may be as late as
 // any others.
-func (x *inputs) burst() int64 {
+func (x *objectInputs) burst() int64 {
 	if x.idle != nil {
 		return int64(InputBurst) + idleLag
 	}
@@ -335,7 +342,7 @@ func (x *inputs) burst() int64 {
 
 // idleAt returns when the next step without input is due. The first one waits for as long as inputs may be late, but not until steps are
 // lost: a player could then slow a fall by sending few inputs.
-func (x *inputs) idleAt() int64 {
+func (x *objectInputs) idleAt() int64 {
 	if x.idle.on {
 		return x.next + idleLag
 	}
@@ -343,7 +350,7 @@ func (x *inputs) idleAt() int64 {
 }
 
 // idles reports whether the object makes steps without input, and does not rest.
-func (o *Object) idles() bool {
+func (pi *playerInputs) idles(o *Object) bool {
 	x := o.inputs
 	if x.idle == nil {
 		input, ok := o.Instance.IdleInput()
@@ -360,69 +367,69 @@ func (o *Object) idles() bool {
 		x.idle.rests = true
 		return false
 	}
-	o.wake()
+	pi.wake(o)
 	return true
 }
 
 // wake ends the object's rest. The steps that it has slept through are not made up for.
-func (o *Object) wake() {
+func (pi *playerInputs) wake(o *Object) {
 	x := o.inputs
 	if x.idle == nil {
 		return
 	}
 	if x.idle.rests {
-		x.next = max(x.next, o.s.Now()-idleLag)
+		x.next = max(x.next, pi.Now()-idleLag)
 	}
 	x.idle.before, x.idle.rests = x.idle.before[:0], false
 }
 
 // stir is told of each field that changes. Whether the predicted field has changed in more than its timestamps is seen later.
-func (o *Object) stir(f *do.Field) {
+func (pi *playerInputs) stir(o *Object, f *do.Field) {
 	if x := o.inputs; x == nil || x.idle == nil || len(x.idle.before) == 0 || f.Keywords.Has(fields.Input) {
 		return
 	}
 	if !f.Keywords.Has(fields.Predicted) {
-		o.wake()
+		pi.wake(o)
 	}
-	o.s.Scheduler.Enqueue(o.inputs.schedule)
+	pi.Scheduler.Enqueue(o.inputs.scheduleLater)
 }
 
 // takeIdle returns the input for a step without one, if that is due.
-func (o *Object) takeIdle() (arg []byte, ok bool) {
+func (pi *playerInputs) takeIdle(o *Object) (arg []byte, ok bool) {
 	x := o.inputs
-	if !o.idles() || x.idleAt() > o.s.Now() {
+	if !pi.idles(o) || x.idleAt() > pi.Now() {
 		return nil, false
 	}
 	o.recoverPosition()
 	if o.trail != nil {
-		o.timeStep(min(x.next+idleLag, o.s.Now()))
+		o.timeStep(min(x.next+idleLag, pi.Now()))
 	}
-	x.next, x.idle.on = max(x.next, o.s.Now()-x.burst())+o.inputPeriod(), true
-	o.rest()
+	x.next, x.idle.on = max(x.next, pi.Now()-x.burst())+o.inputPeriod(), true
+	pi.rest(o)
 	return x.idle.input, true
 }
 
 // rest lets the object rest until it changes.
-func (o *Object) rest() {
+func (pi *playerInputs) rest(o *Object) {
 	_, f := o.Class.Inputs()
 	now, _ := o.Instance.Value(f.Number)
 	o.inputs.idle.before = append(o.inputs.idle.before[:0], now...)
 }
 
 // scheduleIdle reports whether a step without input is due. If one will be, it has scheduleInput called then.
-func (o *Object) scheduleIdle() (due bool) {
+func (pi *playerInputs) scheduleIdle(o *Object) (due bool) {
 	x := o.inputs
-	if !o.idles() {
+	if !pi.idles(o) {
 		return false
 	}
 	at := x.idleAt()
-	if at > o.s.Now() && x.idle.timer == nil {
-		x.idle.timer = o.s.Timers.Add(at, 0, func() {
+	if at > pi.Now() && x.idle.timer == nil {
+		x.idle.timer = pi.Timers.Add(at, 0, func() {
 			x.idle.timer = nil
-			o.scheduleInput()
+			pi.schedule(o)
 		})
 	}
-	return at <= o.s.Now()
+	return at <= pi.Now()
 }
 
 // isTime reports whether a member is a timestamp, which games set in each step.

@@ -69,8 +69,8 @@ func (v *zoneView) sees(at do.Location) bool {
 	return x != nil && x.users > x.takers
 }
 
-// WatchesBelow reports whether this side has an interest in a zone of a parent.
-func (s *State) WatchesBelow(parent do.ID) bool { return s.view.watchedBelow[parent] > 0 }
+// watchesZonesOf reports whether this side has an interest in a zone of a parent.
+func (v *zoneView) watchesZonesOf(parent do.ID) bool { return v.watchedBelow[parent] > 0 }
 
 // AddInterest opens an interest.
 func (s *State) AddInterest(parent do.ID, zones ...do.Zone) (*Watch, error) {

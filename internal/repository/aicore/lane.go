@@ -22,6 +22,14 @@ import (
 // An object may have several sets in the lane, but then it has no other open write. Those of ticks depend on
 // nothing. A step names the step before it, and the State refuses it if it has refused that one.
 type lane struct {
+	*env
+	link    *clusterLink
+	reloads *reloads
+	Writes  *writes
+	loans   *loans
+
+	StepCounts StepCounts
+
 	sets    []laneSet // in the order in which they were sent
 	head    int       // the index of the first set that is open, or len(sets)
 	dropped laneSeq   // how many sets there were before sets[0]
@@ -29,6 +37,7 @@ type lane struct {
 	// Memory for the values of sets. It is used again whenever the lane is empty.
 	bytes []byte
 	olds  []repository.OldValue
+	spare []Op // see takeChanges
 }
 
 // laneSeq counts the sets of a lane from 1.
@@ -58,19 +67,19 @@ const (
 	laneChunkBytes = 16 << 10
 )
 
-// sendInLane sends the ops of a tick or a step, if they are one set that the lane can carry, and reports whether it
+// send sends the ops of a tick or a step, if they are one set that the lane can carry, and reports whether it
 // has. It then takes over their memory.
-func (ws *writes) sendInLane(a *Handler, ops []Op) bool {
+func (l *lane) send(a *Handler, ops []Op) bool {
 	if isPlainStep(ops) {
-		ws.s.StepCounts.All.Add(1)
+		l.StepCounts.All.Add(1)
 	}
 
-	ws.bookOverdue()
-	if len(ops) != 1 || !ops[0].fitsLane() || len(ws.eventsRevealedBy(&ops[0])) > 0 {
+	l.bookOverdue()
+	if len(ops) != 1 || !ops[0].fitsLane() || len(l.Writes.eventsRevealedBy(&ops[0])) > 0 {
 		return false
 	}
 
-	p, l := &ops[0], &ws.lane
+	p := &ops[0]
 	o := p.Object
 	if !o.Runs || o.UberDOG || o.held != nil || o.Doubt != nil || len(o.Unanswered) > 0 {
 		return false
@@ -79,23 +88,23 @@ func (ws *writes) sendInLane(a *Handler, ops []Op) bool {
 		return false
 	}
 
-	loan := ws.loans.noteStep(p)
-	if sent := ws.loans.sendStep(a, p, loan); sent {
+	loan := l.loans.noteStep(p)
+	if sent := l.loans.sendStep(a, p, loan); sent {
 		p.Object = nil
-		ws.spare = ops
+		l.spare = ops
 		if a.tick == nil {
 			a.ended(nil)
 		}
 		return true
 	}
 
-	o.report()
-	if moving := ws.noteInLaneBelow(o); moving {
+	l.loans.report(o)
+	if moving := l.noteBelow(o); moving {
 		return false
 	}
 
-	context := ws.s.Requests.Next(0)
-	borrow := ws.loans.ask(o, loan, context)
+	context := l.Requests.Next(0)
+	borrow := l.loans.ask(o, loan, context)
 	set := laneSet{context: context, tick: a.tick, borrows: borrow != 0}
 
 	var after uint32
@@ -103,42 +112,42 @@ func (ws *writes) sendInLane(a *Handler, ops []Op) bool {
 		after = l.lastStep(o)
 		set.step = a
 	}
-	if sent := ws.s.SendInLane(context, after, borrow, p, a.tick != nil); !sent {
+	if sent := l.transmit(context, after, borrow, p, a.tick != nil); !sent {
 		return false
 	}
 
-	ws.addToLane(set, p)
+	l.add(set, p)
 	if o.loan != nil {
 		o.loan.lastSet = o.inLane
 	}
 
 	p.Object = nil
-	ws.spare = ops
+	l.spare = ops
 	return true
 }
 
-// noteInLaneBelow tells the ancestors of an object that the lane's next set is below them. It reports whether one of
+// noteBelow tells the ancestors of an object that the lane's next set is below them. It reports whether one of
 // them is being deleted, or given another parent.
-func (ws *writes) noteInLaneBelow(o *Object) (moving bool) {
-	seq := ws.lane.dropped + laneSeq(len(ws.lane.sets)) + 1
-	ws.walks++
-	ws.upwards(o.At.Parent, func(above *Object) {
+func (l *lane) noteBelow(o *Object) (moving bool) {
+	seq := l.dropped + laneSeq(len(l.sets)) + 1
+	l.Writes.walks++
+	l.Writes.upwards(o.At.Parent, func(above *Object) {
 		above.open.inLaneBelow = seq
 		moving = moving || len(above.open.moves) > 0
 	})
 	return moving
 }
 
-// addToLane completes a set that was sent from its op, and keeps it until its answer.
-func (ws *writes) addToLane(set laneSet, p *Op) {
-	l, o := &ws.lane, p.Object
-	ws.s.Requests.Last = set.context
-	ws.last++
+// add completes a set that was sent from its op, and keeps it until its answer.
+func (l *lane) add(set laneSet, p *Op) {
+	o := p.Object
+	l.Requests.Last = set.context
+	l.Writes.last++
 
 	set.object = o
 	set.previous = o.inLane
-	set.number = ws.last
-	set.sentAt = ws.s.Now()
+	set.number = l.Writes.last
+	set.sentAt = l.Now()
 	set.fields = l.keep(p.Fields)
 	set.old = l.keepOld(p.Old)
 
@@ -168,10 +177,10 @@ func (a *Handler) onlySteps(p *Op) bool {
 }
 
 // takeChanges is Object.TakeChanges with the memory that the last set in the lane has left.
-func (ws *writes) takeChanges(o *Object) ([]Op, error) {
-	ops, err := o.takeChanges(ws.spare)
+func (l *lane) takeChanges(o *Object) ([]Op, error) {
+	ops, err := o.takeChanges(l.spare)
 	if len(ops) > 0 {
-		ws.spare = nil
+		l.spare = nil
 	}
 	return ops, err
 }
@@ -268,10 +277,9 @@ func (l *lane) advance() {
 	l.head = 0
 }
 
-// AcknowledgeInLane settles a set that was applied, if the lane has it. Otherwise it reports false, and the answer
+// acknowledge settles a set that was applied, if the lane has it. Otherwise it reports false, and the answer
 // is for a Write, if for anything.
-func (ws *writes) AcknowledgeInLane(done *wire.SetDone) bool {
-	l := &ws.lane
+func (l *lane) acknowledge(done *wire.SetDone) bool {
 	set := l.find(done.Context)
 	if set == nil {
 		return false
@@ -279,7 +287,7 @@ func (ws *writes) AcknowledgeInLane(done *wire.SetDone) bool {
 
 	o, step := set.object, set.step
 	if l.at(set.previous) != nil { // its answer is missing
-		o.book()
+		l.book(o)
 		return false
 	}
 
@@ -289,14 +297,14 @@ func (ws *writes) AcknowledgeInLane(done *wire.SetDone) bool {
 		}
 	}
 	o.Renew(done.Version)
-	ws.sweeper.noteAnswer(o, set.sentAt)
+	l.Writes.sweeper.noteAnswer(o, set.sentAt)
 
 	if l.at(o.inLane) == set {
 		o.inLane = 0
 	}
 	o.loan.confirm(done.Now)
 	if set.borrows {
-		ws.loans.answered(o, done)
+		l.loans.answered(o, done)
 	}
 	set.close()
 	l.advance()
@@ -308,22 +316,21 @@ func (ws *writes) AcknowledgeInLane(done *wire.SetDone) bool {
 }
 
 // book makes writes of the object's sets in the lane, and of the report that it owes.
-func (o *Object) book() {
-	o.report()
+func (l *lane) book(o *Object) {
+	l.loans.report(o)
 	if o.inLane == 0 {
 		return
 	}
 
-	ws := &o.s.Writes
 	var sets []*laneSet
-	for set := ws.lane.at(o.inLane); set != nil; set = ws.lane.at(set.previous) {
+	for set := l.at(o.inLane); set != nil; set = l.at(set.previous) {
 		sets = append(sets, set)
 	}
 	o.inLane = 0
 
 	var lastStep *Write
 	for _, set := range slices.Backward(sets) {
-		w := ws.bookSet(set)
+		w := l.bookSet(set)
 		if w.OfTick() {
 			continue
 		}
@@ -333,11 +340,11 @@ func (o *Object) book() {
 		}
 		lastStep = w
 	}
-	ws.lane.advance()
+	l.advance()
 }
 
 // bookSet does for a set all that writes.send would have done, except sending it.
-func (ws *writes) bookSet(set *laneSet) *Write {
+func (l *lane) bookSet(set *laneSet) *Write {
 	p := Op{Kind: OpSet, Object: set.object, Fields: slices.Clone(set.fields), Old: slices.Clone(set.old)}
 	for i := range p.Old {
 		p.Old[i].Value = bytes.Clone(p.Old[i].Value)
@@ -357,10 +364,10 @@ func (ws *writes) bookSet(set *laneSet) *Write {
 	w.Delivery = loop.Sent
 	set.close()
 
-	ws.s.Requests.Open[w.Context] = w
+	l.Requests.Open[w.Context] = w
 	w.Ops[0].begin()
-	ws.track(w)
-	ws.ancestors(w, func(above *Object) {
+	l.Writes.track(w)
+	l.Writes.ancestors(w, func(above *Object) {
 		if above.open.bookedBelow == nil {
 			above.open.bookedBelow = make(map[*Write]struct{})
 		}
@@ -370,56 +377,51 @@ func (ws *writes) bookSet(set *laneSet) *Write {
 	return w
 }
 
-// Book books the set with a context, if the lane has it, so that it is among the open requests.
-func (ws *writes) Book(context uint32) {
-	if set := ws.lane.find(context); set != nil {
-		set.object.book()
+// bookContext books the set with a context, if the lane has it, so that it is among the open requests.
+func (l *lane) bookContext(context uint32) {
+	if set := l.find(context); set != nil {
+		l.book(set.object)
 	}
 }
 
-// BookAll returns all loans, and books all sets in the lane.
-func (ws *writes) BookAll() {
-	ws.ReturnLoans()
-	for l := &ws.lane; !l.empty(); {
-		l.sets[l.head].object.book()
+// bookAll returns all loans, and books all sets in the lane.
+func (l *lane) bookAll() {
+	l.loans.giveBackAll()
+	for !l.empty() {
+		l.book(l.sets[l.head].object)
 	}
 }
 
 // bookBelow books the sets of all objects below one, and perhaps others. Deleting a coin books nothing.
-func (ws *writes) bookBelow(o *Object) {
-	for l := &ws.lane; o.open != nil && !l.empty() && !l.passed(o.open.inLaneBelow); {
-		l.sets[l.head].object.book()
+func (l *lane) bookBelow(o *Object) {
+	for o.open != nil && !l.empty() && !l.passed(o.open.inLaneBelow) {
+		l.book(l.sets[l.head].object)
 	}
 }
 
 // bookOverdue books the sets whose State is behind. That bounds the lane, and has later ticks held back.
-func (ws *writes) bookOverdue() {
-	for l := &ws.lane; !l.empty() && ws.s.Now()-l.sets[l.head].sentAt >= holdAfter; {
-		l.sets[l.head].object.book()
+func (l *lane) bookOverdue() {
+	for !l.empty() && l.Now()-l.sets[l.head].sentAt >= holdAfter {
+		l.book(l.sets[l.head].object)
 	}
 }
 
-// Writes reports whether a field has an open write, a set in the lane, or a step that is not reported.
-func (o *Object) Writes(n fields.Number) bool {
-	if o.loan.owes() && o.loan.field.Number == n {
-		return true
+// transmit sends a copy of a set of a tick, or else of a step. It reports false if it cannot do that now.
+// after is the context of the step that it depends on, or 0. borrow is as in wire.Set.
+func (l *lane) transmit(context, after, borrow uint32, p *Op, ofTick bool) bool {
+	id := p.Object.ID
+	if l.link.failure != nil || l.reloads.away || !l.link.Shards.Known(id) {
+		return false
 	}
 
-	l := &o.s.Writes.lane
-	for set := l.at(o.inLane); set != nil; set = l.at(set.previous) {
-		if slices.ContainsFunc(set.old, func(x repository.OldValue) bool { return x.Field.Number == n }) {
-			return true
-		}
-	}
-	return o.Pending.Field(n) != nil
-}
-
-// pending returns a field with open writes, or nil.
-func (o *Object) pending(n fields.Number) *repository.Pending {
-	if !o.Writes(n) {
-		return nil
+	phase := stepPhase
+	if ofTick {
+		phase = l.link.Phase
 	}
 
-	o.book()
-	return o.Pending.Field(n)
+	sum := had(p, p.Fields)
+	set := wire.Set{Context: context, DO: id, Fields: patched(p, sum), Had: sum, After: after, Borrow: borrow}
+	set.Paced = borrow != 0
+	l.link.sendInTick(l.link.Shards.Of(id), set, phase)
+	return true
 }

@@ -222,9 +222,9 @@ func TestLoansBelowAnObjectEndWhenItGetsAnotherParent(t *testing.T) {
 			x.accept(x.bodies()...)
 
 			bypasses := func() bool {
-				before := x.a.StepCounts.Bypassed.Load()
+				before := x.a.StepCounts().Bypassed.Load()
 				x.once(func(context.Context) error { passenger.Body.X++; return passenger.Save() })
-				return x.a.StepCounts.Bypassed.Load() > before
+				return x.a.StepCounts().Bypassed.Load() > before
 			}
 			require.False(t, bypasses())
 			asked := x.laneSets()[0]

@@ -26,14 +26,29 @@ const leaveHookName = "OnBeforeLeave"
 var errLeaveWaits = errors.New("OnBeforeLeave cannot wait, because it is part of the transaction in which its " +
 	"object leaves: send a message for work that needs more")
 
-// leaveHooks is what a process knows about the hooks of its game.
-type leaveHooks struct {
-	any bool // a behaviour has one
+// leaving runs OnBeforeLeave, and lets objects leave memory when their States ask for that.
+type leaving struct {
+	*env
+	link     *clusterLink
+	role     *role
+	handlers *handlers
+	Zones    *zones
+	Waking   *waking
+	transits *transits
+	sessions *sessions
+
+	any bool // a behaviour has the hook
 
 	// visited has the objects that the running hooks have reached, each with its place in their order. It is nil while
 	// no hook runs. Hooks never wait, so these are all of one handler.
 	visited map[*Object]int
-	running *Object // whose hook it is; nil: none runs
+	hookOf  *Object // whose hook runs; nil: none does
+}
+
+// departure is what leaving keeps in each object.
+type departure struct {
+	departing bool     // a handler lets it leave memory
+	remover   *Handler // has asked for it to leave memory; nil: none has
 }
 
 // hasLeaveHook reports whether one of the behaviours of a side has OnBeforeLeave. r may be nil.
@@ -44,63 +59,25 @@ func hasLeaveHook(r *do.Registry, side do.Side) bool {
 	})
 }
 
-// HasLeaveHook reports whether one of the game's behaviours has OnBeforeLeave.
-func (s *State) HasLeaveHook() bool { return s.leaveHooks.any }
-
-// childrenRunHere returns the children that this side runs, in the order of their ids.
-func (o *Object) childrenRunHere() (children []*Object) {
-	for _, byZone := range o.s.places[o.ID] {
-		for _, set := range byZone {
-			for child := range set {
-				if child.Runs {
-					children = append(children, child)
-				}
-			}
-		}
-	}
-	return sortByID(children)
-}
-
-// anyBelow reports whether is holds for the object, or for a descendant that this side runs.
-func (o *Object) anyBelow(is func(*Object) bool) bool {
-	list := []*Object{o}
-	for i := 0; i < len(list); i++ {
-		if is(list[i]) {
-			return true
-		}
-
-		// Own moves may have made a cycle, which the State will refuse.
-		list = append(list, slices.DeleteFunc(list[i].childrenRunHere(), func(c *Object) bool { return c == o })...)
-	}
-	return false
-}
-
 func (o *Object) hearsLeave() bool {
 	return o.Behaviour != nil && o.Behaviour.HearsLeave() && o.Generated
 }
 
-// mayLackChildren reports whether some children of the object are still on their way to this side.
-func (o *Object) mayLackChildren() bool {
-	z := o.s.zones[o.ID]
-	return z != nil && z.loading
-}
-
-// runsLeaveHooks reports whether a move of the object has to run hooks. An object in transit has left already.
-func (o *Object) runsLeaveHooks(to do.Location) bool {
-	s := o.s
-	if !s.leaveHooks.any || !o.Runs || o.At.IsZero() || to.Parent == o.At.Parent || s.runs(to.Parent) {
+// runsHooks reports whether a move of the object has to run hooks. An object in transit has left already.
+func (lv *leaving) runsHooks(o *Object, to do.Location) bool {
+	if !lv.any || !o.Runs || o.At.IsZero() || to.Parent == o.At.Parent || lv.runs(to.Parent) {
 		return false
 	}
-	if _, visited := s.leaveHooks.visited[o]; visited || o.inTransit() != nil {
+	if _, visited := lv.visited[o]; visited || lv.transits.of(o) != nil {
 		return false
 	}
 
-	return o.anyBelow(func(x *Object) bool { return x.hearsLeave() || x.mayLackChildren() })
+	return o.anyBelow(func(x *Object) bool { return x.hearsLeave() || lv.Zones.mayLackChildren(x) })
 }
 
 // moveWithHooks runs the hooks and moves the object: both or neither, also in a tick.
-func (s *State) moveWithHooks(o *Object, to do.Location) error {
-	a, err := s.CurrentHandler()
+func (lv *leaving) moveWithHooks(o *Object, to do.Location) error {
+	a, err := lv.CurrentHandler()
 	if err != nil {
 		return fmt.Errorf("repository: move %s: %s has to run first: %w", o.ID, leaveHookName, err)
 	}
@@ -110,39 +87,38 @@ func (s *State) moveWithHooks(o *Object, to do.Location) error {
 	}
 
 	return a.atomic(a.inTick(), func() error {
-		if err := a.runLeaveHooks(o, to); err != nil {
+		if err := lv.runHooks(a, o, to); err != nil {
 			return fmt.Errorf("repository: move %s: %w", o.ID, err)
 		}
 		if o.isDeleting() { // by a hook
 			return nil
 		}
-		return s.move(o, to)
+		return o.move(to)
 	})
 }
 
-// runLeaveHooks runs the hooks of an object and of its descendants. It returns an error only if the handler has to try
+// runHooks runs the hooks of an object and of its descendants. It returns an error only if the handler has to try
 // again later. to is zero at a logout.
-func (a *Handler) runLeaveHooks(o *Object, to do.Location) error {
-	hooks := &a.s.leaveHooks
-	if hooks.visited == nil { // otherwise a hook has moved another object away
-		hooks.visited = make(map[*Object]int)
-		defer func() { hooks.visited = nil }()
+func (lv *leaving) runHooks(a *Handler, o *Object, to do.Location) error {
+	if lv.visited == nil { // otherwise a hook has moved another object away
+		lv.visited = make(map[*Object]int)
+		defer func() { lv.visited = nil }()
 	}
 
-	if _, visited := hooks.visited[o]; visited || o.isDeleting() {
+	if _, visited := lv.visited[o]; visited || o.isDeleting() {
 		return nil
 	}
-	hooks.visited[o] = len(hooks.visited)
+	lv.visited[o] = len(lv.visited)
 
-	if o.mayLackChildren() && a.repeatable() {
-		a.s.look(o.ID, []do.Zone{0}, o)
+	if lv.Zones.mayLackChildren(o) && a.repeatable() {
+		lv.Waking.look(o.ID, []do.Zone{0}, o)
 	}
 	if a.mustRetry != nil {
 		return a.mustRetry
 	}
 
 	if o.hearsLeave() {
-		if err := a.runLeaveHook(o, to); err != nil {
+		if err := lv.runHook(a, o, to); err != nil {
 			return err
 		}
 	}
@@ -151,27 +127,26 @@ func (a *Handler) runLeaveHooks(o *Object, to do.Location) error {
 		if child.At.Parent != o.ID { // the hook of a sibling has moved it
 			continue
 		}
-		if err := a.runLeaveHooks(child, to); err != nil {
+		if err := lv.runHooks(a, child, to); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// runLeaveHook runs one hook. If that fails, its changes are undone, and the error is logged unless it will pass.
-func (a *Handler) runLeaveHook(o *Object, to do.Location) error {
-	s := a.s
+// runHook runs one hook. If that fails, its changes are undone, and the error is logged unless it will pass.
+func (lv *leaving) runHook(a *Handler, o *Object, to do.Location) error {
 	o.use()
 	if err := a.gatherAll(); err != nil { // it is about earlier changes, for which the hook is not to blame
 		a.tear(err)
 		return err
 	}
 
-	outer := s.leaveHooks.running
-	s.leaveHooks.running = o
-	defer func() { s.leaveHooks.running = outer }()
+	outer := lv.hookOf
+	lv.hookOf = o
+	defer func() { lv.hookOf = outer }()
 
-	err := s.guarded(func() error {
+	err := lv.guarded(func() error {
 		return a.allOrNothing(
 			func() error { return o.Behaviour.BeforeLeave(a.routine.Context(), o.Instance, to) },
 			func() error { return nil },
@@ -180,23 +155,23 @@ func (a *Handler) runLeaveHook(o *Object, to do.Location) error {
 	if err == nil {
 		return nil
 	}
-	if a.triesLeaveAgain(err) {
+	if lv.triesAgain(a, err) {
 		return cmp.Or(a.mustRetry, err)
 	}
 
 	// The hooks of the objects that it has moved away are undone, too.
-	visited := s.leaveHooks.visited
+	visited := lv.visited
 	own := visited[o]
 	maps.DeleteFunc(visited, func(_ *Object, place int) bool { return place > own })
 
 	a.mustRetry = nil
-	o.reportLeaveHook(err)
+	lv.reportHook(o, err)
 	return nil
 }
 
-// triesLeaveAgain reports whether a hook has failed for a reason that a later attempt to leave will not meet: a
+// triesAgain reports whether a hook has failed for a reason that a later attempt to leave will not meet: a
 // conflict, or a zone that is waking.
-func (a *Handler) triesLeaveAgain(err error) bool {
+func (lv *leaving) triesAgain(a *Handler, err error) bool {
 	_, staysAsleep := errors.AsType[staysAsleepError](err)
 	switch {
 	case a.mustRetry != nil && a.repeatable(), errors.Is(a.mustRetry, errStale), errors.Is(err, errStale):
@@ -207,62 +182,59 @@ func (a *Handler) triesLeaveAgain(err error) bool {
 	return false
 }
 
-// reportLeaveHook logs that the object leaves without the changes of a hook.
-func (o *Object) reportLeaveHook(err error) {
+// reportHook logs that the object leaves without the changes of a hook.
+func (lv *leaving) reportHook(o *Object, err error) {
 	err = fmt.Errorf("%w (its changes are undone, and the object leaves without them)", err)
-	o.s.Report(&repository.HandlerError{Handler: leaveHookName, Class: o.Class.Name(), DO: o.ID, Err: err})
+	lv.Report(&repository.HandlerError{Handler: leaveHookName, Class: o.Class.Name(), DO: o.ID, Err: err})
 }
 
-// AskedToLeave is called for each AskLeave of the object's State, which repeats it until the object is gone. from is
+// asked is called for each AskLeave of the object's State, which repeats it until the object is gone. from is
 // the sender of that question.
-func (o *Object) AskedToLeave(from do.Channel) {
+func (lv *leaving) asked(o *Object, from do.Channel) {
 	if o.departing || o.isDeleting() {
 		return
 	}
 	o.departing = true
 
 	if o.remover != nil {
-		o.remover.leaveSessionWork()
+		lv.sessions.leave(o.remover)
 	}
 	if from.Kind != do.KindSession {
 		from = o.Owner
 	}
-	o.s.AfterRequests(from, o, func() {
+	lv.sessions.afterRequests(from, o, func() {
 		o.departing = false
 		if !o.Runs || o.isDeleting() { // the State asks the next AI
 			return
 		}
 
-		o.anyBelow(func(x *Object) bool {
-			return false
-		})
-		o.depart(o.s.leaveHooks.any)
+		lv.depart(o, lv.any)
 	})
 }
 
 // depart starts the handler that lets the object leave memory.
-func (o *Object) depart(withHooks bool) {
+func (lv *leaving) depart(o *Object, withHooks bool) {
 	o.departing = true
 	changes := false // the last run has had some
 
 	a := &Handler{What: leaveHookName, Object: o, After: func(error) {}} // with After, errors are not logged twice
 	a.Task = func(context.Context) (err error) {
-		changes, err = a.leave(withHooks)
+		changes, err = lv.leave(a, withHooks)
 		return err
 	}
-	a.Refused = func(err error) { o.departureFailed(err, withHooks, changes) }
-	o.s.Spawn(a)
+	a.Refused = func(err error) { lv.departureFailed(o, err, withHooks, changes) }
+	lv.handlers.Spawn(a)
 }
 
 // leave is the task of that handler. It reports whether the hooks have changed anything.
-func (a *Handler) leave(withHooks bool) (changes bool, err error) {
+func (lv *leaving) leave(a *Handler, withHooks bool) (changes bool, err error) {
 	o := a.Object
 	if !o.Runs || o.isDeleting() {
 		return false, fmt.Errorf("repository: leave %s: %w", o.ID, &wire.Error{Code: wire.CodeGone})
 	}
 
 	if withHooks {
-		if err := a.runLeaveHooks(o, do.Location{}); err != nil {
+		if err := lv.runHooks(a, o, do.Location{}); err != nil {
 			return false, err
 		}
 	}
@@ -280,7 +252,7 @@ func (a *Handler) leave(withHooks bool) (changes bool, err error) {
 
 // departureFailed is called when the transaction of a logout was not applied. If the reason may pass, the State's next
 // question starts another attempt. Otherwise the object leaves without the changes of its hooks.
-func (o *Object) departureFailed(err error, withHooks, changes bool) {
+func (lv *leaving) departureFailed(o *Object, err error, withHooks, changes bool) {
 	o.departing = false
 	is := func(code wire.Code) bool { return errors.Is(err, code) }
 
@@ -288,58 +260,32 @@ func (o *Object) departureFailed(err error, withHooks, changes bool) {
 	case !withHooks || errors.Is(err, loop.ErrClosed) || is(wire.CodeLinkLost) || is(wire.CodeUnknown):
 	case o.Gone:
 		if changes {
-			o.reportLeaveHook(fmt.Errorf("it came too late: %w", err))
+			lv.reportHook(o, fmt.Errorf("it came too late: %w", err))
 		}
 	case !o.Runs || isTransit(err) || went(err):
 	case errors.Is(err, errStale) || slices.ContainsFunc(passingCodes, is):
 		err = fmt.Errorf("%w (it is tried again while the state server waits)", err)
-		o.s.Report(&repository.HandlerError{Handler: leaveHookName, Class: o.Class.Name(), DO: o.ID, Err: err})
+		lv.Report(&repository.HandlerError{Handler: leaveHookName, Class: o.Class.Name(), DO: o.ID, Err: err})
 	default:
-		o.reportLeaveHook(err)
-		o.depart(false)
+		lv.reportHook(o, err)
+		lv.depart(o, false)
 	}
 }
 
 // passingCodes are the refusals that the same transaction may not meet a second later.
 var passingCodes = []wire.Code{wire.CodeAway, wire.CodeNotReady, wire.CodeOverload, wire.CodeTimeout, wire.CodeReadOnly}
 
-// announceLeaveHook tells one State, or all, that this AI has OnBeforeLeave. A process that waits for its role does so
+// announce tells one State, or all, that this AI has OnBeforeLeave. A process that waits for its role does so
 // when it gets that.
-func (s *State) announceLeaveHook(to do.Channel) {
-	if s.HasLeaveHook() && s.Shards.Answered() && (s.role.taken || !s.role.wanted()) {
-		s.send(to, &wire.LeaveHook{Turn: s.role.turn})
+func (lv *leaving) announce(to do.Channel) {
+	if lv.any && lv.link.Shards.Answered() && (lv.role.taken || !lv.role.wanted()) {
+		lv.link.send(to, &wire.LeaveHook{Turn: lv.role.turn})
 	}
 }
 
-// receiveAskLeave lets an object leave. If it is not here yet, the State will ask again.
-func (s *State) receiveAskLeave(from do.Channel, b *wire.AskLeave) {
-	if o := s.Objects[b.DO]; o != nil && o.Runs && o.Version.Inc == b.Version.Inc {
-		o.AskedToLeave(from)
-	}
-}
-
-// receiveBarrier answers when this process has handled what a session has sent before.
-func (s *State) receiveBarrier(b *wire.Call) {
-	in := &Incoming{Context: b.Context, Caller: b.Caller, ID: b.DO, Field: b.Field}
-	s.AfterRequests(b.Caller, s.Objects[b.DO], func() {
-		reply := wire.CallReply{Context: in.Context, DO: in.ID, Field: in.Field}
-		if s.uberdogs[in.ID] != nil {
-			s.AnswerCall(in, reply)
-			return
-		}
-
-		o := s.Objects[in.ID]
-		if o == nil || !o.Runs { // the State then asks the next AI, which may have been passed the session's requests
-			o, reply.Code = s.Absent(in.ID), wire.CodeNoObject
-		}
-		s.Writes.EmitReply(nil, in, reply, o)
-	})
-}
-
-// noteRemoval is called with each request that a handler makes.
-func (s *State) noteRemoval(request wire.Body) {
-	switch request.(type) {
-	case *wire.DeleteRAM, *wire.Unload:
-		s.NoteRemoval(request.Facts().DO)
+// receiveAsk lets an object leave. If it is not here yet, the State will ask again.
+func (lv *leaving) receiveAsk(from do.Channel, b *wire.AskLeave) {
+	if o := lv.Objects[b.DO]; o != nil && o.Runs && o.Version.Inc == b.Version.Inc {
+		lv.asked(o, from)
 	}
 }

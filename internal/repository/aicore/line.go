@@ -66,7 +66,7 @@ func (a *Handler) joinLine() {
 		return
 	}
 
-	ts, l := &a.s.Writes.turns, a.line()
+	ts, l := &a.s.turns, a.line()
 	a.turn = &turn{line: l}
 	ts.waiting++
 	if l.object != nil {
@@ -81,7 +81,7 @@ func (a *Handler) leaveLine() {
 		return
 	}
 
-	ts, l := &a.s.Writes.turns, a.turn.line
+	ts, l := &a.s.turns, a.turn.line
 	a.turn = nil
 	ts.waiting--
 
@@ -107,8 +107,8 @@ func (a *Handler) leaveLine() {
 // awaitTurn waits until the handler may start, and reports whether it had to. After an error it does not start. It is
 // still in its line.
 func (a *Handler) awaitTurn() (waited bool, err error) {
-	ts := &a.s.Writes.turns
-	if a.turn == nil && (len(ts.lines) == 0 || ts.lines[a.line()] == nil) && a.Object.inTransit() == nil {
+	ts := &a.s.turns
+	if a.turn == nil && (len(ts.lines) == 0 || ts.lines[a.line()] == nil) && a.s.transits.of(a.Object) == nil {
 		return false, nil
 	}
 	if a.turn == nil && a.retries.total == 0 && ts.waiting >= maxQueued {
@@ -135,10 +135,10 @@ func (a *Handler) awaitTurn() (waited bool, err error) {
 func (a *Handler) standInLine(follows bool) (err error) {
 	s, t, ctx := a.s, a.turn, a.routine.Context()
 	for err == nil {
-		switch transit := a.Object.inTransit(); {
+		switch transit := a.s.transits.of(a.Object); {
 		case t.gate.IsClosed():
 			err = t.gate.Await(ctx, &s.Scheduler, a.name(), s.Scheduler.DeadlineOrNever(ctx))
-		case t.line.object != nil && s.Writes.turns.lines[t.line][0] != a:
+		case t.line.object != nil && s.turns.lines[t.line][0] != a:
 			t.waiter = &loop.Waiter{What: a.name(), Context: ctx}
 			_, err = s.Scheduler.Await(t.waiter, s.Scheduler.DeadlineOrNever(ctx))
 		case transit != nil && follows:

@@ -18,6 +18,9 @@ type clusterLink struct {
 	channel  do.Channel        // the AI's own
 	uberdogs map[do.ID]*Object // that it serves, also by the ids of its names
 	routes   map[do.ID]*route  // by UberDOG
+	Shards   Shards
+	failure  error      // why the AI cannot continue; nil: it can
+	Phase    wire.Phase // of the running part of a spread tick, if agents are to gather its output
 	out      wire.Outbox
 	ticks    tickSets
 	steps    roundSteps
@@ -65,7 +68,7 @@ func (s *State) ownerChanged(b *wire.LinkLost) {
 		ended := *b
 		ended.Dead, b = false, &ended
 	}
-	s.Writes.BookAll()
+	s.lane.bookAll()
 	lost := func(w *Write) bool { return lostWith(w, b) }
 	if !b.Dead {
 		s.reloads.doubtLinks(b)
@@ -129,7 +132,7 @@ func (s *State) Away(now int64) {
 	s.Advance(now)
 	s.earlyMessages, s.reloads.away = nil, true // Rejoin will ask for the present state
 	s.arrivals.forget()
-	s.NoteCutOff()
+	s.handBacks.noteCutOff()
 	s.Shards.Doubt()
 	s.cutOff()
 	s.Scheduler.Drain()

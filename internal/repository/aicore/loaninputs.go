@@ -16,9 +16,9 @@ type directInputs struct {
 	stored []byte // with ahead: the State's value; nil: unset
 }
 
-// ReceiveInput takes inputs that have come straight from an agent. Those for a loan that has ended are dropped: the
+// receiveInput takes inputs that have come straight from an agent. Those for a loan that has ended are dropped: the
 // agent sends them to the State when it hears of that.
-func (o *Object) ReceiveInput(in *wire.Input) {
+func (ls *loans) receiveInput(o *Object, in *wire.Input) {
 	l := o.loan
 	f, value := fieldset.Lone(o.Class, in.Fields)
 	if l == nil || l.stage == loanNone || l.number != in.Loan || f == nil || !f.Keywords.Has(fields.Input) {
@@ -35,7 +35,7 @@ func (o *Object) ReceiveInput(in *wire.Input) {
 }
 
 // receiveStoredInput takes a value of the input field from the State, unless a later one has overtaken it.
-func (o *Object) receiveStoredInput(f *do.Field, value []byte, from Caller) {
+func (ls *loans) receiveStoredInput(o *Object, f *do.Field, value []byte, from Caller) {
 	if l := o.loan; l != nil && l.inputs.ahead {
 		if bypass.Older(value, o.Values[f.Slot]) {
 			l.inputs.stored = append(l.inputs.stored[:0], value...)
@@ -48,7 +48,7 @@ func (o *Object) receiveStoredInput(f *do.Field, value []byte, from Caller) {
 
 // takeDirectInputs returns the inputs that the State lacks, and gives the field the State's value again. The State
 // sends them back, or to the next AI, unless their sender has lost the object.
-func (o *Object) takeDirectInputs() fields.Map {
+func (ls *loans) takeDirectInputs(o *Object) fields.Map {
 	f, _ := o.Class.Inputs()
 	if !o.loan.inputs.ahead || f == nil || o.Values[f.Slot] == nil {
 		return fields.EmptyMap()
@@ -57,4 +57,13 @@ func (o *Object) takeDirectInputs() fields.Map {
 	inputs := fields.MapOf(fields.Pair{Number: f.Number, Value: o.Values[f.Slot]})
 	o.Store(f, o.loan.inputs.stored)
 	return inputs
+}
+
+func (ls *loans) receiveInputs(b *wire.Inputs) {
+	for i := range b.Inputs {
+		if o := ls.Objects[b.Inputs[i].DO]; o != nil {
+			ls.receiveInput(o, &b.Inputs[i])
+			ls.Scheduler.Drain()
+		}
+	}
 }

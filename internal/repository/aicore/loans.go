@@ -40,7 +40,11 @@ const (
 
 // loans has what an AI has borrowed.
 type loans struct {
-	s *State
+	*env
+	link    *clusterLink
+	reloads *reloads
+	role    *role
+	lane    *lane
 
 	all        objectSet   // those whose loans are not loanNone
 	sweepTimer *loop.Timer // nil if all is empty
@@ -93,8 +97,8 @@ const (
 // noteStep is told of a set that is about to take the lane. It returns the object's loan, of any stage, if the set
 // changes just the field that can be lent. Otherwise it returns nil.
 func (ls *loans) noteStep(p *Op) *loan {
-	o, now := p.Object, ls.s.Now()
-	if ls.s.Config.Borrowing.After == 0 || len(p.Old) != 1 || p.Old[0].Value == nil {
+	o, now := p.Object, ls.Now()
+	if ls.Config.Borrowing.After == 0 || len(p.Old) != 1 || p.Old[0].Value == nil {
 		return nil
 	}
 	f, _ := fieldset.Lone(o.Class, p.Fields)
@@ -126,13 +130,12 @@ func (ls *loans) noteStep(p *Op) *loan {
 
 // ask returns the number of the loan for which a step with some context asks, or 0. l may be nil.
 func (ls *loans) ask(o *Object, l *loan, context uint32) uint32 {
-	s := ls.s
-	if l == nil || s.Now() < l.notBefore || !ls.s.MayBorrow(o.ID) {
+	if l == nil || ls.Now() < l.notBefore || !ls.mayBorrow(o.ID) {
 		return 0
 	}
 
 	if l.stage == loanNone {
-		if l.inRow < s.Config.Borrowing.After {
+		if l.inRow < ls.Config.Borrowing.After {
 			return 0
 		}
 		l.stage = loanAsked
@@ -140,7 +143,7 @@ func (ls *loans) ask(o *Object, l *loan, context uint32) uint32 {
 		ls.all[o] = struct{}{}
 		ls.sweepLater()
 	}
-	l.usedAt = s.Now()
+	l.usedAt = ls.Now()
 	return l.number
 }
 
@@ -149,7 +152,7 @@ func (ls *loans) answered(o *Object, done *wire.SetDone) {
 	l := o.loan
 	switch {
 	case !done.Lent:
-		l.notBefore = ls.s.Now() + int64(ls.s.Config.Borrowing.Pause)
+		l.notBefore = ls.Now() + int64(ls.Config.Borrowing.Pause)
 		if l.shown == 0 && o.inLane == 0 {
 			ls.forget(o)
 		}
@@ -179,23 +182,23 @@ func (l *loan) confirm(serial uint16) {
 	}
 }
 
-// Recall returns the object's loan because its State wants it back.
-func (o *Object) Recall() {
+// recall returns the object's loan because its State wants it back.
+func (ls *loans) recall(o *Object) {
 	if o.loan != nil {
-		o.loan.notBefore = o.s.Now() + int64(o.s.Config.Borrowing.Pause)
-		o.returnLoan()
+		o.loan.notBefore = ls.Now() + int64(ls.Config.Borrowing.Pause)
+		ls.giveBack(o)
 	}
 }
 
-// returnLoan reports the object's last step, and ends its loan, if it has one.
-func (o *Object) returnLoan() {
-	l, ls := o.loan, &o.s.Writes.loans
+// giveBack reports the object's last step, and ends its loan, if it has one.
+func (ls *loans) giveBack(o *Object) {
+	l := o.loan
 	if l == nil || l.stage == loanNone {
 		return
 	}
 
-	o.book() // the answer to a Write grants no loan
-	ls.s.SendReturn(&wire.ReturnLoan{DO: o.ID, Loan: l.number, Serial: l.shown, Inputs: o.takeDirectInputs()})
+	ls.lane.book(o) // the answer to a Write grants no loan
+	ls.link.SendReturn(&wire.ReturnLoan{DO: o.ID, Loan: l.number, Serial: l.shown, Inputs: ls.takeDirectInputs(o)})
 	ls.forget(o)
 }
 
@@ -213,14 +216,14 @@ func (ls *loans) beforeWrite(w *Write) {
 		}
 	}
 	for _, o := range sortByID(lent) {
-		o.returnLoan()
+		ls.giveBack(o)
 	}
 }
 
 // appendBelow appends the borrowed objects below a parent. The search has begun at top, which it meets again if the
 // moves that this process has made or heard of form a cycle.
 func (ls *loans) appendBelow(lent []*Object, parent, top *Object) []*Object {
-	for _, byZone := range ls.s.places[parent.ID] {
+	for _, byZone := range ls.places[parent.ID] {
 		for _, children := range byZone {
 			for o := range children {
 				if _, is := ls.all[o]; is {
@@ -242,17 +245,17 @@ func (ls *loans) forget(o *Object) {
 	delete(ls.all, o)
 }
 
-// ReturnLoans reports all steps, and ends all loans.
-func (ws *writes) ReturnLoans() {
-	ws.loans.reportAll()
-	for _, o := range ws.loans.all.Sorted() {
-		o.returnLoan()
+// giveBackAll reports all steps, and ends all loans.
+func (ls *loans) giveBackAll() {
+	ls.reportAll()
+	for _, o := range ls.all.Sorted() {
+		ls.giveBack(o)
 	}
 }
 
 func (ls *loans) sweepLater() {
 	if ls.sweepTimer == nil && len(ls.all) > 0 {
-		ls.sweepTimer = ls.s.Timers.After(loanSweepEvery, ls.sweep)
+		ls.sweepTimer = ls.Timers.After(loanSweepEvery, ls.sweep)
 	}
 }
 
@@ -260,14 +263,26 @@ func (ls *loans) sweepLater() {
 func (ls *loans) sweep() {
 	var idle []*Object
 	for o := range ls.all {
-		if ls.s.Now()-o.loan.usedAt >= maxLoanIdle {
+		if ls.Now()-o.loan.usedAt >= maxLoanIdle {
 			idle = append(idle, o)
 		}
 	}
 	for _, o := range sortByID(idle) {
-		o.returnLoan()
+		ls.giveBack(o)
 	}
 
 	ls.sweepTimer = nil
 	ls.sweepLater()
+}
+
+// mayBorrow reports whether the process may ask the State of an object for a loan now.
+func (ls *loans) mayBorrow(id do.ID) bool {
+	linked := ls.link.failure == nil && !ls.reloads.away && ls.link.Shards.Known(id)
+	return linked && !ls.role.leaving
+}
+
+func (ls *loans) receiveRecall(b *wire.RecallLoan) {
+	if o := ls.Objects[b.DO]; o != nil {
+		ls.recall(o)
+	}
 }

@@ -113,7 +113,7 @@ func (s *State) MessageRow() do.ID {
 
 // Sender returns the object whose method the running handler is in, or zero.
 func (a *Handler) Sender() do.ID {
-	switch leaving := a.s.leaveHooks.running; {
+	switch leaving := a.s.leaving.hookOf; {
 	case leaving != nil: // its hook is a part of the handler that moves it
 		return leaving.ID
 	case a.Object != nil:

@@ -51,7 +51,7 @@ func (o *Object) valueChanged(f *do.Field) {
 	if f.Keywords.Has(fields.Position) {
 		o.s.near.changed(o)
 	}
-	o.stir(f)
+	o.s.inputs.stir(o, f)
 }
 
 func (n *near) update(o *Object) {
@@ -120,7 +120,7 @@ const maxRadius = 1e150
 // Near returns the Go objects that are listed as a *T within a radius of x's present position, without x, the nearest first. They are
 // in x's zone, or on the same grid if its parent has one.
 func Near[T any](s *State, x *do.Object, radius float64) []*T {
-	s.lookAbroad(x.Location().Parent)
+	s.transits.lookAbroad(x.Location().Parent)
 	centre := s.recordOf(x)
 	checkList[T](s)
 	if centre == nil || centre.Instance == nil || !(radius >= 0) {
@@ -140,8 +140,8 @@ func Near[T any](s *State, x *do.Object, radius float64) []*T {
 	radius = min(radius, maxRadius)
 	grid, onGrid := s.GridBelow(centre.At.Parent)
 	onGrid = onGrid && grid.Contains(centre.At.Zone)
-	stored := comesWithZones[T](s)
-	s.lookAround(&circle{at: centre.At, grid: grid, x: cx, y: cy, radius: radius}, centre, stored)
+	stored := comesWithZones[T](&s.Zones)
+	s.Waking.lookAround(&circle{at: centre.At, grid: grid, x: cx, y: cy, radius: radius}, centre, stored)
 	s.noteListing()
 	hits := make([]hit, 0, usualHits)
 	for t := range s.places[centre.At.Parent] {
@@ -156,7 +156,7 @@ func Near[T any](s *State, x *do.Object, radius float64) []*T {
 	slices.SortFunc(hits, hit.compare)
 	list := make([]*Object, 0, len(hits))
 	for _, h := range hits {
-		if h.o != centre && (!onGrid || grid.Contains(h.o.At.Zone)) && (!stored || s.sees(h.o.At)) {
+		if h.o != centre && (!onGrid || grid.Contains(h.o.At.Zone)) && (!stored || s.Zones.sees(h.o.At)) {
 			list = append(list, h.o)
 		}
 	}

@@ -1,11 +1,14 @@
 package aicore
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/loop"
 )
@@ -18,11 +21,7 @@ type Object struct {
 	Runs bool // this side is its AI
 	repository.Record
 
-	ungenerated bool     // its OnGenerate or OnRunHere was parked, and has not ended
-	departing   bool     // a handler lets it leave memory: see leaving.go
-	remover     *Handler // has asked for it to leave memory; nil: none has
-	hasCrossed  bool     // it has been in another location since it came here
-
+	objectZones
 	slow slowWalk
 
 	stray strayEntry
@@ -41,12 +40,12 @@ type Object struct {
 	place      placeEntry
 	zone       zoneEntry
 	residence  residence
-	undecided  int       // its handlers in State.undecided
-	handBack   *handBack // nil: its State is not waiting for one
-	inputs     *inputs   // nil: this side has never been its AI, or the class has none
-	trail      *trail    // nil unless this side is an AI process, and the position is timed
-	attached   uint64    // State.attached when it got its Go object
-	usedBy     uint64    // number of the last handler that used it
+	departure
+	objectHandBack
+	inputs   *objectInputs // nil: this side has never been its AI, or the class has none
+	trail    *trail        // nil unless this side is an AI process, and the position is timed
+	attached uint64        // State.attached when it got its Go object
+	usedBy   uint64        // number of the last handler that used it
 
 	RanAtEnd        bool                // this side was its AI when it went
 	RanBefore       bool                // this side was its AI, and has the values of that time
@@ -57,7 +56,6 @@ type Object struct {
 	Generated       bool                // OnGenerate has run, or is queued
 	held            *Write              // what ticks have changed and not sent yet; nil: nothing
 	timers          map[*Timer]struct{} // that end with it
-	backlog         *backlog            // nil: no handler with its goods has ever waited for a zone
 	Doubt           *doubt              // nil: its present values are known, but for open writes
 }
 
@@ -91,8 +89,15 @@ type moving struct {
 	told      do.Version // of the last move of which the State has told an AI
 }
 
-// Absent returns a record that stands for an object which is not here, to address an answer through its State.
-func (s *State) Absent(id do.ID) *Object { return &Object{s: s, Record: repository.Record{ID: id}} }
+// absent returns a record that stands for an object which is not here, to address an answer through its State.
+func (ws *writes) absent(id do.ID) *Object {
+	return &Object{s: ws.s, Record: repository.Record{ID: id}}
+}
+
+// standIn returns a record without values that stands for a row or a mark of the object's class, in an op.
+func (o *Object) standIn(id do.ID) *Object {
+	return &Object{s: o.s, Record: repository.Record{ID: id, Class: o.Class}}
+}
 
 // NewObject makes a record without values. It is not in the table yet.
 func (s *State) NewObject(id do.ID, class *do.Class) *Object {
@@ -207,4 +212,101 @@ func (s *State) UberDOGRecord(id do.ID, side do.Side) (*Object, error) {
 // Tell reports an event to Config.Heard.
 func (o *Object) Tell(t repository.Turn, f *do.Field, old, value []byte) {
 	o.Record.Tell(o.s.Config.Heard, t, f, old, value)
+}
+
+// upward yields the object and its ancestors, as far as they are here. o may be nil.
+func (o *Object) upward(yield func(*Object) bool) {
+	for n := 0; o != nil && n <= len(o.s.Objects); n++ { // own moves may have made a cycle, which the State will refuse
+		if !yield(o) {
+			return
+		}
+		o = o.s.Objects[o.At.Parent]
+	}
+}
+
+// firstRow returns the row that the database makes for a new object.
+func (o *Object) firstRow() (fields.Map, error) {
+	o.s.Builder.Reset()
+	if err := o.Instance.Entry(&o.s.Builder); err != nil {
+		return nil, fmt.Errorf("repository: create %s: %w", o.Class, err)
+	}
+	values := o.s.Builder.Map()
+
+	var pairs []fields.Pair
+	for _, f := range persist.RowFields(o.Class) {
+		value, given := values.Get(f.Number)
+		if f.Number == decl.PlaceField {
+			value = fields.AppendString(nil, o.At.String())
+		} else if !given {
+			value = f.Default
+		}
+		if value != nil && f.Kind == do.FieldState && f.Keywords.Has(fields.DB) {
+			pairs = append(pairs, fields.Pair{Number: f.Number, Value: value})
+		}
+	}
+	return fields.MapOf(pairs...), nil
+}
+
+// childrenRunHere returns the children that this side runs, in the order of their ids.
+func (o *Object) childrenRunHere() (children []*Object) {
+	for _, byZone := range o.s.places[o.ID] {
+		for _, set := range byZone {
+			for child := range set {
+				if child.Runs {
+					children = append(children, child)
+				}
+			}
+		}
+	}
+	return sortByID(children)
+}
+
+// anyBelow reports whether is holds for the object, or for a descendant that this side runs.
+func (o *Object) anyBelow(is func(*Object) bool) bool {
+	list := []*Object{o}
+	for i := 0; i < len(list); i++ {
+		if is(list[i]) {
+			return true
+		}
+
+		// Own moves may have made a cycle, which the State will refuse.
+		list = append(list, slices.DeleteFunc(list[i].childrenRunHere(), func(c *Object) bool { return c == o })...)
+	}
+	return false
+}
+
+// SaveOutsideChanges sends the changes that were made outside of handlers.
+func (o *Object) SaveOutsideChanges() {
+	o.UndoSuspect()
+	ops, err := o.TakeChanges()
+	if err != nil {
+		o.s.Report(err)
+		return
+	}
+	o.s.Writes.Emit(ops, &Write{})
+}
+
+// pending returns a field with open writes, or nil.
+func (o *Object) pending(n fields.Number) *repository.Pending {
+	if !o.Writes(n) {
+		return nil
+	}
+
+	o.s.lane.book(o)
+	return o.Pending.Field(n)
+}
+
+// Writes reports whether a field has an open write, a set in the lane, or a step that is not reported.
+func (o *Object) Writes(n fields.Number) bool {
+	if o.loan.owes() && o.loan.field.Number == n {
+		return true
+	}
+
+	l := &o.s.lane
+	for set := l.at(o.inLane); set != nil; set = l.at(set.previous) {
+		if slices.ContainsFunc(set.old, func(x repository.OldValue) bool { return x.Field.Number == n }) {
+			return true
+		}
+	}
+	return o.Pending.Field(n) != nil
 }

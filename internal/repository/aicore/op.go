@@ -57,7 +57,7 @@ type Op struct {
 
 // begin notes that the op's fields, or its object's location, have one more open write.
 func (p *Op) begin() {
-	switch p.Object.book(); p.Kind {
+	switch p.Object.s.lane.book(p.Object); p.Kind {
 	case OpSet, OpUnset:
 		for _, x := range repository.OncePerField(p.Old) {
 			p.Object.Pending.Begin(x.Field.Number, x.Value)

@@ -136,7 +136,7 @@ func (ps *predecessors) add(x *Write, used bool) {
 // writers adds the writes that change an object, back to the last one that depends on those before it, and returns its number.
 func (ps *predecessors) writers(o *Object, changes bool) (since uint64) {
 	if changes || o.inLane != 0 { // to read an object is no reason for its report
-		o.book()
+		o.s.lane.book(o)
 	}
 	for _, x := range slices.Backward(o.Unanswered) {
 		if !changes && (len(x.Ops) == 0 || x.fleeting()) {
@@ -167,7 +167,7 @@ func (ps *predecessors) changes(o *Object) {
 
 // below adds what a move or deletion of an object follows.
 func (ps *predecessors) below(o *Object) {
-	if o.s.Writes.bookBelow(o); o.open != nil {
+	if o.s.lane.bookBelow(o); o.open != nil {
 		for _, x := range o.open.below {
 			ps.add(x, x.changesTree())
 		}
@@ -222,8 +222,8 @@ func (ws *writes) ancestors(w *Write, fn func(*Object)) {
 
 // predecessorsOf returns the writes that a new one follows. The result is valid until the next call.
 func (ws *writes) predecessorsOf(w *Write) []earlier {
-	w.Commit.report()
-	w.about.report()
+	ws.s.loans.report(w.Commit)
+	ws.s.loans.report(w.about)
 
 	ps := predecessors{w: w, list: ws.scratch[:0]}
 	w.eachObject(func(o *Object, p *Op) {

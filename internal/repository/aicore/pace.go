@@ -34,14 +34,14 @@ type pace struct {
 	sizes   [2]int64 // how many new inputs the last packets had
 }
 
-// paceInputs is told of each value that a field gets.
-func (o *Object) paceInputs(f *do.Field, value []byte) {
+// pace is told of each value that a field gets.
+func (pi *playerInputs) pace(o *Object, f *do.Field, value []byte) {
 	if o.trail == nil || o.inputs == nil || !f.Keywords.Has(fields.Input) {
 		return
 	}
 
 	if newest, n := inputWindow(value); n > 0 {
-		o.inputs.pace.arrive(o.s.Now(), o.inputPeriod(), newest, n)
+		o.inputs.pace.arrive(pi.Now(), o.inputPeriod(), newest, n)
 	}
 }
 

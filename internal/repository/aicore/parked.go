@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
@@ -29,6 +28,7 @@ import (
 type parking struct {
 	loop.Gate // is open when the handler goes on
 
+	parked *parkedHandlers
 	a      *Handler
 	by     cause
 	need   *asleepError
@@ -37,9 +37,17 @@ type parking struct {
 	timer  *loop.Timer // for the next check of a handler with goods; nil: none
 }
 
-// parkedHandlers has the parked handlers by what may end their wait: the news of a do.Location, the move or end of an
-// *Object, or the loss of the parent with a do.ID.
-type parkedHandlers map[any]map[*parking]struct{}
+// parkedHandlers has the handlers that wait for a zone which they may not wake.
+type parkedHandlers struct {
+	*env
+	Zones  *zones
+	Waking *waking
+	turns  *turns
+
+	// byKey has them by what may end their wait: the news of a do.Location, the move or end of an *Object, or the loss of
+	// the parent with a do.ID.
+	byKey map[any]map[*parking]struct{}
+}
 
 // maxParkedTasks is how many handlers that ticks and timers have started by Do can be parked for one object.
 const maxParkedTasks = 64
@@ -52,30 +60,30 @@ var errNotHeld = fmt.Errorf("nobody holds the object's own zone, so it wakes no 
 	&wire.Error{Code: wire.CodeAsleep})
 
 // newParking begins the wait of the handler. It returns nil if that cannot be parked.
-func (a *Handler) newParking(need *asleepError) *parking {
-	s, p := a.s, &parking{a: a, by: a.causeOf(need), need: need}
-	p.by.home = p.by.zone()
-	tooMany := a.cause.recurs && len(s.parked[tasksOf{p.by.object}]) >= maxParkedTasks
+func (ps *parkedHandlers) newParking(a *Handler, need *asleepError) *parking {
+	p := &parking{parked: ps, a: a, by: ps.Waking.causeOf(a, need), need: need}
+	p.by.home = ps.Zones.homeOf(p.by)
+	tooMany := a.cause.recurs && len(ps.byKey[tasksOf{p.by.object}]) >= maxParkedTasks
 	if a.Call != nil || (tooMany && !a.carriesGoods()) || p.abandoned() {
 		return nil
 	}
 
 	a.parking = p
 	p.list()
-	s.Scheduler.Enqueue(loop.Runnable{Step: p.check}) // the zone of a refused call may be awake by now
+	ps.Scheduler.Enqueue(loop.Runnable{Step: p.check}) // the zone of a refused call may be awake by now
 	return p
 }
 
 // park parks a handler that is undone, and reports whether it could.
-func (a *Handler) park(need *asleepError) bool {
-	if a.newParking(need) == nil {
+func (ps *parkedHandlers) park(a *Handler, need *asleepError) bool {
+	if ps.newParking(a, need) == nil {
 		need.refused = true
 		return false
 	}
 
 	a.retries.wakeUntil = 0
 	a.waitAt(&a.parking.Gate)
-	a.s.Writes.turns.waiting--
+	ps.turns.waiting--
 	if a.isOnGenerate() || a.isOnRunHere() {
 		a.Object.ungenerated = true
 	}
@@ -83,8 +91,8 @@ func (a *Handler) park(need *asleepError) bool {
 }
 
 // parkInCall suspends the running handler until its refused call is worth repeating.
-func (a *Handler) parkInCall(ctx context.Context, need *asleepError) error {
-	p := a.newParking(need)
+func (ps *parkedHandlers) parkInCall(ctx context.Context, a *Handler, need *asleepError) error {
+	p := ps.newParking(a, need)
 	if p == nil {
 		return errNotHeld
 	}
@@ -92,7 +100,7 @@ func (a *Handler) parkInCall(ctx context.Context, need *asleepError) error {
 	timer := a.timer
 	a.timer = nil // the run stays busy, so that its timer starts no others
 	p.inCall = true
-	err := p.Await(ctx, &a.s.Scheduler, a.name(), a.s.Scheduler.DeadlineOrNever(ctx))
+	err := p.Await(ctx, &ps.Scheduler, a.name(), ps.Scheduler.DeadlineOrNever(ctx))
 	a.timer = timer
 	p.end()
 
@@ -105,15 +113,10 @@ func (a *Handler) parkInCall(ctx context.Context, need *asleepError) error {
 	return nil
 }
 
-// isOnGenerate reports whether the handler is OnGenerate.
-func (a *Handler) isOnGenerate() bool {
-	return a.Object != nil && a.What == repository.Generate.String()
-}
-
 // missing returns a zone that the handler needs and that is not awake, or the zero Location.
 func (p *parking) missing() do.Location {
 	for _, zone := range p.need.zones {
-		if at := (do.Location{Parent: p.need.parent, Zone: zone}); p.need.unknown || !p.a.s.Awake(at) {
+		if at := (do.Location{Parent: p.need.parent, Zone: zone}); p.need.unknown || !p.parked.Zones.Awake(at) {
 			return at
 		}
 	}
@@ -133,12 +136,11 @@ func (p *parking) abandoned() bool {
 		return false
 	}
 
-	z := p.a.s.zones[p.by.home.Parent]
+	z := p.parked.Zones.byParent[p.by.home.Parent]
 	return z == nil || z.phases[p.by.home.Zone] == 0
 }
 
 func (p *parking) list() {
-	s := p.a.s
 	p.keys = append(p.keys, p.by.home, p.missing(), p.by.home.Parent, p.need.parent)
 	if p.a.cause.recurs {
 		p.keys = append(p.keys, tasksOf{p.by.object})
@@ -151,15 +153,15 @@ func (p *parking) list() {
 	}
 
 	for _, key := range p.keys {
-		if s.parked[key] == nil {
-			s.parked[key] = make(map[*parking]struct{})
+		if p.parked.byKey[key] == nil {
+			p.parked.byKey[key] = make(map[*parking]struct{})
 		}
-		s.parked[key][p] = struct{}{}
+		p.parked.byKey[key][p] = struct{}{}
 	}
 }
 
 func (p *parking) unlist() {
-	all := p.a.s.parked
+	all := p.parked.byKey
 	for _, key := range p.keys {
 		delete(all[key], p)
 		if len(all[key]) == 0 {
@@ -173,11 +175,11 @@ func inOrder(set map[*parking]struct{}) []*parking {
 	return slices.SortedFunc(maps.Keys(set), func(x, y *parking) int { return cmp.Compare(x.a.arrival, y.a.arrival) })
 }
 
-// recheckParked has the handlers with a key checked, once the present message or handler is done.
-func (s *State) recheckParked(key any) {
-	if set := s.parked[key]; set != nil {
+// recheck has the handlers with a key checked, once the present message or handler is done.
+func (ps *parkedHandlers) recheck(key any) {
+	if set := ps.byKey[key]; set != nil {
 		for _, p := range inOrder(set) {
-			s.Scheduler.Enqueue(loop.Runnable{Step: p.check})
+			ps.Scheduler.Enqueue(loop.Runnable{Step: p.check})
 		}
 	}
 }
@@ -189,7 +191,7 @@ func (p *parking) check() {
 		return
 	}
 
-	p.by.home = p.by.zone()
+	p.by.home = p.parked.Zones.homeOf(p.by)
 	switch {
 	case p.abandoned() && p.inCall:
 		p.resume()
@@ -197,9 +199,9 @@ func (p *parking) check() {
 		p.end()
 		a.setBusy(false)
 		a.ended(errNotHeld)
-	case a.s.allAwake(p.need) || a.reasonFor(p.by) != 0:
+	case p.parked.Zones.allAwake(p.need) || p.parked.Waking.reasonFor(a, p.by) != 0:
 		p.resume()
-	case !p.inCall && slices.ContainsFunc(a.s.Writes.turns.lines[a.turn.line], p.urgedBy):
+	case !p.inCall && slices.ContainsFunc(p.parked.turns.lines[a.turn.line], p.urgedBy):
 		p.urge()
 	default:
 		p.unlist()
@@ -211,22 +213,22 @@ func (p *parking) check() {
 // end ends the wait. A handler that is undone keeps its place in its line.
 func (p *parking) end() {
 	p.unlist()
-	p.a.s.Timers.Stop(p.timer)
+	p.parked.Timers.Stop(p.timer)
 	p.a.parking = nil
 	if !p.inCall {
-		p.a.s.Writes.turns.waiting++
+		p.parked.turns.waiting++
 	}
 }
 
 // resume lets the handler go on.
 func (p *parking) resume() {
 	p.end()
-	p.Open(&p.a.s.Scheduler)
+	p.Open(&p.parked.Scheduler)
 }
 
 // urgedBy reports whether another handler of the same object is for somebody who may wake zones.
 func (p *parking) urgedBy(other *Handler) bool {
-	kind := other.origin().kind
+	kind := p.parked.Waking.origin(other).kind
 	ofTimer := other.busy // a handler has no timer while it waits for its turn
 	return other != p.a && !ofTimer && (kind == byGame || kind == byHeld)
 }
@@ -237,15 +239,15 @@ func (p *parking) urge() {
 	p.resume()
 }
 
-// meetParked is called before a handler runs. It lets the parked handlers of its object go on if it may wake
+// meet is called before a handler runs. It lets the parked handlers of its object go on if it may wake
 // zones. It refuses a call that may not, and that would have to wait behind one.
-func (a *Handler) meetParked() error {
-	set := a.s.parked[a.Object]
+func (ps *parkedHandlers) meet(a *Handler) error {
+	set := ps.byKey[a.Object]
 	if set == nil {
 		return nil
 	}
 	if a.retries.total > 0 { // one may have been parked during its last run, and will find it in the line
-		a.s.recheckParked(a.Object)
+		ps.recheck(a.Object)
 		return nil
 	}
 
@@ -264,10 +266,10 @@ func (a *Handler) meetParked() error {
 	return nil
 }
 
-// closeParked tells those who wait for parked handlers that the repository is closed.
-func (s *State) closeParked() {
+// close tells those who wait for parked handlers that the repository is closed.
+func (ps *parkedHandlers) close() {
 	all := make(map[*parking]struct{})
-	for _, set := range s.parked {
+	for _, set := range ps.byKey {
 		maps.Copy(all, set)
 	}
 
@@ -296,7 +298,7 @@ func (e refusedCall) Unwrap() []error {
 }
 
 // unlessRefused returns the error with which a handler ends that does not run again.
-func (a *Handler) unlessRefused(err error) error {
+func (ps *parkedHandlers) unlessRefused(a *Handler, err error) error {
 	need, _ := errors.AsType[*asleepError](err)
 	switch {
 	case need == nil || !need.refused:
@@ -308,8 +310,8 @@ func (a *Handler) unlessRefused(err error) error {
 }
 
 // callMark returns the bits by which the context of a call tells its handler what it may wake.
-func (a *Handler) callMark(callee *Object) uint32 {
-	switch a.reasonFor(a.causeOf(&asleepError{subject: callee})) {
+func (wk *waking) callMark(a *Handler, callee *Object) uint32 {
+	switch wk.reasonFor(a, wk.causeOf(a, &asleepError{subject: callee})) {
 	case 0:
 		return wire.ContextUnheld
 	case wire.ForNeighbor:
@@ -328,47 +330,4 @@ func refusedZone(err error) (do.Location, bool) {
 	text, found := strings.CutPrefix(answer.Text, refusedCallText)
 	at, err := do.ParseLocation(text)
 	return at, found && err == nil
-}
-
-// sendCall sends a call, and waits for the answer. If that is a refusedCall, the running handler is
-// parked. The refusal is never passed on: the handler's own caller would take it to mean that nothing was done.
-func (s *State) sendCall(ctx context.Context, callee *Object, f *do.Field, arg []byte) (any, error) {
-	a := s.running()
-	if a == nil || f.OwnerAnswers() {
-		return s.exchange(ctx, s.callRequest(ctx, callee, f, arg))
-	}
-
-	for {
-		var mark uint32
-		sent, tentative := true, a.tentative
-
-		r := s.callRequest(ctx, callee, f, arg)
-		r.mark = func() uint32 {
-			mark = a.callMark(callee)
-			if mark == wire.ContextUnheld {
-				sent = a.sent
-				a.sendsTentatively()
-			}
-			return mark
-		}
-
-		reply, err := s.exchange(ctx, r)
-		a.tentative = tentative
-
-		at, refused := refusedZone(err)
-		if !refused || mark != wire.ContextUnheld {
-			return reply, err
-		}
-
-		need := &asleepError{parent: at.Parent, zones: []do.Zone{at.Zone}, subject: callee}
-		need.unknown = !s.pages(at.Parent)
-		if !sent && a.wanted() {
-			a.sent = false
-			a.mustRetry = fmt.Errorf("repository: %s: %w", r.what, need.retry())
-			return nil, a.mustRetry
-		}
-		if err := a.parkInCall(ctx, need); err != nil {
-			return nil, fmt.Errorf("repository: %s: %w", r.what, err)
-		}
-	}
 }

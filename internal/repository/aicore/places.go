@@ -24,7 +24,7 @@ type placeEntry struct {
 
 // reindexPlace is called when the object may have another location, or is gone.
 func (o *Object) reindexPlace() {
-	o.checkTransit()
+	o.s.transits.check(o)
 
 	now := placeEntry{}
 	if !o.Gone && !o.At.IsZero() {
@@ -48,7 +48,7 @@ func (o *Object) reindexPlace() {
 	o.place = now
 	o.s.places.add(o)
 	o.s.near.changed(o)
-	o.s.recheckParked(o)
+	o.s.parked.recheck(o)
 }
 
 func (p places) add(o *Object) {
@@ -80,17 +80,17 @@ func (p places) remove(o *Object) {
 // ids. Objects in other places and of other types cost nothing.
 func In[T any](s *State, parent do.ID, zones []do.Zone) []*T {
 	checkList[T](s)
-	s.lookAbroad(parent)
-	stored := len(zones) > 0 && comesWithZones[T](s)
-	s.lookForOthers(parent, func(zone do.Zone) bool { return len(zones) == 0 || slices.Contains(zones, zone) }, nil)
+	s.transits.lookAbroad(parent)
+	stored := len(zones) > 0 && comesWithZones[T](&s.Zones)
+	s.Waking.lookForOthers(parent, func(zone do.Zone) bool { return len(zones) == 0 || slices.Contains(zones, zone) }, nil)
 	if stored {
-		s.look(parent, zones, nil)
+		s.Waking.look(parent, zones, nil)
 	}
 	s.noteListing()
 	var list []*Object
 	add := func(set objectSet) {
 		for o := range set {
-			if !stored || s.sees(o.At) {
+			if !stored || s.Zones.sees(o.At) {
 				list = append(list, o)
 			}
 		}

@@ -109,6 +109,6 @@ func (p *pool) classes() *wire.PoolClasses {
 func (p *pool) release(b *wire.ReleaseTrees) {
 	s := p.s
 	s.Timers.After(0, func() { // the handlers of earlier messages may not have run yet
-		s.Release(b.Tops, func(answer *wire.ReleaseTrees) { s.send(do.ObjectChannel(s.channel.ID), answer) })
+		s.releases.begin(b.Tops, func(answer *wire.ReleaseTrees) { s.send(do.ObjectChannel(s.channel.ID), answer) })
 	})
 }

@@ -8,34 +8,43 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// release gives up one instance of a pool, while the process goes on with the others. It takes the steps of lull.go.
+// releases has the instances of a pool that the process is giving up.
+type releases struct {
+	*env
+	link     *clusterLink
+	draining *draining
+	transits *transits
+	lane     *lane
+	loans    *loans
+
+	byTop map[do.ID]*release
+}
+
+// release gives up one instance of a pool, while the process goes on with the others. It takes the steps of draining.go.
 // Then the objects are in transit, until their States have given them to the heir. If a step takes too long, the
 // instance stays, and no handler is cut off.
 type release struct {
-	s    *State
-	tops []do.ID
+	releases *releases
+	tops     []do.ID
 
 	hold     *loop.Gate // of new calls, events and timers; nil: they still run
 	transits []*transit // of the last step
 }
 
-// Release stops running some objects and their descendants, and calls released when all their changes are applied.
-func (s *State) Release(tops []do.ID, released func(*wire.ReleaseTrees)) {
-	if slices.ContainsFunc(tops, func(id do.ID) bool { return s.releases[id] != nil }) {
+// begin stops running some objects and their descendants, and calls released when all their changes are applied.
+func (rs *releases) begin(tops []do.ID, released func(*wire.ReleaseTrees)) {
+	if slices.ContainsFunc(tops, func(id do.ID) bool { return rs.byTop[id] != nil }) {
 		return
 	}
 
-	r := &release{s: s, tops: tops}
-	if s.releases == nil {
-		s.releases = make(map[do.ID]*release)
-	}
+	r := &release{releases: rs, tops: tops}
 	for _, id := range tops {
-		s.releases[id] = r
+		rs.byTop[id] = r
 	}
 
-	s.AwaitLull(r.concerns, r.next(func() {
+	rs.draining.awaitLull(r.concerns, r.next(func() {
 		r.hold = new(loop.Gate)
-		s.pollUntil(r.isQuiet, r.next(func() { r.letGo(released) }))
+		rs.draining.pollUntil(r.isQuiet, r.next(func() { r.letGo(released) }))
 	}))
 }
 
@@ -52,11 +61,11 @@ func (r *release) next(step func()) func(ok bool) {
 
 func (r *release) letGo(released func(*wire.ReleaseTrees)) {
 	for _, id := range r.tops {
-		r.freeze(r.s.Objects[id])
+		r.freeze(r.releases.Objects[id])
 	}
-	r.hold.Open(&r.s.Scheduler) // the transits hold them now
+	r.hold.Open(&r.releases.Scheduler) // the transits hold them now
 
-	r.s.pollUntil(r.isSettled, func(ok bool) {
+	r.releases.draining.pollUntil(r.isSettled, func(ok bool) {
 		if !ok || !r.isQuiet() {
 			r.end()
 			return
@@ -64,7 +73,7 @@ func (r *release) letGo(released func(*wire.ReleaseTrees)) {
 
 		r.thawMoved()
 		released(r.trees())
-		r.s.pollUntil(func() bool {
+		r.releases.draining.pollUntil(func() bool {
 			r.thawMoved()
 			return r.hasLeft()
 		}, func(bool) { r.end() })
@@ -79,40 +88,29 @@ func (r *release) freeze(o *Object) {
 
 	o.sendHeld()
 	o.SaveOutsideChanges()
-	o.returnLoan()
-	o.book()
+	r.releases.loans.giveBack(o)
+	r.releases.lane.book(o)
 
-	t := &transit{o: o, parent: o.At.Parent, released: true}
+	t := &transit{transits: r.releases.transits, o: o, parent: o.At.Parent, released: true}
 	o.residence.transit = t
-	r.s.transits.add(t.parent, o)
+	r.releases.transits.byParent.add(t.parent, o)
 	r.transits = append(r.transits, t)
 	for _, child := range o.childrenRunHere() {
 		r.freeze(child)
 	}
 }
 
-// SaveOutsideChanges sends the changes that were made outside of handlers.
-func (o *Object) SaveOutsideChanges() {
-	o.UndoSuspect()
-	ops, err := o.TakeChanges()
-	if err != nil {
-		o.s.Report(err)
-		return
-	}
-	o.s.Writes.Emit(ops, &Write{})
-}
-
 // concerns reports whether a handler has used an object of the instance.
 func (r *release) concerns(a *Handler) bool {
 	for o := range a.involved() {
-		if o.release() == r {
+		if r.releases.of(o) == r {
 			return true
 		}
 	}
 	return false
 }
 
-func (r *release) isQuiet() bool { return len(r.s.midway(r.concerns)) == 0 }
+func (r *release) isQuiet() bool { return len(r.releases.draining.midway(r.concerns)) == 0 }
 
 func (r *release) isSettled() bool {
 	return !slices.ContainsFunc(r.transits, func(t *transit) bool {
@@ -122,9 +120,9 @@ func (r *release) isSettled() bool {
 
 // trees returns the parts that the instance has in each shard.
 func (r *release) trees() *wire.ReleaseTrees {
-	tops, shardOf := slices.Clone(r.tops), r.s.Shards.Of
+	tops, shardOf := slices.Clone(r.tops), r.releases.link.Shards.Of
 	for _, t := range r.transits {
-		if t.IsClosed() && r.s.releases[t.o.ID] != r && shardOf(t.o.ID) != shardOf(t.parent) {
+		if t.IsClosed() && r.releases.byTop[t.o.ID] != r && shardOf(t.o.ID) != shardOf(t.parent) {
 			tops = append(tops, t.o.ID)
 		}
 	}
@@ -141,7 +139,7 @@ func (r *release) thawMoved() {
 	thawed := map[do.ID]bool{}
 	for _, t := range r.transits { // parents come first
 		moved := t.o.At.Parent != t.parent || thawed[t.parent]
-		if t.IsClosed() && moved && t.o.release() != r {
+		if t.IsClosed() && moved && r.releases.of(t.o) != r {
 			thawed[t.o.ID] = true
 			t.thaw()
 		}
@@ -150,7 +148,7 @@ func (r *release) thawMoved() {
 
 func (t *transit) thaw() {
 	t.end()
-	t.o.checkTransit()
+	t.transits.check(t.o)
 }
 
 func (r *release) hasLeft() bool {
@@ -160,10 +158,10 @@ func (r *release) hasLeft() bool {
 // end lets the process go on with whatever it still has of the instance.
 func (r *release) end() {
 	for _, id := range r.tops {
-		delete(r.s.releases, id)
+		delete(r.releases.byTop, id)
 	}
 	if r.hold.IsClosed() {
-		r.hold.Open(&r.s.Scheduler)
+		r.hold.Open(&r.releases.Scheduler)
 	}
 
 	for _, t := range r.transits {
@@ -173,28 +171,27 @@ func (r *release) end() {
 	}
 }
 
-// release returns the release that includes the object, or nil.
-func (o *Object) release() *release {
-	s := o.s
-	for range len(s.Objects) { // own moves may have made a cycle
+// of returns the release that includes the object, or nil.
+func (rs *releases) of(o *Object) *release {
+	for range len(rs.Objects) { // own moves may have made a cycle
 		if o == nil || !o.Runs {
 			break
 		}
-		if r := s.releases[o.ID]; r != nil {
+		if r := rs.byTop[o.ID]; r != nil {
 			return r
 		}
-		o = s.Objects[o.At.Parent]
+		o = rs.Objects[o.At.Parent]
 	}
 	return nil
 }
 
-// holdOfRelease returns the gate that keeps a new handler from starting while the waiting ones of its instance finish,
+// holdOf returns the gate that keeps a new handler from starting while the waiting ones of its instance finish,
 // or nil. Ticks and inputs go on.
-func (a *Handler) holdOfRelease() *loop.Gate {
-	if len(a.s.releases) == 0 || a.turn != nil || a.tick != nil || !a.followsObject() || a.handlesInput() {
+func (rs *releases) holdOf(a *Handler) *loop.Gate {
+	if len(rs.byTop) == 0 || a.turn != nil || a.tick != nil || !a.followsObject() || a.handlesInput() {
 		return nil
 	}
-	if r := a.Object.release(); r != nil && r.hold.IsClosed() {
+	if r := rs.of(a.Object); r != nil && r.hold.IsClosed() {
 		return r.hold
 	}
 	return nil

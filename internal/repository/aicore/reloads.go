@@ -144,7 +144,7 @@ func (l *reloads) brought(e *wire.Entry) *Object {
 	}
 	o = l.s.takeEntry(e, fields.Runs, func(o *Object) {
 		if !o.Runs {
-			o.StartInputs()
+			o.s.inputs.start(o)
 		}
 		o.Runs, o.AI = true, l.s.channel
 		o.Owned = o.Owned || e.Owner == l.s.channel && e.Version.Compare(o.Version) >= 0 // a page has no EnterOwner besides

@@ -57,7 +57,7 @@ func (ls *loans) beforeEffect(a *Handler) {
 	if v := ls.visitOf(a); !v.acted {
 		v.acted = true
 		for _, o := range v.stepped {
-			o.report()
+			ls.report(o)
 		}
 	}
 }
@@ -81,8 +81,7 @@ func (l *loan) owes() bool { return l != nil && len(l.owed) > 0 }
 
 // sendStep sends a step to the agents if its loan allows that now, and reports whether it has. l may be nil.
 func (ls *loans) sendStep(a *Handler, p *Op, l *loan) bool {
-	s := ls.s
-	if l == nil || l.stage != loanReady || s.Writes.lane.at(l.lastSet) != nil {
+	if l == nil || l.stage != loanReady || ls.lane.at(l.lastSet) != nil {
 		return false
 	}
 	if len(a.starts.list) > 0 { // they wait until the State has applied the handler
@@ -104,9 +103,9 @@ func (ls *loans) sendStep(a *Handler, p *Op, l *loan) bool {
 
 	if !l.owes() {
 		l.replaced = append(l.replaced[:0], p.Old[0].Value...)
-		ls.due.Add(s.Now()+reportAfter, l)
+		ls.due.Add(ls.Now()+reportAfter, l)
 	}
-	if at := l.putOff(p, s.Now()); at > ls.due.At(l) {
+	if at := l.putOff(p, ls.Now()); at > ls.due.At(l) {
 		ls.due.Remove(l)
 		ls.due.Add(at, l)
 	}
@@ -117,39 +116,38 @@ func (ls *loans) sendStep(a *Handler, p *Op, l *loan) bool {
 	l.owed = append(l.owed[:0], p.Fields...)
 	l.serial = serial
 	l.shown = serial
-	l.usedAt = s.Now()
+	l.usedAt = ls.Now()
 
-	s.StepCounts.Bypassed.Add(1)
-	ls.s.SendStep(p.Object, serial, p.Fields, a.tick != nil)
+	ls.lane.StepCounts.Bypassed.Add(1)
+	ls.link.SendStep(p.Object, serial, p.Fields, a.tick != nil)
 	return true
 }
 
 // report sends the State the step that it is owed, if any. o may be nil.
-func (o *Object) report() {
+func (ls *loans) report(o *Object) {
 	if o == nil || !o.loan.owes() {
 		return
 	}
 
-	l, ws := o.loan, &o.s.Writes
-	p := &ws.loans.op
+	l := o.loan
+	p := &ls.op
 	*p = Op{Kind: OpSet, Object: o, Fields: l.owed, Old: append(p.Old[:0], repository.OldValue{l.field, l.replaced})}
 	l.owed = l.owed[:0]
-	l.pace.reportedAt = ws.s.Now()
-	ws.loans.due.Remove(l)
+	l.pace.reportedAt = ls.Now()
+	ls.due.Remove(l)
 
-	context := ws.s.Requests.Next(0)
-	ws.noteInLaneBelow(o)
-	ws.s.SendReport(context, l.shown, p)
-	ws.addToLane(laneSet{context: context, tick: &ws.loans.reporter}, p)
+	context := ls.Requests.Next(0)
+	ls.lane.noteBelow(o)
+	ls.link.SendReport(context, l.shown, p)
+	ls.lane.add(laneSet{context: context, tick: &ls.reporter}, p)
 	p.Object = nil
 }
 
-// ReportDue sends the reports that are due at the end of a round. Those that are nearly due leave after a round with
+// reportDue sends the reports that are due at the end of a round. Those that are nearly due leave after a round with
 // steps, but not after one that has only received the inputs for the next step.
-func (ws *writes) ReportDue(stepped bool) {
-	ls := &ws.loans
-	if stepped || ls.due.Due(ws.s.Now()) {
-		ls.reportUntil(ws.s.Now() + reportEarly)
+func (ls *loans) reportDue(stepped bool) {
+	if stepped || ls.due.Due(ls.Now()) {
+		ls.reportUntil(ls.Now() + reportEarly)
 	}
 	ls.reportLater()
 }
@@ -160,7 +158,7 @@ func (ls *loans) reportUntil(until int64) {
 	for ls.due.Due(until) {
 		l := ls.due.First()
 		ls.due.Remove(l)
-		l.object.report()
+		ls.report(l.object)
 	}
 }
 
@@ -175,11 +173,11 @@ func (ls *loans) reportLater() {
 		return
 	}
 
-	ls.s.Timers.Stop(ls.reportTimer)
+	ls.Timers.Stop(ls.reportTimer)
 	ls.reportTimer = nil
 	ls.reportAt = at
 	if at != 0 {
-		ls.reportTimer = ls.s.Timers.Add(at, 0, func() {})
+		ls.reportTimer = ls.Timers.Add(at, 0, func() {})
 	}
 }
 
@@ -203,14 +201,15 @@ func (ls *loans) refused(w *Write) {
 	}
 
 	if w.tick == &ls.reporter {
-		ls.s.Scheduler.Enqueue(loop.Runnable{Step: w.Lead().Recall})
+		o := w.Lead()
+		ls.Scheduler.Enqueue(loop.Runnable{Step: func() { ls.recall(o) }})
 	}
 }
 
-// endLoan is called when an object leaves the table. Only its row may still want the last step.
-func (o *Object) endLoan() {
+// end is called when an object leaves the table. Only its row may still want the last step.
+func (ls *loans) end(o *Object) {
 	if l := o.loan; l.owes() && !l.field.Keywords.Has(fields.DB) {
 		l.owed = nil
 	}
-	o.returnLoan()
+	ls.giveBack(o)
 }

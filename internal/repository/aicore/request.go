@@ -55,7 +55,7 @@ func (s *State) requestOnce(ctx context.Context, what string, to do.Channel, bod
 			h.Credit(request)
 		}
 
-		s.noteRemoval(request)
+		s.sessions.noteRemoval(request)
 		s.send(to, request)
 		return isQuery(request), nil
 	})
@@ -126,7 +126,7 @@ func (s *State) Send(to do.Channel, b wire.Body) error {
 		b = s.PublicEject(eject)
 	}
 
-	s.noteRemoval(b)
+	s.sessions.noteRemoval(b)
 	return s.addSend(Op{Channel: to, Send: func() { s.send(to, b) }, Ejection: wire.Ejection(to, b)})
 }
 
@@ -236,7 +236,7 @@ func (s *State) Activate(ctx context.Context, id do.ID, p Place, override fields
 	}
 	s.confirmPlace(id)
 	if o := s.Objects[id]; o != nil && o.Runs && ai == s.channel && !persist.ComesWithZone(o.Class) {
-		o.KeepsAI()
+		o.s.transits.keepsAI(o)
 	}
 	if ai != s.channel && owner != s.channel {
 		return nil, nil
@@ -372,5 +372,5 @@ func (r remote) Call(ctx context.Context, x *do.Object, f *do.Field, arg []byte)
 	if err := r.s.CheckLoop("call "+f.Name+" of", x.ID()); err != nil {
 		return nil, err
 	}
-	return r.s.CallObject(ctx, r.s.Absent(x.ID()), f, arg)
+	return r.s.CallObject(ctx, r.s.Writes.absent(x.ID()), f, arg)
 }

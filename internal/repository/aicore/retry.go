@@ -244,7 +244,7 @@ func (a *Handler) waitBeforeRetry(wait retryWait, e *retryError) bool {
 	case waitForStuckWrite: // giveWay has done so, because later handlers had to line up behind it from then on
 	case waitForZones:
 		need, _ := errors.AsType[*asleepError](e)
-		return a.waitsForZones(need)
+		return a.s.Waking.waitsForZones(a, need)
 	case waitForTransit:
 		if e.until == nil {
 			return false

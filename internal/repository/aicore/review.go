@@ -39,7 +39,7 @@ func (s *State) receiveReview(m wire.Message, b *wire.ReviewFields) {
 	in := &Incoming{Context: b.Context, Caller: m.From, ID: b.DO}
 	o := s.Objects[b.DO]
 	if o == nil {
-		s.answerReview(s.Absent(b.DO), in, nil, &wire.Error{Code: wire.CodeNoObject})
+		s.answerReview(s.Writes.absent(b.DO), in, nil, &wire.Error{Code: wire.CodeNoObject})
 		return
 	}
 	if o.Behaviour == nil {
@@ -92,7 +92,7 @@ func (s *State) answerReview(o *Object, in *Incoming, set fields.Map, err error)
 		p := Op{Kind: OpSet, Object: o, Fields: set}
 		o.EachValue(set, func(f *do.Field, value []byte) {
 			p.Old = append(p.Old, repository.OldValue{Field: f, Value: bytes.Clone(o.Values[f.Slot])})
-			s.ApplyFor(in.Caller, func() { o.Apply(f, value, repository.Live) })
+			s.sessions.applyFor(in.Caller, func() { o.Apply(f, value, repository.Live) })
 		})
 		ops = append(ops, p)
 	}

@@ -45,13 +45,13 @@ func NearAt[T any](s *State, at do.Location, x, y, radius float64, seen time.Tim
 		return
 	}
 
-	s.lookAbroad(at.Parent)
+	s.transits.lookAbroad(at.Parent)
 	c := &circle{at: at, x: x, y: y, radius: min(radius, maxRadius)}
 	if grid, ok := s.GridBelow(at.Parent); ok {
 		c.grid = grid
 	}
-	stored := comesWithZones[T](s)
-	s.lookAround(c, nil, stored)
+	stored := comesWithZones[T](&s.Zones)
+	s.Waking.lookAround(c, nil, stored)
 	s.noteListing()
 
 	var all []sighting
@@ -68,7 +68,7 @@ func NearAt[T any](s *State, at do.Location, x, y, radius float64, seen time.Tim
 	})
 
 	for _, h := range slices.Compact(all) {
-		if o := h.o; o.findable() && !o.hidden() && (!stored || s.sees(o.At)) {
+		if o := h.o; o.findable() && !o.hidden() && (!stored || s.Zones.sees(o.At)) {
 			o.use()
 			object, _ := do.As[T](o.Instance.Target())
 			found(object, h.x, h.y)

@@ -172,13 +172,13 @@ func (r *role) take(turn uint64) {
 		r.s.control(&wire.AddChannels{Channels: []do.Channel{r.ai}})
 		r.s.schemas.claim()
 	}
-	r.s.announceLeaveHook(do.Control(do.RoleStateServer))
+	r.s.leaving.announce(do.Control(do.RoleStateServer))
 	r.askStates(func(context uint32) wire.Body {
 		return &wire.WakeAI{
 			Context: context, AI: r.ai, Turn: turn, Page: wire.FirstPage, Inherit: !r.loaded, Hold: r.s.trial.holds(),
 		}
 	})
-	r.s.announceHandBacks(do.Control(do.RoleStateServer))
+	r.s.handBacks.announce(do.Control(do.RoleStateServer))
 }
 
 // claim tells the State of the role, which may be another one now, that this process has it.
@@ -224,7 +224,7 @@ func (r *role) stateDone(from do.Channel, b *wire.StateDone) {
 	}
 	r.s.inherited.adopt(b.Unanswered)
 	if !r.leaving {
-		r.s.announceHandBacks(from) // a State forgets that when it first hears of this process
+		r.s.handBacks.announce(from) // a State forgets that when it first hears of this process
 	}
 	for _, p := range b.Partitions {
 		r.answered[p] = true
@@ -318,12 +318,12 @@ func (r *role) LeaveRole(now int64) {
 	r.s.Advance(now)
 	if r.taken && r.s.failure == nil {
 		r.leaving = true
-		r.s.WindDown()
+		r.s.draining.windDown()
 		r.s.trial.end()
-		r.s.Writes.ReturnLoans()
+		r.s.loans.giveBackAll()
 		r.rest()
 		r.s.Timers.Add(r.s.Now()+restAgain, restAgain, func() {
-			if r.silent && r.s.HandlersWait() {
+			if r.silent && r.s.draining.handlersWait() {
 				r.rest()
 			}
 		})
@@ -345,5 +345,5 @@ func (r *role) Left() bool {
 	if !r.leaving || s.failure != nil {
 		return true
 	}
-	return r.silent && s.WoundDown()
+	return r.silent && s.draining.woundDown()
 }

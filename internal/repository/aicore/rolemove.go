@@ -43,14 +43,14 @@ func AttachMover(ctx context.Context, s *State, loop *loop.Loop) {
 // Prepare waits for a lull. Unless it returns an error, the caller then stops the game.
 func (m *Mover) Prepare(ctx context.Context) error {
 	return m.await(ctx, func(s *State, then func(bool)) {
-		s.AwaitLull(func(*Handler) bool { return true }, then)
+		s.draining.awaitLull(func(*Handler) bool { return true }, then)
 	})
 }
 
 // AwaitPlayersHandlers waits until the handlers that are waiting for a player now have ended. They may still have to
 // change an object that leaves with the player's session.
 func (m *Mover) AwaitPlayersHandlers(ctx context.Context) {
-	_ = m.await(ctx, func(s *State, then func(bool)) { s.AwaitMidway(servesPlayer, then) }) // the daemon stops in any case
+	_ = m.await(ctx, func(s *State, then func(bool)) { s.draining.awaitMidway(servesPlayer, then) }) // the daemon stops in any case
 }
 
 // servesPlayer reports whether a handler is that of a call or event from a session, or to a player's object.

@@ -63,10 +63,11 @@ func (s *State) InsertedAs(x *do.Object) do.ID {
 // Does reports whether the running handler has created or deleted an object since its last wait.
 func (s *State) Does(kind opKind, id do.ID) bool {
 	a := s.running()
-	if a == nil {
-		return false
-	}
+	return a != nil && a.does(kind, id)
+}
 
+// does is Does for the handler.
+func (a *Handler) does(kind opKind, id do.ID) bool {
 	is := func(p Op) bool { return p.Kind == kind && p.Object.ID == id }
 	if len(a.ops) > fewOps {
 		if i, ok := a.rows.findLife(a.ops, lifeOp{kind, id}); ok && is(a.ops[i]) {

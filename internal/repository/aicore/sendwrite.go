@@ -72,7 +72,7 @@ func (s *State) SendWrite(w *Write) {
 		}
 		if p.Object.Class.Patchable() && step.Fields != nil && !set[p.Object] {
 			if p.Kind == OpSet {
-				step.Fields = s.patched(p, step.Had)
+				step.Fields = patched(p, step.Had)
 			}
 			if set == nil {
 				set = make(map[*Object]bool)
@@ -166,7 +166,7 @@ func valueBefore(p *Op, slot int) []byte {
 }
 
 // patched returns the fields of a set with patches for its large maps and lists, if this side knows what they replace: had is not 0.
-func (s *State) patched(p *Op, had uint32) fields.Map {
+func patched(p *Op, had uint32) fields.Map {
 	if had == 0 {
 		return p.Fields
 	}
@@ -200,10 +200,10 @@ func (s *State) writeOne(w *Write, p *Op) {
 		// Latest values need no serial here, since messages stay in order.
 		sum := had(p, p.Fields)
 		if phase, shares := s.sharesMessage(w, p); shares && !w.Queued() && s.Shards.Known(p.Object.ID) {
-			s.sendInTick(s.Shards.Of(p.Object.ID), wire.Set{Context: w.Context, DO: p.Object.ID, Fields: s.patched(p, sum), Had: sum}, phase)
+			s.sendInTick(s.Shards.Of(p.Object.ID), wire.Set{Context: w.Context, DO: p.Object.ID, Fields: patched(p, sum), Had: sum}, phase)
 			return
 		}
-		s.post(w, to, &wire.SetFields{Context: w.Context, DO: p.Object.ID, Fields: s.patched(p, sum), Durable: w.Commit != nil, Had: sum})
+		s.post(w, to, &wire.SetFields{Context: w.Context, DO: p.Object.ID, Fields: patched(p, sum), Durable: w.Commit != nil, Had: sum})
 	case OpUnset:
 		s.post(w, to, &wire.DeleteFields{Context: w.Context, DO: p.Object.ID, Fields: p.Numbers, Durable: w.Commit != nil, Had: had(p, nothing(p.Numbers))})
 	case OpMove:
@@ -217,22 +217,22 @@ func (s *State) writeOne(w *Write, p *Op) {
 }
 
 // SendCall sends a call of a field of o. Its answer goes to State.Answer.
-func (s *State) SendCall(context uint32, o *Object, f *do.Field, arg []byte, deadline int64) error {
-	if s.failure != nil {
-		return s.failure
+func (l *clusterLink) SendCall(context uint32, o *Object, f *do.Field, arg []byte, deadline int64) error {
+	if l.failure != nil {
+		return l.failure
 	}
-	s.send(o.Channel(), &wire.Call{Context: context, Caller: s.channel, DO: o.ID, Field: f.Number, Args: arg, Deadline: deadline})
+	l.send(o.Channel(), &wire.Call{Context: context, Caller: l.channel, DO: o.ID, Field: f.Number, Args: arg, Deadline: deadline})
 	return nil
 }
 
 // SendTo sends an event to one channel, past the normal audience. All clients receive an event to AllClients, whether they
 // know the object or not.
-func (s *State) SendTo(o *Object, m fields.Map, to do.Channel) {
+func (l *clusterLink) SendTo(o *Object, m fields.Map, to do.Channel) {
 	if to == do.AllClients() && !o.UberDOG {
-		s.send(to, &wire.Announce{DO: o.ID, Class: o.Class.Number(), Fields: m})
+		l.send(to, &wire.Announce{DO: o.ID, Class: o.Class.Number(), Fields: m})
 		return
 	}
-	s.send(to, &wire.SendFields{DO: o.ID, Fields: m})
+	l.send(to, &wire.SendFields{DO: o.ID, Fields: m})
 }
 
 // Delivery says how far a message to a channel gets if it is sent now. Without a link, only messages to the AI itself arrive.
@@ -245,8 +245,8 @@ func (s *State) Delivery(to do.Channel) loop.Delivery {
 }
 
 // PassEvents gives events back to the object's State, for its present AI.
-func (s *State) PassEvents(o *Object, m fields.Map, caller do.Channel) {
-	s.send(o.Channel(), &wire.PassEvents{DO: o.ID, Caller: caller, Fields: m})
+func (l *clusterLink) PassEvents(o *Object, m fields.Map, caller do.Channel) {
+	l.send(o.Channel(), &wire.PassEvents{DO: o.ID, Caller: caller, Fields: m})
 }
 
 // tickSets joins the consecutive sets of a tick to one SetEach for each State.
@@ -315,26 +315,6 @@ func (l *clusterLink) sendInTick(shard do.Partition, set wire.Set, phase wire.Ph
 	}
 }
 
-// SendInLane sends a copy of a set of a tick, or else of a step. It reports false if it cannot do that now.
-// after is the context of the step that it depends on, or 0. borrow is as in wire.Set.
-func (s *State) SendInLane(context, after, borrow uint32, p *Op, ofTick bool) bool {
-	id := p.Object.ID
-	if s.failure != nil || s.reloads.away || !s.Shards.Known(id) {
-		return false
-	}
-
-	phase := stepPhase
-	if ofTick {
-		phase = s.Phase
-	}
-
-	sum := had(p, p.Fields)
-	set := wire.Set{Context: context, DO: id, Fields: s.patched(p, sum), Had: sum, After: after, Borrow: borrow}
-	set.Paced = borrow != 0
-	s.sendInTick(s.Shards.Of(id), set, phase)
-	return true
-}
-
 // stepPhase marks a SetEach with the steps of inputs.
 var stepPhase = wire.Phase{Part: 1}
 
@@ -342,7 +322,7 @@ var stepPhase = wire.Phase{Part: 1}
 func (s *State) receiveDoneEach(b *wire.DoneEach) {
 	for i := range b.Sets {
 		set := &b.Sets[i]
-		if settled := s.Writes.AcknowledgeInLane(set); settled {
+		if settled := s.lane.acknowledge(set); settled {
 			continue
 		}
 

@@ -187,7 +187,7 @@ func TestChildrenOfAWellKnownParentAreAwaited(t *testing.T) {
 	whole(wire.ZoneLoading)
 	whole(wire.ZoneLoading)
 	x.sends("hold street []")
-	done = x.do(func(ctx context.Context) error { return x.a.WakeZones(ctx, coretest.Street, nil) })
+	done = x.do(func(ctx context.Context) error { return x.a.Waking.WakeZones(ctx, coretest.Street, nil) })
 	x.sends("hold street [0]")
 	require.ErrorIs(t, *done, coretest.ErrPending)
 	whole(wire.ZoneAwake)
@@ -203,7 +203,7 @@ func TestWakeZonesIsASavePointThatWaits(t *testing.T) {
 	done := x.do(func(ctx context.Context) error {
 		x.a.Find(crab.ID())
 		crab.Mood++
-		return x.a.WakeZones(ctx, isle.ID(), []do.Zone{20, 21})
+		return x.a.Waking.WakeZones(ctx, isle.ID(), []do.Zone{20, 21})
 	})
 	x.settles("set crab Mood", "hold isle [20]")
 	require.ErrorIs(t, *done, coretest.ErrPending)
@@ -211,12 +211,12 @@ func TestWakeZonesIsASavePointThatWaits(t *testing.T) {
 	require.NoError(t, *done)
 
 	wake := func(parent do.ID, zones ...do.Zone) *error {
-		return x.do(func(ctx context.Context) error { return x.a.WakeZones(ctx, parent, zones) })
+		return x.do(func(ctx context.Context) error { return x.a.Waking.WakeZones(ctx, parent, zones) })
 	}
 	require.NoError(t, *wake(isle.ID(), 20))
 	require.ErrorIs(t, *wake(coretest.Street, 20), repository.ErrNoObject)
 	require.ErrorIs(t, *wake(isle.ID(), tooManyZones()...), wire.CodeOverload)
-	require.ErrorIs(t, x.a.WakeZones(t.Context(), isle.ID(), nil), loop.ErrNoHandler)
+	require.ErrorIs(t, x.a.Waking.WakeZones(t.Context(), isle.ID(), nil), loop.ErrNoHandler)
 	x.sends()
 
 	done = wake(isle.ID(), 22)

@@ -10,20 +10,20 @@ import "cmp"
 type spills map[string]map[string]bool
 
 // spillClass returns the key of the handler in spills. It is empty for what the hook of a zone has started.
-func (a *Handler) spillClass() string {
-	if o := cmp.Or(a.origin().object, a.Object); o != nil {
+func (wk *waking) spillClass(a *Handler) string {
+	if o := cmp.Or(wk.origin(a).object, a.Object); o != nil {
 		return o.Class.Name()
 	}
 	return ""
 }
 
 // noteSpill is told that a handler which cannot run again puts an object into a sleeping zone.
-func (a *Handler) noteSpill() {
-	if a.reasonFor(a.origin()) != 0 {
+func (wk *waking) noteSpill(a *Handler) {
+	if wk.reasonFor(a, wk.origin(a)) != 0 {
 		return
 	}
 
-	all, class := a.s.spills, a.spillClass()
+	all, class := wk.spills, wk.spillClass(a)
 	if all[class] == nil {
 		all[class] = make(map[string]bool)
 	}
@@ -32,14 +32,14 @@ func (a *Handler) noteSpill() {
 
 // checkSpill returns the error that parks a handler before it starts, if it might spill. Objects that travel go on,
 // since nothing that they wake does.
-func (a *Handler) checkSpill() error {
-	if len(a.s.spills) == 0 || a.zone != nil || !a.repeatable() {
+func (wk *waking) checkSpill(a *Handler) error {
+	if len(wk.spills) == 0 || a.zone != nil || !a.repeatable() {
 		return nil
 	}
 
-	c, names := a.origin(), a.s.spills[a.spillClass()]
+	c, names := wk.origin(a), wk.spills[wk.spillClass(a)]
 	travels := c.object != nil && c.object.hasCrossed
-	if names == nil || travels || a.reasonFor(c) != 0 || !names[a.handlerName()] {
+	if names == nil || travels || wk.reasonFor(a, c) != 0 || !names[a.handlerName()] {
 		return nil
 	}
 

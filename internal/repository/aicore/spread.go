@@ -126,14 +126,14 @@ func (sp *spread) runPart(ctx context.Context, a *Handler, l *tickLoop) {
 	s, list, n := sp.s, l.parts[sp.next], 0
 	a.tick = l.ticker
 	l.due = sp.last + sp.period*int64(sp.next)/int64(sp.parts())
-	paused := l.timer.object.inTransit() != nil
+	paused := sp.s.transits.of(l.timer.object) != nil
 	for i, o := range list {
 		if i%prefetched == 0 {
 			sp.loaded += prefetch(list[i:min(i+prefetched, len(list))])
 		}
 		goesOn := !paused && !l.timer.stopped && !l.timer.orphaned() && !s.Scheduler.Closed.Load()
 		goesOn = goesOn && l.timer.suspended == 0 && !o.ungenerated && o.fullBacklog() == nil
-		if goesOn && o.Runs && (len(s.zones) == 0 || s.Awake(o.At)) && o.findable() && !o.isDeleting() {
+		if goesOn && o.Runs && (len(s.Zones.byParent) == 0 || s.Zones.Awake(o.At)) && o.findable() && !o.isDeleting() {
 			a.beginVisit(o)
 			a.endVisit(s.guarded(func() error { return l.visit(ctx, o, sp.dt) }))
 		}

@@ -70,14 +70,6 @@ func (s *State) starting() *Handler {
 	return a
 }
 
-// callBack tells the game of an outcome. What it starts then is no part of the handler that happens to be running.
-func (s *State) callBack(fn func(error), err error) {
-	defer func(before bool) { s.inCallback = before }(s.inCallback)
-
-	s.inCallback = true
-	fn(err)
-}
-
 // addStart adds a start to the present transaction.
 func (a *Handler) addStart(x start) {
 	x.used = len(a.used)
@@ -90,7 +82,7 @@ func (a *Handler) addStart(x start) {
 
 // beginTimer is called for each timer that the game starts. at is when it is due.
 func (s *State) beginTimer(t *Timer, at int64) {
-	s.Writes.loans.beforeEffect(s.running())
+	s.loans.beforeEffect(s.running())
 	x := start{timer: t, at: at}
 
 	a := s.starting()
@@ -144,7 +136,7 @@ func (s *State) StartTask(
 
 	var c cause
 	if a != nil && inherits {
-		c = a.causeOfDo()
+		c = a.s.Waking.causeOfDo(a)
 	}
 	send := func(by *starter) bool {
 		return post(func() { s.do(parent, &Handler{Task: fn, After: done, cause: c, starter: by}) })

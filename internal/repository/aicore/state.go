@@ -12,7 +12,6 @@ import (
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/sys/ordered"
-	"github.com/otpd/otpd/internal/sys/throttle"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -20,15 +19,12 @@ import (
 // driven by Step and Tick, and TakeOutput returns what it wants to send. It does no I/O, reads no clock and starts no
 // goroutine that runs beside it, so it works in a simulation as well as in a process. Its owner is the loop.
 type State struct {
-	loop.Timers
-	Config        Config
-	ac            AIConfig
-	ClusterSchema *do.Schema
+	env
+	ac AIConfig
 
 	// Its place in the cluster. Embedded parts have methods that games call.
 	clusterLink
 	role
-	Shards   Shards
 	schemas  schemaSync
 	trial    trial
 	pool     pool
@@ -36,7 +32,6 @@ type State struct {
 	restorer restorer
 
 	ready         bool // the schema is known
-	failure       error
 	onReady       []func()
 	earlyMessages []wire.Message // wait for the schema, or for Begin
 	asksLevel     bool           // the timer of awaitLevel is set
@@ -47,13 +42,11 @@ type State struct {
 	// Objects.
 	creations
 	takeovers
-	Objects  map[do.ID]*Object
 	Arrivals repository.Arrivals
 	view     zoneView
 	attached uint64 // number of Go objects so far
 
-	Doubts          int // objects in doubt
-	LinksLost       int // of these, objects whose link was lost
+	LinksLost       int // of the objects in doubt, those whose link was lost
 	inheritedDoubts int // the sum of doubt.inherited
 	deletions       int // objects that this side is deleting, or whose parent was deleted
 
@@ -62,51 +55,43 @@ type State struct {
 	found     map[reflect.Type][]*Object // results of ofType since byType has changed, by its type
 	listings  repository.Listings
 	byZone    index[do.Location] // those in view, by their confirmed location
-	places    places
-	transits  index[do.ID] // those in transit by themselves, by their parent
 	near      near
 	crossings crossings
-	lastGrid  parsedGrid
-	farGrids  farGrids
-	reveals   reveals
-
-	SharedGrids map[do.ID]do.Grid // of the maps of which this AI has taken cells
+	grids
+	farGrids farGrids
+	reveals  reveals
 
 	// Zones that sleep.
-	zones       map[do.ID]*parentZones // of those parents that have any which are not awake
-	hasPaged    atomic.Bool            // it has run a paged parent; any goroutine may read it
-	parked      parkedHandlers
-	spills      spills
-	halfSeen    halfSeen
-	zoneClasses zoneClasses
-	// ParentsLoading counts the parents that are not paged and still lack children. It can be read on any goroutine.
-	ParentsLoading atomic.Int64
+	Zones  zones
+	Waking waking
+	parked parkedHandlers
+
+	// Inputs, and the fast paths of steps.
+	inputs playerInputs
+	lane   lane
+	loans  loans
 
 	// Handlers.
-	Scheduler     loop.Scheduler
+	handlers
+	turns         turns
 	Limits        Limits
-	middleware    Middleware  // nil: there is none
-	Spare         []*Handler  // to be used again
-	spareInputs   []*inputRun // the same
-	InTransaction bool        // the function of a transaction runs
+	middleware    Middleware // nil: there is none
+	Spare         []*Handler // to be used again
+	InTransaction bool       // the function of a transaction runs
 	strays        strays
 	variables     tracking.Snapshot // of the behaviours that the running handler has used: see starts.go
-	inCallback    bool              // see callBack
 	Isolation     Isolation
 	overload      overload
 
 	// Ticks.
 	spreads    []*spread
-	ticked     []*Object  // memory for sendTick
-	Phase      wire.Phase // of the running part of a spread tick, if agents are to gather its output
+	ticked     []*Object // memory for sendTick
 	TickCounts TickCounts
-	StepCounts StepCounts
 
 	// What is sent.
 	transactions
 	Builder     fields.MapBuilder
 	ordinary    []repository.FieldValue // of Builder: see splitOrdinary
-	Requests    repository.Requests
 	Writes      writes
 	followUps   followUps
 	lastWrites  lastWrites
@@ -114,23 +99,18 @@ type State struct {
 	substitutes substitutes
 
 	// Work that leaves or arrives.
-	leaveHooks leaveHooks
-	sessions   sessionsWork
-	undecided  []*Handler         // in no order: see handback.go
-	releases   map[do.ID]*release // by their tops
-	windDown   windDown
-	cutOffAt   uint64 // the number of the last handler when the cluster was last lost
-	inherited  inheritance
-	arrivals   arrivals
-
-	leftHandBackOrder bool // its director has the post-remove of announceHandBacks
+	leaving   leaving
+	sessions  sessions
+	transits  transits
+	handBacks handBacks
+	releases  releases
+	draining  draining
+	inherited inheritance
+	arrivals  arrivals
 
 	// Help for the game's author and for operators.
-	health   health
 	retryLog retryLog
 	mistakes mistakes
-	advised  map[string]bool
-	warned   throttle.Limiter // of warnSeldom, by text
 
 	// Packages on top of the engine.
 	features []Feature
@@ -149,11 +129,12 @@ func New(cfg Config, ac AIConfig) *State {
 		cfg.Report = func(error) {}
 	}
 
-	s := &State{Config: cfg, ac: ac, courier: noCourier{}}
+	s := &State{env: env{Config: cfg}, ac: ac, courier: noCourier{}}
 	s.initCluster()
 	s.initObjects()
 	s.initHandlers()
 	s.initWrites()
+	s.wireParts()
 	return s
 }
 
@@ -187,14 +168,6 @@ func (s *State) initObjects() {
 	s.listings = repository.NewListings(s.Config.Registry)
 	s.byZone, s.places = make(index[do.Location]), make(places)
 	s.SharedGrids, s.farGrids.byParent = make(map[do.ID]do.Grid), make(map[do.ID]*farGrid)
-
-	s.transits = make(index[do.ID])
-	s.zones = make(map[do.ID]*parentZones)
-	s.spills = make(spills)
-	s.parked = make(parkedHandlers)
-	s.zoneClasses.spawned = make(map[string]bool)
-	s.leaveHooks.any = hasLeaveHook(s.Config.Registry, s.Config.Side)
-	s.sessions.bySession = make(map[do.Channel]*sessionWork)
 }
 
 func (s *State) initHandlers() {
@@ -206,15 +179,14 @@ func (s *State) initHandlers() {
 
 	s.strays = strays{s: s, classes: make(map[string]bool), changedByTicks: make(map[string]bool)}
 	s.mistakes = mistakes{s: s, warned: make(map[*binding.Behaviour]bool)}
-	s.health.s, s.Isolation.s = s, s
+	s.health.env, s.handlers.s, s.Isolation.s = &s.env, s, s
 	s.advised = make(map[string]bool)
 }
 
 func (s *State) initWrites() {
 	s.Requests.Open = make(map[uint32]any)
 	s.Writes = writes{s: s, held: make(objectSet), rows: make(map[do.ID]*Object)}
-	s.Writes.loans = loans{s: s, all: make(objectSet)}
-	s.Writes.turns.lines = make(map[line][]*Handler)
+	s.turns.lines = make(map[line][]*Handler)
 
 	s.transactions = transactions{
 		s: s, parts: make(map[do.ID][]*transactionPart), requests: make(map[uint32]*transaction),
@@ -223,13 +195,36 @@ func (s *State) initWrites() {
 	s.unstored, s.substitutes = make(unstored), make(substitutes)
 }
 
-// Schema returns the cluster's schema, nil before it is known.
-func (s *State) Schema() *do.Schema { return s.ClusterSchema }
+// wireParts tells each part which others it uses.
+func (s *State) wireParts() {
+	e, link, handlers := &s.env, &s.clusterLink, &s.handlers
+	s.grids.env = e
 
-// Report passes on an error that nobody waits for.
-func (s *State) Report(err error) {
-	s.health.reported(err)
-	s.callBack(s.Config.Report, err)
+	s.Zones = zones{
+		env: e, link: link, role: &s.role, grids: &s.grids, handlers: handlers, parked: &s.parked,
+		byParent: make(map[do.ID]*parentZones), classes: zoneClasses{spawned: make(map[string]bool)},
+	}
+	s.Waking = waking{env: e, Zones: &s.Zones, parked: &s.parked, spills: make(spills)}
+	s.parked = parkedHandlers{
+		env: e, Zones: &s.Zones, Waking: &s.Waking, turns: &s.turns, byKey: make(map[any]map[*parking]struct{}),
+	}
+
+	s.inputs = playerInputs{env: e, link: link, handlers: handlers, transits: &s.transits}
+	s.lane = lane{env: e, link: link, reloads: &s.reloads, Writes: &s.Writes, loans: &s.loans}
+	s.loans = loans{env: e, link: link, reloads: &s.reloads, role: &s.role, lane: &s.lane, all: make(objectSet)}
+
+	s.leaving = leaving{
+		env: e, link: link, role: &s.role, handlers: handlers, Zones: &s.Zones, Waking: &s.Waking,
+		transits: &s.transits, sessions: &s.sessions, any: hasLeaveHook(s.Config.Registry, s.Config.Side),
+	}
+	s.sessions = sessions{env: e, link: link, Writes: &s.Writes, bySession: make(map[do.Channel]*sessionWork)}
+	s.transits = transits{env: e, link: link, view: &s.view, byParent: make(index[do.ID])}
+	s.handBacks = handBacks{env: e, link: link, role: &s.role, Writes: &s.Writes, keeps: s.ac.Keep}
+	s.draining = draining{env: e, Writes: &s.Writes, handBacks: &s.handBacks}
+	s.releases = releases{
+		env: e, link: link, draining: &s.draining, transits: &s.transits, lane: &s.lane, loans: &s.loans,
+		byTop: make(map[do.ID]*release),
+	}
 }
 
 // Next returns when Tick has to be called at the latest, unix nanoseconds, or 0.
@@ -254,7 +249,7 @@ func (s *State) do(parent context.Context, a *Handler) {
 		return
 	}
 
-	s.Writes.loans.reportAll() // a step may have started it, and must not be made again after a crash
+	s.loans.reportAll() // a step may have started it, and must not be made again after a crash
 	a.What, a.routine.Parent = repository.TaskName, parent
 	a.AtStart = parent.Value(atStartKey{}) != nil
 	s.Spawn(a)
@@ -266,16 +261,19 @@ type atStartKey struct{}
 // AtStart returns a parent for Do that sets Handler.AtStart.
 func AtStart() context.Context { return context.WithValue(context.Background(), atStartKey{}, true) }
 
+// handlers is the part by which other parts start handlers.
+type handlers struct{ s *State }
+
 // Spawn queues a handler.
-func (s *State) Spawn(a *Handler) { s.Scheduler.Enqueue(s.admit(a)) }
+func (hs *handlers) Spawn(a *Handler) { hs.s.Scheduler.Enqueue(hs.admit(a)) }
 
 // admit gives a handler its number, and returns its start.
-func (s *State) admit(a *Handler) loop.Runnable {
+func (hs *handlers) admit(a *Handler) loop.Runnable {
+	s := hs.s
 	a.s = s
 	a.routine.Unhurried = a.Unhurried
 	start := s.Scheduler.Admit(&a.routine, a)
-	a.noteUndecided()
-	a.joinSessionWork()
+	a.joinParts()
 	return start
 }
 
@@ -289,15 +287,15 @@ func (s *State) closeHandlers() {
 		}
 	}
 	left := append(s.Scheduler.Close(), doubted...)
-	s.closeParked()
+	s.parked.close()
 	for _, r := range left {
 		if a := handlerAt(r.Start); a != nil && a.After != nil {
 			a.After(loop.ErrClosed)
 		}
 	}
-	s.Writes.ReturnLoans()
+	s.loans.giveBackAll()
 	s.Timers = loop.Timers{}
-	s.Writes.BookAll()
+	s.lane.bookAll()
 	for _, w := range repository.RequestsOf[*Write](&s.Requests) {
 		run, done := w.Run, w.Done
 		w.Run, w.Done = nil, nil // a settled write has none
@@ -318,10 +316,10 @@ func (s *State) closeHandlers() {
 func (s *State) Find(id do.ID) any {
 	o := s.Objects[id]
 	if o == nil {
-		s.missParent(id)
+		s.transits.missParent(id)
 		return nil
 	}
-	if o.Instance == nil || o.hidden() || (o.hiddenFromTick() && !s.running().uses(o)) {
+	if o.Instance == nil || o.hidden() || (o.s.transits.hideFromTick(o) && !s.running().uses(o)) {
 		return nil
 	}
 	o.use()
@@ -365,7 +363,7 @@ func useAs[T any](list []*Object) []*T {
 
 // findable reports whether the object has a Go object that the game may find, unless it is hidden.
 func (o *Object) findable() bool {
-	return !o.Gone && o.Instance != nil && !o.UberDOG && !o.hiddenFromTick()
+	return !o.Gone && o.Instance != nil && !o.UberDOG && !o.s.transits.hideFromTick(o)
 }
 
 // useAll returns the Go objects of a list that the game may find and wants, and adds them to the running handler.
@@ -380,6 +378,9 @@ func useAll(list []*Object, want func(target any) bool) (out []any) {
 	return out
 }
 
+// StepCounts counts steps. Any goroutine may read the result.
+func (s *State) StepCounts() *StepCounts { return &s.lane.StepCounts }
+
 // Len returns the number of objects.
 func (s *State) Len() int { return len(s.Objects) }
 
@@ -389,12 +390,7 @@ func (s *State) Quiet() bool {
 }
 
 // Runs reports whether this side is the AI of an object. For a tick it is not while the object is in transit.
-func (s *State) Runs(id do.ID) bool { return s.runs(id) && !s.Objects[id].hiddenFromTick() }
-
-func (s *State) runs(id do.ID) bool {
-	o := s.Objects[id]
-	return o != nil && o.Runs
-}
+func (s *State) Runs(id do.ID) bool { return s.runs(id) && !s.transits.hideFromTick(s.Objects[id]) }
 
 // Owns reports whether this side owns an object.
 func (s *State) Owns(id do.ID) bool {

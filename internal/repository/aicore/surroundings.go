@@ -34,21 +34,21 @@ func (zc *zoneClasses) noteSpawned(ops []Op) {
 }
 
 // comesWithZones reports whether a zone that wakes may bring objects that are listed as a *T.
-func comesWithZones[T any](s *State) bool {
-	if len(s.zones) == 0 {
+func comesWithZones[T any](zs *zones) bool {
+	if len(zs.byParent) == 0 {
 		return true
 	}
 
-	zc, t := &s.zoneClasses, reflect.TypeFor[T]()
-	if zc.schema != s.ClusterSchema {
-		zc.schema = s.ClusterSchema
+	zc, t := &zs.classes, reflect.TypeFor[T]()
+	if zc.schema != zs.ClusterSchema {
+		zc.schema = zs.ClusterSchema
 		zc.byType = make(map[reflect.Type]bool)
 	}
 
 	comes, known := zc.byType[t]
 	if !known {
 		// A type that is not registered may be a part of any class.
-		b, err := binding.BehaviourOf(s.Config.Registry, new(T))
+		b, err := binding.BehaviourOf(zs.Config.Registry, new(T))
 		comes = err != nil || slices.ContainsFunc(zc.schema.Classes(), func(c *do.Class) bool {
 			return repository.IsA(c, b.Class().Name()) && (persist.ComesWithZone(c) || zc.spawned[c.Name()])
 		})
@@ -59,15 +59,15 @@ func comesWithZones[T any](s *State) bool {
 
 // lookForOthers is look for a class that no zone brings. It only waits while objects that are in memory may still be
 // on their way to this AI.
-func (s *State) lookForOthers(parent do.ID, covers func(do.Zone) bool, subject *Object) {
-	z := s.zones[parent]
+func (wk *waking) lookForOthers(parent do.ID, covers func(do.Zone) bool, subject *Object) {
+	z := wk.Zones.byParent[parent]
 	switch {
 	case z == nil:
 	case z.loading:
-		s.look(parent, []do.Zone{0}, subject)
+		wk.look(parent, []do.Zone{0}, subject)
 	case len(z.rereading) > 0:
 		zones := slices.DeleteFunc(repository.SortedKeys(z.rereading), func(zone do.Zone) bool { return !covers(zone) })
-		s.look(parent, zones, subject)
+		wk.look(parent, zones, subject)
 	}
 }
 
@@ -106,13 +106,13 @@ func (c *circle) covers(zone do.Zone) bool {
 	return left <= col && col <= right && top <= row && row <= bottom
 }
 
-// zonesIn returns the zones that a circle touches. It may stop once more of them sleep than one look can wake.
-func (s *State) zonesIn(c *circle) (zones []do.Zone) {
-	if !s.pages(c.at.Parent) || !c.grid.Contains(c.at.Zone) {
+// in returns the zones that a circle touches. It may stop once more of them sleep than one look can wake.
+func (zs *zones) in(c *circle) (zones []do.Zone) {
+	if !zs.pages(c.at.Parent) || !c.grid.Contains(c.at.Zone) {
 		return []do.Zone{c.at.Zone}
 	}
 
-	enough := len(s.zones[c.at.Parent].awake) + MostZonesAtOnce + 1
+	enough := len(zs.byParent[c.at.Parent].awake) + MostZonesAtOnce + 1
 	left, right, top, bottom := c.bounds()
 	for row := top; row <= bottom && len(zones) < enough; row++ {
 		for col := left; col <= right && len(zones) < enough; col++ {
@@ -123,19 +123,19 @@ func (s *State) zonesIn(c *circle) (zones []do.Zone) {
 }
 
 // lookAround is look for the surroundings of an object. stored says that zones bring what is looked for.
-func (s *State) lookAround(c *circle, o *Object, stored bool) {
+func (wk *waking) lookAround(c *circle, o *Object, stored bool) {
 	switch {
-	case s.zones[c.at.Parent] == nil:
+	case wk.Zones.byParent[c.at.Parent] == nil:
 	case stored:
-		s.look(c.at.Parent, s.zonesIn(c), o)
+		wk.look(c.at.Parent, wk.Zones.in(c), o)
 	default:
-		s.lookForOthers(c.at.Parent, c.covers, o)
+		wk.lookForOthers(c.at.Parent, c.covers, o)
 	}
 }
 
 // AwakeAround reports whether all zones are awake into which Near would look. It wakes none.
-func (s *State) AwakeAround(x *do.Object, radius float64) bool {
-	o := s.Objects[x.ID()]
+func (zs *zones) AwakeAround(x *do.Object, radius float64) bool {
+	o := zs.Objects[x.ID()]
 	if o == nil || o.Instance == nil || !(radius >= 0) {
 		return false
 	}
@@ -145,10 +145,10 @@ func (s *State) AwakeAround(x *do.Object, radius float64) bool {
 		value, _ := o.Instance.Value(f.Number)
 		if px, py, ok := fieldset.Position(f, value); ok {
 			c.x, c.y = px, py
-			c.grid, _ = s.GridBelow(o.At.Parent)
+			c.grid, _ = zs.grids.GridBelow(o.At.Parent)
 		}
 	}
-	return s.asleep(o.At.Parent, s.zonesIn(&c)) == nil
+	return zs.asleep(o.At.Parent, zs.in(&c)) == nil
 }
 
 // halfSeen has the sleeping zones that a tick has looked into. An Atomic that may build on such a look is not applied.
@@ -159,8 +159,8 @@ type halfSeen struct {
 }
 
 // sawHalf notes the look of a tick.
-func (a *Handler) sawHalf(need *asleepError) {
-	h := &a.s.halfSeen
+func (wk *waking) sawHalf(a *Handler, need *asleepError) {
+	h := &wk.halfSeen
 	if h.number != a.routine.Number {
 		*h = halfSeen{number: a.routine.Number}
 	}
@@ -170,7 +170,7 @@ func (a *Handler) sawHalf(need *asleepError) {
 		return
 	}
 
-	if o := cmp.Or(a.origin().object, need.subject); o != nil {
+	if o := cmp.Or(wk.origin(a).object, need.subject); o != nil {
 		if h.before == nil {
 			h.before = make(map[*Object]*asleepError)
 		}
@@ -180,8 +180,8 @@ func (a *Handler) sawHalf(need *asleepError) {
 
 // checkSeen refuses a tick's Atomic after a look into a sleeping zone, and wakes that zone if the tick may. A look
 // before the Atomic counts if it was for the tick's own object, or around one that the Atomic changes.
-func (a *Handler) checkSeen() error {
-	h := &a.s.halfSeen
+func (wk *waking) checkSeen(a *Handler) error {
+	h := &wk.halfSeen
 	if h.number != a.routine.Number {
 		return nil
 	}
@@ -191,7 +191,7 @@ func (a *Handler) checkSeen() error {
 	for i := range a.ops {
 		p := &a.ops[i]
 		need = cmp.Or(need, h.before[p.Object])
-		if need != nil && need.subject == nil && p.Kind != OpCreate && !p.Object.home().IsZero() {
+		if need != nil && need.subject == nil && p.Kind != OpCreate && !wk.Zones.home(p.Object).IsZero() {
 			need.subject = p.Object
 		}
 	}
@@ -203,7 +203,7 @@ func (a *Handler) checkSeen() error {
 		return fmt.Errorf("repository: atomic: %w", need)
 	}
 
-	a.findWalker(need)
-	a.wakeIfAllowed(need)
+	wk.findWalker(a, need)
+	wk.wakeIfAllowed(a, need)
 	return need.inTick()
 }

@@ -145,7 +145,7 @@ func (s *State) takeEntry(e *wire.Entry, as fields.Relation, mark func(o *Object
 
 func (s *State) receiveEnterAI(e *wire.Entry) {
 	if class := s.ClusterSchema.ByNumber(e.Class); class != nil {
-		s.ExpectZones(e.DO, class, false)
+		s.Zones.expect(e.DO, class, false)
 	}
 
 	zone := s.view.watched[e.Location]
@@ -153,12 +153,12 @@ func (s *State) receiveEnterAI(e *wire.Entry) {
 	arrives := !s.Runs(e.DO)
 	if o := s.reloads.brought(e); o != nil {
 		if arrives && !claimed {
-			o.MayHaveOvertaken()
+			o.s.transits.mayHaveOvertaken(o)
 		} else if arrives {
 			o.Claimed()
 		}
 		s.mistakes.reportOverlooked(o)
-		o.TakenOver()
+		o.s.transits.takenOver(o)
 		o.BeginTenure()
 	}
 	s.view.claimed(e.DO)
@@ -177,20 +177,20 @@ func (s *State) receiveChangingAI(b *wire.ChangingAI) {
 		return
 	}
 	if b.New == s.channel {
-		o.BeginsToInherit()
+		o.s.transits.beginsToInherit(o)
 		return
 	}
 
 	o.Runs, o.RanBefore, o.AI = false, true, b.New
-	o.HandedOver()
-	s.ForgetZones(o.ID)
+	o.s.transits.handedOver(o)
+	s.Zones.forget(o.ID)
 	o.Renew(b.Version)
 	o.EndIfUnreferenced()
 }
 
 // AskAI asks for the AI of an object, and whether that is inherited.
-func (s *State) AskAI(context uint32, id do.ID) {
-	s.send(do.ObjectChannel(id), &wire.GetAI{Context: context, DO: id, How: true})
+func (l *clusterLink) AskAI(context uint32, id do.ID) {
+	l.send(do.ObjectChannel(id), &wire.GetAI{Context: context, DO: id, How: true})
 }
 
 func (s *State) receiveAI(b *wire.GetAIResp) {

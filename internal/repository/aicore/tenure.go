@@ -27,7 +27,7 @@ func (o *Object) BeginTenure() {
 
 	o.residence.tenure = &tenure{o: o, timers: make(map[*Timer]struct{})}
 	o.s.Spawn(&Handler{
-		What: runHereName, Object: o, tenure: o.residence.tenure, cause: o.causeOfLife(repository.Generate),
+		What: runHereName, Object: o, tenure: o.residence.tenure, cause: o.s.Waking.causeOfLife(o, repository.Generate),
 		Task: func(ctx context.Context) error { return o.Behaviour.RunHere(ctx, o.Instance) },
 	})
 }

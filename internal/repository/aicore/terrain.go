@@ -23,12 +23,13 @@ func (a *Handler) generates() bool {
 
 // mayGenerateAsleep reports whether the running handler may put an object into a sleeping zone as a row. o is nil for
 // an object that it is about to create.
-func (a *Handler) mayGenerateAsleep(o *Object) bool {
-	return a.generates() && (o == nil || a.s.Does(OpCreate, o.ID))
+func (wk *waking) mayGenerateAsleep(a *Handler, o *Object) bool {
+	return a.generates() && (o == nil || a.does(OpCreate, o.ID))
 }
 
 // terrain is what one run of OnZoneGenerate has created.
 type terrain struct {
+	waking  *waking
 	a       *Handler
 	objects []*Object // in the order of their creation
 	byID    map[do.ID]*Object
@@ -36,13 +37,13 @@ type terrain struct {
 
 // finishTerrain is called when all ops of an OnZoneGenerate have been gathered. It chooses the zone's mark, and turns
 // the objects in sleeping zones into rows.
-func (a *Handler) finishTerrain() error {
+func (wk *waking) finishTerrain(a *Handler) error {
 	answer := slices.IndexFunc(a.ops, func(p Op) bool { return p.Kind == OpZone })
 	if answer < 0 {
 		return nil
 	}
 
-	t := terrain{a: a, byID: make(map[do.ID]*Object)}
+	t := terrain{waking: wk, a: a, byID: make(map[do.ID]*Object)}
 	for i := range a.ops {
 		if p := &a.ops[i]; p.Kind == OpCreate {
 			t.objects = append(t.objects, p.Object)
@@ -98,35 +99,11 @@ func (t *terrain) changesOtherRow(p Op) bool {
 	}
 }
 
-// firstRow returns the row that the database makes for a new object.
-func (o *Object) firstRow() (fields.Map, error) {
-	o.s.Builder.Reset()
-	if err := o.Instance.Entry(&o.s.Builder); err != nil {
-		return nil, fmt.Errorf("repository: create %s: %w", o.Class, err)
-	}
-	values := o.s.Builder.Map()
-
-	var pairs []fields.Pair
-	for _, f := range persist.RowFields(o.Class) {
-		value, given := values.Get(f.Number)
-		if f.Number == decl.PlaceField {
-			value = fields.AppendString(nil, o.At.String())
-		} else if !given {
-			value = f.Default
-		}
-		if value != nil && f.Kind == do.FieldState && f.Keywords.Has(fields.DB) {
-			pairs = append(pairs, fields.Pair{Number: f.Number, Value: value})
-		}
-	}
-	return fields.MapOf(pairs...), nil
-}
-
 // sleeps reports whether an object of the terrain is in a sleeping zone, directly or inside of another one.
 func (t *terrain) sleeps(o *Object) bool {
-	s := t.a.s
 	for steps := 0; o != nil && steps < len(t.objects); steps++ { // moves may have made a cycle
-		parent := s.Objects[o.At.Parent]
-		if parent != nil && parent.Class.Traits().Paged != 0 && o.At != t.a.zone.At && !s.Awake(o.At) {
+		parent := t.waking.Objects[o.At.Parent]
+		if parent != nil && parent.Class.Traits().Paged != 0 && o.At != t.a.zone.At && !t.waking.Zones.Awake(o.At) {
 			return true
 		}
 		o = t.byID[o.At.Parent]
@@ -193,7 +170,7 @@ func (t *terrain) insertions(wanted map[do.ID]bool) (ops []Op, err error) {
 		if parents[o.ID] {
 			row = fields.Merge(row, isParent)
 		}
-		record := &Object{s: o.s, Record: repository.Record{ID: o.ID, Class: o.Class}}
+		record := o.standIn(o.ID)
 		ops = append(ops, Op{Kind: OpInsert, Object: record, Class: o.Class.Number(), Fields: row})
 	}
 	return ops, nil

@@ -381,14 +381,14 @@ func (a *Handler) sendByObject(objects []*Object) {
 			messages = append(messages, ops...)
 			return
 		}
-		a.noteSending(ops)
+		a.s.Waking.noteSending(a, ops)
 		ops = mergeSets(ops)
 		if !onlyMoves(ops) {
-			ws.loans.beforeEffect(a)
+			ws.s.loans.beforeEffect(a)
 		}
 		if slices.ContainsFunc(ops[1:], func(p Op) bool { return p.Object != ops[0].Object }) {
 			ws.send(&Write{Ops: ops, tick: a.tick})
-		} else if sent := ws.sendInLane(a, ops); !sent {
+		} else if sent := ws.s.lane.send(a, ops); !sent {
 			ws.sendOrHold(&Write{Ops: ops, tick: a.tick})
 		}
 	}
@@ -413,13 +413,13 @@ func (a *Handler) sendByObject(objects []*Object) {
 		if last[o] != nil {
 			continue
 		}
-		ops, _ := ws.takeChanges(o) // a refusal is reported
+		ops, _ := ws.s.lane.takeChanges(o) // a refusal is reported
 		if len(ops) > 0 {
 			send(ops)
 		}
 	}
 	if len(messages) > 0 {
-		ws.loans.beforeEffect(a)
+		ws.s.loans.beforeEffect(a)
 		ws.Emit(messages, &Write{})
 	}
 }
@@ -477,7 +477,7 @@ func (a *Handler) mayBeAtomic() error {
 // atomic is Atomic. sends says that the handler is a tick, and sends its transaction when fn has succeeded.
 func (a *Handler) atomic(sends bool, fn func() error) error {
 	if sends {
-		a.s.Writes.loans.beforeEffect(a)
+		a.s.loans.beforeEffect(a)
 		a.findStrays()
 	}
 	if sends && (!a.visit || a.onlyWalks(false)) {
@@ -494,10 +494,10 @@ func (a *Handler) atomic(sends bool, fn func() error) error {
 		return a.allOrNothing(fn, func() error { return nil })
 	}
 
-	a.s.halfSeen.inside = nil // an earlier Atomic may have panicked
+	a.s.Waking.halfSeen.inside = nil // an earlier Atomic may have panicked
 	err := a.allOrNothing(func() error {
 		if err := fn(); err != nil {
-			return cmp.Or(a.checkSeen(), err) // it may have failed for what it did not see
+			return cmp.Or(a.s.Waking.checkSeen(a), err) // it may have failed for what it did not see
 		}
 		return nil
 	}, a.checkInTick)
@@ -512,7 +512,7 @@ func (a *Handler) atomic(sends bool, fn func() error) error {
 // sendAtomic sends the present transaction of a tick as one write.
 func (a *Handler) sendAtomic() {
 	s := a.s
-	s.Writes.loans.beforeEffect(a)
+	s.loans.beforeEffect(a)
 	a.keepVariables()
 	a.sealStarts()
 
@@ -574,7 +574,7 @@ func (a *Handler) allOrNothing(fn, check func() error) error {
 
 // checkInTick completes and checks what Atomic has done in a tick.
 func (a *Handler) checkInTick() error {
-	if err := a.checkSeen(); err != nil {
+	if err := a.s.Waking.checkSeen(a); err != nil {
 		return err
 	}
 	if err := a.checkCopies(); err != nil {

@@ -49,7 +49,7 @@ func (s *State) gameTimer(after, every int64, fn any, run func() *Handler) *Time
 			t.missed = !t.repeats
 			return
 		}
-		if t.busy > 0 || (t.waits && s.windDown.began != 0) {
+		if t.busy > 0 || (t.waits && s.draining.began != 0) {
 			return
 		}
 

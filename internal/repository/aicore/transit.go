@@ -36,6 +36,15 @@ const (
 	transitRounds = 5
 )
 
+// transits finds out which AI runs an object that has moved, and holds its handlers back meanwhile.
+type transits struct {
+	*env
+	link *clusterLink
+	view *zoneView
+
+	byParent index[do.ID] // the objects that are in transit by themselves
+}
+
 // residence is what an AI knows about the right to run an object below its present parent.
 type residence struct {
 	tracked bool     // this side runs the object, and has looked at its parent
@@ -51,8 +60,9 @@ type residence struct {
 type transit struct {
 	loop.Gate // is open when the transit is over
 
+	transits *transits
 	o        *Object
-	parent   do.ID // the key in State.transits
+	parent   do.ID // the key in transits.byParent
 	timer    *loop.Timer
 	requests []uint32 // the contexts of its open questions
 	rounds   int      // of questions, since the object has had no open move
@@ -65,8 +75,8 @@ type TransitQuestion struct {
 	about do.ID
 }
 
-// checkTransit is called when an object may have another parent or another AI.
-func (o *Object) checkTransit() {
+// check is called when an object may have another parent or another AI.
+func (ts *transits) check(o *Object) {
 	r := &o.residence
 	if !o.Runs {
 		r.transit.end()
@@ -83,35 +93,35 @@ func (o *Object) checkTransit() {
 		r.tracked, r.settled, r.parent = true, !arriving, o.ConfirmedLocation().Parent
 	}
 
-	s, parent := o.s, o.At.Parent
+	parent := o.At.Parent
 	switch {
 	case r.settled && r.parent == parent:
 		r.transit.end()
-	case o.OwnAI, s.runs(parent):
-		o.stay()
+	case o.OwnAI, ts.runs(parent):
+		ts.stay(o)
 	case r.transit == nil:
-		o.beginTransit()
+		ts.begin(o)
 	case r.transit.parent != parent:
-		s.transits.remove(r.transit.parent, o)
-		s.transits.add(parent, o)
+		ts.byParent.remove(r.transit.parent, o)
+		ts.byParent.add(parent, o)
 		r.transit.parent = parent
 	}
 }
 
 // stay notes that this side goes on running the object below its present parent.
-func (o *Object) stay() {
+func (ts *transits) stay(o *Object) {
 	o.residence.settled = true
 	o.residence.parent = o.At.Parent
 	o.residence.transit.end()
 }
 
-func (o *Object) beginTransit() {
-	s, t := o.s, &transit{o: o, parent: o.At.Parent}
+func (ts *transits) begin(o *Object) {
+	t := &transit{transits: ts, o: o, parent: o.At.Parent}
 	o.residence.transit = t
-	s.transits.add(t.parent, o)
-	t.timer = s.Timers.After(0, t.ask) // not at once: the move may be undone, or the news be in the same batch
+	ts.byParent.add(t.parent, o)
+	t.timer = ts.Timers.After(0, t.ask) // not at once: the move may be undone, or the news be in the same batch
 
-	if a := s.running(); a != nil {
+	if a := ts.running(); a != nil {
 		a.movedAway = true
 		a.movedTo = t.parent
 	}
@@ -122,84 +132,83 @@ func (t *transit) end() {
 	if t == nil {
 		return
 	}
-	s := t.o.s
 	t.o.residence.transit = nil
-	s.transits.remove(t.parent, t.o)
-	s.Timers.Stop(t.timer)
+	t.transits.byParent.remove(t.parent, t.o)
+	t.transits.Timers.Stop(t.timer)
 	t.forgetQuestions()
-	t.Open(&s.Scheduler)
+	t.Open(&t.transits.Scheduler)
 }
 
 func (t *transit) forgetQuestions() {
 	for _, context := range t.requests {
-		t.o.s.Requests.Remove(context)
+		t.transits.Requests.Remove(context)
 	}
 	t.requests = nil
 }
 
 // ask asks for the two reasons why an object keeps its AI: that is not inherited, or the parent does not exist.
 func (t *transit) ask() {
-	o, s := t.o, t.o.s
+	o := t.o
 	if o.moving.count == 0 && o.Creating == nil && o.Doubt == nil {
 		t.rounds++
 	}
 	if t.rounds > transitRounds {
-		o.stay()
+		t.transits.stay(o)
 		return
 	}
 
 	t.forgetQuestions()
 	for _, id := range []do.ID{o.ID, t.parent} {
 		if !id.IsZero() {
-			context := s.Requests.Add(&TransitQuestion{t, id})
+			context := t.transits.Requests.Add(&TransitQuestion{t, id})
 			t.requests = append(t.requests, context)
-			s.AskAI(context, id)
+			t.transits.link.AskAI(context, id)
 		}
 	}
-	t.timer = s.Timers.After(transitAskEvery, t.ask)
+	t.timer = t.transits.Timers.After(transitAskEvery, t.ask)
 }
 
 // Answered takes the State's answer.
 func (q *TransitQuestion) Answered(b *wire.GetAIResp) {
 	if o := q.t.o; q.about == o.ID && !b.Inherited {
-		o.KeepsAI()
+		q.t.transits.keepsAI(o)
 	}
 }
 
 // Refused takes the reason why the State has no answer.
 func (q *TransitQuestion) Refused(code wire.Code) {
 	o := q.t.o
-	if code == wire.CodeNoObject && q.about == o.At.Parent && o.s.Objects[q.about] == nil {
-		o.stay()
+	if code == wire.CodeNoObject && q.about == o.At.Parent && q.t.transits.Objects[q.about] == nil {
+		q.t.transits.stay(o)
 	}
 }
 
-// KeepsAI is called when this side learns that it is the object's own AI, and not that of its parent.
-func (o *Object) KeepsAI() {
+// keepsAI is called when this side learns that it is the object's own AI, and not that of its parent.
+func (ts *transits) keepsAI(o *Object) {
 	o.OwnAI = true
-	o.checkTransit()
+	ts.check(o)
 }
 
-// BeginsToInherit is called when the State says that the object's AI, which is this side, is inherited from now on.
-func (o *Object) BeginsToInherit() {
+// beginsToInherit is called when the State says that the object's AI, which is this side, is inherited from now on.
+func (ts *transits) beginsToInherit(o *Object) {
 	o.OwnAI = false
-	o.unsettle()
+	ts.unsettle(o)
 }
 
 // unsettle stops relying on what was known about the object's parent.
-func (o *Object) unsettle() {
-	o.checkTransit()
+func (ts *transits) unsettle(o *Object) {
+	ts.check(o)
 	o.residence.settled = false
-	o.checkTransit()
+	ts.check(o)
 }
 
-// HandedOver is called when this side has stopped running the object, whose children may follow it.
-func (o *Object) HandedOver() {
+// handedOver is called when this side has stopped running the object, whose children may follow it.
+func (ts *transits) handedOver(o *Object) {
 	o.OwnAI = false
-	o.checkTransit()
+	ts.check(o)
 
 	var children []*Object
-	for _, byZone := range o.s.places[o.ID] {
+	for _, byZone := range ts.places[o.ID] {
 		for _, set := range byZone {
 			for child := range set {
 				children = append(children, child)
@@ -207,113 +216,64 @@ func (o *Object) HandedOver() {
 		}
 	}
 	for _, child := range sortByID(children) {
-		child.unsettle()
+		ts.unsettle(child)
 	}
 }
 
-// TakenOver is called when this side has begun to run the object, whose children then stay with it.
-func (o *Object) TakenOver() {
-	if waiting := o.s.transits[o.ID]; waiting != nil {
+// takenOver is called when this side has begun to run the object, whose children then stay with it.
+func (ts *transits) takenOver(o *Object) {
+	if waiting := ts.byParent[o.ID]; waiting != nil {
 		for _, child := range waiting.Sorted() {
-			child.checkTransit()
+			ts.check(child)
 		}
 	}
 }
 
-// MayHaveOvertaken is called when an object has come to this AI, perhaps by inheritance. What a ship carries can arrive
+// mayHaveOvertaken is called when an object has come to this AI, perhaps by inheritance. What a ship carries can arrive
 // before the ship if they are in different shards, and is then in transit until that is here. The children of a
 // well-known object are not: maps do not travel, and many games give each object on a map an AI of its own.
-func (o *Object) MayHaveOvertaken() {
-	parent, shards := o.At.Parent, &o.s.Shards
+func (ts *transits) mayHaveOvertaken(o *Object) {
+	parent, shards := o.At.Parent, &ts.link.Shards
 	if !parent.IsZero() && !parent.IsWellKnown() && shards.Of(parent) != shards.Of(o.ID) {
-		o.unsettle()
+		ts.unsettle(o)
 	}
 }
 
-// inTransit returns the transit of the object, or of an ancestor whose AI it may inherit, or nil. o may be nil.
-func (o *Object) inTransit() *transit {
-	if o == nil || len(o.s.transits) == 0 {
+// of returns the transit of the object, or of an ancestor whose AI it may inherit, or nil. o may be nil.
+func (ts *transits) of(o *Object) *transit {
+	if o == nil || len(ts.byParent) == 0 {
 		return nil
 	}
 
-	s := o.s
-	for range len(s.Objects) { // own moves may have made a cycle, which the State will refuse
+	for range len(ts.Objects) { // own moves may have made a cycle, which the State will refuse
 		if o == nil || !o.Runs {
 			return nil
 		}
 		if t := o.residence.transit; t != nil || o.OwnAI {
 			return t
 		}
-		o = s.Objects[o.At.Parent]
+		o = ts.Objects[o.At.Parent]
 	}
 	return nil
 }
 
-// hiddenFromTick reports whether the object is in transit, and the running handler is a tick, which cannot wait.
-func (o *Object) hiddenFromTick() bool {
-	if len(o.s.transits) == 0 {
+// hideFromTick reports whether the object is in transit, and the running handler is a tick, which cannot wait.
+func (ts *transits) hideFromTick(o *Object) bool {
+	if len(ts.byParent) == 0 {
 		return false
 	}
-	a := o.s.running()
-	return a != nil && a.tick != nil && o.inTransit() != nil
+	a := ts.running()
+	return a != nil && a.tick != nil && ts.of(o) != nil
 }
 
 // wentToAnotherAI reports whether this side has run the object, and has lost it to another AI.
 func (o *Object) wentToAnotherAI() bool { return o.RanBefore && !o.Runs && !o.RanAtEnd }
 
-// followsObject reports whether the handler is one that only the AI of its object runs, and that the next AI gets too,
-// or starts for itself. Any other would be lost if it waited for a transit.
-func (a *Handler) followsObject() bool {
-	switch {
-	case a.Object == nil || a.Object.UberDOG:
-		return false
-	case a.Call != nil:
-		return a.Field != nil && !a.Field.OwnerAnswers()
-	case a.timer != nil:
-		return a.timer.ran
-	case a.isOnRunHere():
-		return true
-	case a.isOnGenerate():
-		// Its first run was undone. Unless the object stays in view here, the next AI's run is the only one.
-		return a.retries.total > 0 && !a.Object.Visible && !a.Object.Owned
-	}
-	return a.forAI || a.Refused != nil || a.handlesInput()
-}
-
-// awaitStart is awaitTurn, which also waits for the transit of the handler's object. It fails if the handler is for
-// the AI of an object that has another one by now.
-func (a *Handler) awaitStart() (waited bool, err error) {
-	o := a.Object
-	a.ranObject = o != nil && o.Runs
-	if err := a.meetParked(); err != nil {
-		return false, err
-	}
-
-	inTransit := o.inTransit() != nil
-	if inTransit && a.turn == nil && !a.followsObject() {
-		return false, nil // nor must it wait behind those that do follow
-	}
-
-	if hold := a.holdOfRelease(); hold != nil && !inTransit {
-		if a.From.Channel == o.AI {
-			return false, nil // a handler that is to finish may be waiting for this call
-		}
-		a.waitAt(hold)
-	}
-
-	waited, err = a.awaitTurn()
-	left := err == nil && o != nil && (o.wentToAnotherAI() || a.handsBack()) && a.followsObject()
-	if left || (inTransit && errors.Is(err, errStale)) {
-		err = transitError(nil, clusterError{&wire.Error{Code: wire.CodeGone}})
-	}
-	return waited, err
-}
-
-// holdsForTransit keeps a handler that has waited for something else from continuing while its object is in transit,
+// holdBack keeps a handler that has waited for something else from continuing while its object is in transit,
 // and reports whether it does. The handler that has moved the object goes on, and so does one whose transaction may be
 // what the move waits for.
-func (s *State) holdsForTransit(r loop.Runnable) bool {
-	if len(s.transits) == 0 || r.Resumes() == nil {
+func (ts *transits) holdBack(r loop.Runnable) bool {
+	if len(ts.byParent) == 0 || r.Resumes() == nil {
 		return false
 	}
 	a := handlerAt(r.Resumes())
@@ -321,7 +281,7 @@ func (s *State) holdsForTransit(r loop.Runnable) bool {
 		return false
 	}
 
-	t := a.Object.inTransit()
+	t := ts.of(a.Object)
 	if t != nil {
 		t.Add(r)
 	}
@@ -342,41 +302,41 @@ func isTransit(err error) bool {
 
 // lookAbroad is called when the running handler lists what is below a parent. If that is another AI's, and the handler
 // looks there because of an object that is going or has gone there, it would take the place for empty.
-func (s *State) lookAbroad(parent do.ID) {
-	a := s.running()
-	if a == nil || (len(s.transits) == 0 && !a.waited) || s.runs(parent) {
+func (ts *transits) lookAbroad(parent do.ID) {
+	a := ts.running()
+	if a == nil || (len(ts.byParent) == 0 && !a.waited) || ts.runs(parent) {
 		return
 	}
 
 	if a.movedAway && a.movedTo == parent {
-		a.refuseBlindLook(parent)
+		ts.refuseBlindLook(a, parent)
 		return
 	}
 	if a.ranObject && !a.movedAway && a.Object.wentToAnotherAI() {
-		a.failForTransit(nil)
+		ts.fail(a, nil)
 		return
 	}
 
-	if t := a.usedTransit(parent); t != nil && (a.repeatable() || !s.WatchesBelow(parent)) {
-		a.failForTransit(t)
+	if t := ts.usedBy(a, parent); t != nil && (a.repeatable() || !ts.view.watchesZonesOf(parent)) {
+		ts.fail(a, t)
 	}
 }
 
 // missParent is called when the running handler does not find an object, which may be the new parent of one in transit.
-func (s *State) missParent(id do.ID) {
-	a := s.running()
-	if a == nil || len(s.transits) == 0 || a.movedAway || !a.repeatable() {
+func (ts *transits) missParent(id do.ID) {
+	a := ts.running()
+	if a == nil || len(ts.byParent) == 0 || a.movedAway || !a.repeatable() {
 		return
 	}
-	if t := a.usedTransit(id); t != nil {
-		a.failForTransit(t)
+	if t := ts.usedBy(a, id); t != nil {
+		ts.fail(a, t)
 	}
 }
 
-// usedTransit returns the transit of one of the handler's objects that has a certain parent, or nil.
-func (a *Handler) usedTransit(parent do.ID) *transit {
+// usedBy returns the transit of one of the handler's objects that has a certain parent, or nil.
+func (ts *transits) usedBy(a *Handler, parent do.ID) *transit {
 	var first *Object
-	for o := range a.s.transits[parent] {
+	for o := range ts.byParent[parent] {
 		if a.uses(o) && (first == nil || o.ID.Compare(first.ID) < 0) {
 			first = o
 		}
@@ -387,17 +347,17 @@ func (a *Handler) usedTransit(parent do.ID) *transit {
 	return first.residence.transit
 }
 
-// failForTransit undoes the running handler, whatever it returns.
-func (a *Handler) failForTransit(until *transit) {
+// fail undoes the running handler, whatever it returns.
+func (ts *transits) fail(a *Handler, until *transit) {
 	_ = a.Abort(fmt.Errorf("repository: %w", transitError(until, errHandedOver)))
 }
 
-// checkLatestInTransit refuses a transaction that sets a stored latest field of an object that an earlier one has put
+// checkLatest refuses a transaction that sets a stored latest field of an object that an earlier one has put
 // in transit. The set would arrive behind the change of AI, and latest values have no conflicts. So the new
 // AI could go on with the old value, which the handler may have paid out. A lone set pays nothing, and is let through
 // if the handler would otherwise fail.
-func (a *Handler) checkLatestInTransit() error {
-	if len(a.s.transits) == 0 {
+func (ts *transits) checkLatest(a *Handler) error {
+	if len(ts.byParent) == 0 {
 		return nil
 	}
 	if len(a.ops) == 1 && len(a.ops[0].Old) == 1 && !a.repeatable() {
@@ -410,17 +370,17 @@ func (a *Handler) checkLatestInTransit() error {
 			continue
 		}
 
-		if t := p.Object.inTransit(); t != nil && !a.sendsAway(t.o) {
+		if t := ts.of(p.Object); t != nil && !a.sendsAway(t.o) {
 			return fmt.Errorf("repository: save %s: %w", p.Object, transitError(t, errHandedOver))
 		}
 	}
 	return nil
 }
 
-// setsBeforeTransit serves the same purpose within one transaction. It moves the sets of an object in transit in front
+// setsFirst serves the same purpose within one transaction. It moves the sets of an object in transit in front
 // of the first move, if one of them has a stored latest field. The object's next AI then gets the values in its entry.
-func (s *State) setsBeforeTransit(ops []Op) []Op {
-	if len(s.transits) == 0 {
+func (ts *transits) setsFirst(ops []Op) []Op {
+	if len(ts.byParent) == 0 {
 		return ops
 	}
 
@@ -431,7 +391,7 @@ func (s *State) setsBeforeTransit(ops []Op) []Op {
 
 	early := map[*Object]bool{}
 	for _, p := range ops[first:] {
-		if slices.ContainsFunc(p.Old, isStoredLatest) && p.Object.inTransit() != nil {
+		if slices.ContainsFunc(p.Old, isStoredLatest) && ts.of(p.Object) != nil {
 			early[p.Object] = true
 		}
 	}
@@ -465,8 +425,8 @@ func (a *Handler) sendsAway(o *Object) bool {
 
 // refuseBlindLook fails a handler that looks around in the place to which it has just moved an object, if this process
 // sees nothing there.
-func (a *Handler) refuseBlindLook(parent do.ID) {
-	if a.s.WatchesBelow(parent) {
+func (ts *transits) refuseBlindLook(a *Handler, parent do.ID) {
+	if ts.view.watchesZonesOf(parent) {
 		return
 	}
 

@@ -19,7 +19,7 @@ func (w *Write) eachObject(fn func(o *Object, p *Op)) {
 // track notes that the objects of a write have an open write.
 func (ws *writes) track(w *Write) {
 	w.eachObject(func(o *Object, p *Op) {
-		o.book()
+		o.s.lane.book(o)
 		o.Unanswered = append(o.Unanswered, w)
 		if p != nil && (p.Kind == OpDelete || p.Kind == OpLeave) {
 			o.awaitWrites(w.number - 1)
@@ -79,5 +79,5 @@ func (ws *writes) AllAnswered() bool {
 			return false
 		}
 	}
-	return ws.lane.empty()
+	return ws.s.lane.empty()
 }

@@ -16,21 +16,8 @@ import (
 )
 
 // HoldZones wakes some zones.
-func (s *State) HoldZones(parent do.ID, zones []do.Zone) {
-	s.send(do.ObjectChannel(parent), &wire.HoldZones{Parent: parent, Zones: zones})
-}
-
-// HoldZonesFor is HoldZones with another reason than a request of the game.
-func (s *State) HoldZonesFor(parent do.ID, zones []do.Zone, why wire.WakeReasons) {
-	if why == wire.ForGame {
-		why = 0
-	}
-	s.send(do.ObjectChannel(parent), &wire.HoldZones{Parent: parent, Zones: zones, Why: why})
-}
-
-// AskHeldZones asks to be told which zones are held.
-func (s *State) AskHeldZones(parent do.ID, all bool) {
-	s.send(do.ObjectChannel(parent), &wire.AskHeldZones{Parent: parent, Process: s.process, All: all})
+func (l *clusterLink) HoldZones(parent do.ID, zones []do.Zone) {
+	l.send(do.ObjectChannel(parent), &wire.HoldZones{Parent: parent, Zones: zones})
 }
 
 // hold holds those of some zones that an interest shows, and has all holds repeated.
@@ -40,7 +27,7 @@ func (v *zoneView) hold(parent do.ID, zones []do.Zone) {
 	}
 	zones = slices.DeleteFunc(slices.Clone(zones), func(z do.Zone) bool { return !v.sees(do.Location{Parent: parent, Zone: z}) })
 	if len(zones) > 0 {
-		v.s.HoldZonesFor(parent, zones, wire.ForInterest)
+		v.s.Zones.holdFor(parent, zones, wire.ForInterest)
 	}
 	if v.holds {
 		return
@@ -51,13 +38,6 @@ func (v *zoneView) hold(parent do.ID, zones []do.Zone) {
 		for w := range v.watches.All {
 			v.hold(w.Parent, w.Zones)
 		}
-	})
-}
-
-// receiveZoneState runs the hooks of a zone. If one fails, the zone goes on without what it did.
-func (s *State) receiveZoneState(b *wire.ZoneState) {
-	s.ZoneChanged(b, func() {
-		s.send(do.ObjectChannel(b.DO), &wire.Bundle{DO: b.DO, Ops: []wire.Op{{Kind: wire.OpZone, DO: b.DO, Had: b.Turn, Class: wire.AnyClass}}})
 	})
 }
 

@@ -143,7 +143,7 @@ func (a *Handler) sendVisit() error {
 	}
 
 	if slices.ContainsFunc(a.ops, Op.needsAtomic) {
-		if err := a.checkSeen(); err != nil {
+		if err := a.s.Waking.checkSeen(a); err != nil {
 			return err
 		}
 	}

@@ -24,24 +24,6 @@ func handlerAt(r *loop.Routine) *Handler {
 	return a
 }
 
-// running returns the running handler, or nil.
-func (s *State) running() *Handler {
-	a, _ := s.Scheduler.Running().(*Handler)
-	return a
-}
-
-// CurrentHandler returns the running handler, if that may wait. Otherwise the error is ErrNoHandler or ErrClosed.
-func (s *State) CurrentHandler() (*Handler, error) {
-	h, err := s.Scheduler.Handler()
-	a, _ := h.(*Handler)
-	return a, err
-}
-
-// IsSuspended reports whether a handler is suspended of which is reports true.
-func (s *State) IsSuspended(is func(*Handler) bool) bool {
-	return s.Scheduler.Waits(func(h loop.Handler) bool { return is(h.(*Handler)) })
-}
-
 // Wait implements loop.Handler.
 func (a *Handler) Wait(w *loop.Waiter, deadline int64) (body any, err error) {
 	d := &a.s.Scheduler
@@ -136,7 +118,7 @@ func (a *Handler) noteWait() {
 		return
 	}
 
-	a.decided()
+	a.s.handBacks.decided(a)
 	if a.timer != nil {
 		a.timer.waits = true
 	}

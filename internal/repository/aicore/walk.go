@@ -1,7 +1,6 @@
 package aicore
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -61,6 +60,9 @@ func (s *State) walk(x *do.Object) error {
 	}
 	return nil
 }
+
+// walk is that of the State, for an object that has a Go object.
+func (o *Object) walk() error { return o.s.walk(o.Instance.Object()) }
 
 // passesOver reports whether a refused step only leaves its object standing at the border. That is so in a tick that
 // loops over objects, where the refusal may last: a loop that returned it would never get to the others. a may be nil.
@@ -187,7 +189,7 @@ func (a *Handler) cellFor(o *Object, x, y float64) (do.Location, error) {
 	if to == o.At {
 		return to, nil
 	}
-	return to, a.checkStep(o, to)
+	return to, a.s.Waking.checkStep(a, o, to)
 }
 
 // same is == for which NaN equals itself.
@@ -237,45 +239,6 @@ func (s *State) gridAround(o *Object) (do.Grid, bool) {
 		return s.GridBelow(o.At.Parent)
 	}
 	return s.FarGrid(o)
-}
-
-// parsedGrid has the last results of parent and GridBelow, for which each step of each walker asks.
-type parsedGrid struct {
-	parent *Object
-	value  []byte
-	grid   do.Grid
-	err    error
-}
-
-// KnowsParent reports whether GridBelow can tell if an object has a grid.
-func (s *State) KnowsParent(id do.ID) bool {
-	return s.parent(id) != nil || s.SharedGrids[id] != do.Grid{}
-}
-
-// parent returns an object of the table, or nil.
-func (s *State) parent(id do.ID) *Object {
-	if last := s.lastGrid.parent; last == nil || last.ID != id || last.Gone {
-		s.lastGrid.parent = s.Objects[id]
-	}
-	return s.lastGrid.parent
-}
-
-// GridBelow returns the grid of an object that is here, or of which this AI has taken cells.
-func (s *State) GridBelow(parent do.ID) (g do.Grid, ok bool) {
-	o := s.parent(parent)
-	if o == nil {
-		g, ok = s.SharedGrids[parent]
-		return g, ok
-	}
-	f := o.Class.Marked(fields.Grid)
-	if f == nil || o.Values[f.Slot] == nil {
-		return g, false
-	}
-	if last := &s.lastGrid; !bytes.Equal(last.value, o.Values[f.Slot]) {
-		last.value = bytes.Clone(o.Values[f.Slot])
-		last.grid, last.err = fieldset.ParseGrid(last.value)
-	}
-	return s.lastGrid.grid, s.lastGrid.err == nil // a grid may have no size
 }
 
 // recoverPosition replaces coordinates of a predicted position that are not finite, since no step leads away from those. They may come

@@ -49,7 +49,7 @@ func (ws *writes) sweepLater() {
 		latest := ws.s.Now() + 2*int64(sweepEvery)
 		ws.sweeper.timer = ws.s.Timers.After(sweepEvery, func() {
 			ws.sweeper.timer = nil
-			if ws.sweep(max(0, ws.s.Now()-latest)); ws.queued+ws.turns.waiting > 0 {
+			if ws.sweep(max(0, ws.s.Now()-latest)); ws.queued+ws.s.turns.waiting > 0 {
 				ws.sweepLater()
 			}
 		})
@@ -90,7 +90,7 @@ func (w *Write) usesSeveral() bool {
 // sweep withdraws the bound writes that hold up others. It is late if the clock was set forward, which must age no write.
 func (ws *writes) sweep(late int64) {
 	oldest := &ws.s.overload.oldest
-	if *oldest = 0; ws.queued+ws.turns.waiting == 0 {
+	if *oldest = 0; ws.queued+ws.s.turns.waiting == 0 {
 		return
 	}
 	stuck := slices.DeleteFunc(repository.RequestsOf[*Write](&ws.s.Requests), func(w *Write) bool {
@@ -260,7 +260,7 @@ func (ws *writes) warnOfStuck(w *Write) {
 		whom = "the database"
 	}
 	text := fmt.Sprintf("%s has waited for %s for %v; %d later changes and handlers wait, too",
-		what, whom, time.Duration(ws.age(w)).Round(time.Second), ws.queued+ws.turns.waiting)
+		what, whom, time.Duration(ws.age(w)).Round(time.Second), ws.queued+ws.s.turns.waiting)
 	ws.s.Config.Advise(Advice{Text: text})
 }
 

@@ -32,13 +32,8 @@ type writes struct {
 	scratch []earlier // see predecessorsOf
 	taken   [1]Op     // see Handler.gather
 	emitted [1]*Write // see Emit
-	spare   []Op      // see takeChanges
 	free    [][]Op    // see keepOps
 	sweeper sweeper
-	turns   turns
-
-	lane  lane
-	loans loans
 }
 
 // Write is what left as one message and has one answer. Everything in it is applied, or nothing.
@@ -122,7 +117,7 @@ func (ws *writes) send(w *Write) *Write {
 
 // transmit is send for a write whose ops have begun.
 func (ws *writes) transmit(w *Write) *Write {
-	ws.loans.beforeWrite(w)
+	ws.s.loans.beforeWrite(w)
 	if !w.Lead().UberDOG {
 		ws.follow(w, ws.predecessorsOf(w))
 		ws.awaitParents(w)
@@ -279,14 +274,14 @@ func (ws *writes) refuse(w *Write, r Refusal) {
 	if !r.lost {
 		ws.s.Requests.Remove(w.Context)
 	}
-	ws.loans.refused(w)
+	ws.s.loans.refused(w)
 	w.revert(r)
 	if w.Run == nil && w.Call != nil && w.Reply.Code == wire.CodeOK {
 		reply, _ := PublicReply(w.Call, r.Err)
 		ws.EmitReply(nil, w.Call, reply, w.Owner)
 	}
 	switch {
-	case w.tick == &ws.loans.reporter: // the game has made no mistake
+	case w.tick == &ws.s.loans.reporter: // the game has made no mistake
 	case w.tick != nil:
 		w.tick.refused(w, r)
 	case w.Run == nil && !w.Waited:
@@ -483,7 +478,7 @@ func (o *Object) SetLocation(to do.Location) {
 // Lose settles writes and waits whose answer was lost. Lost writes are remembered for a while, since their answer may still
 // come.
 func (ws *writes) Lose(err error, lostWrite func(*Write) bool, lostWait func(*Asker) bool) {
-	ws.BookAll()
+	ws.s.lane.bookAll()
 
 	var before []*Write // writes that were lost earlier
 	for _, w := range repository.RequestsOf[*Write](&ws.s.Requests) {

@@ -10,6 +10,7 @@ import (
 	"github.com/otpd/otpd/internal/class/binding"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/loop"
+	"github.com/otpd/otpd/wire"
 )
 
 // A State is the binding.Link of its objects.
@@ -134,14 +135,15 @@ func (s *State) Move(x *do.Object, to do.Location) error {
 	if err := s.mayMove(o, to); err != nil {
 		return fmt.Errorf("repository: move %s: %w", o.ID, err)
 	}
-	if o.runsLeaveHooks(to) {
-		return s.moveWithHooks(o, to)
+	if o.s.leaving.runsHooks(o, to) {
+		return s.leaving.moveWithHooks(o, to)
 	}
-	return s.move(o, to)
+	return o.move(to)
 }
 
 // move is Move for an object that may move, and has no hooks to run.
-func (s *State) move(o *Object, to do.Location) error {
+func (o *Object) move(to do.Location) error {
+	s := o.s
 	if f := o.Class.Marked(fields.Position); f != nil && o.At != to {
 		o.Instance.Touch(f.Number) // the agent checks the move by the position, even if that has not changed
 	}
@@ -171,7 +173,7 @@ func (s *State) mayMove(o *Object, to do.Location) error {
 	if err := s.checkBesideGrid(o.Instance, to); err != nil {
 		return err
 	}
-	err := s.Put(o, to)
+	err := s.Waking.put(o, to)
 	if f := o.Class.Marked(fields.Position); err != nil && f != nil {
 		o.Instance.UndoField(f.Number)
 	}
@@ -253,4 +255,56 @@ func (s *State) OnlyFields() error {
 	}
 	return fmt.Errorf("%w: its function may only change fields, and insert and remove rows; "+
 		"do everything else before or after it", ErrTransaction)
+}
+
+// sendCall sends a call, and waits for the answer. If that is a refusedCall, the running handler is
+// parked. The refusal is never passed on: the handler's own caller would take it to mean that nothing was done.
+func (s *State) sendCall(ctx context.Context, callee *Object, f *do.Field, arg []byte) (any, error) {
+	a := s.running()
+	if a == nil || f.OwnerAnswers() {
+		return s.exchange(ctx, s.callRequest(ctx, callee, f, arg))
+	}
+
+	for {
+		var mark uint32
+		sent, tentative := true, a.tentative
+
+		r := s.callRequest(ctx, callee, f, arg)
+		r.mark = func() uint32 {
+			mark = a.s.Waking.callMark(a, callee)
+			if mark == wire.ContextUnheld {
+				sent = a.sent
+				a.sendsTentatively()
+			}
+			return mark
+		}
+
+		reply, err := s.exchange(ctx, r)
+		a.tentative = tentative
+
+		at, refused := refusedZone(err)
+		if !refused || mark != wire.ContextUnheld {
+			return reply, err
+		}
+
+		need := &asleepError{parent: at.Parent, zones: []do.Zone{at.Zone}, subject: callee}
+		need.unknown = !s.Zones.pages(at.Parent)
+		if !sent && a.wanted() {
+			a.sent = false
+			a.mustRetry = fmt.Errorf("repository: %s: %w", r.what, need.retry())
+			return nil, a.mustRetry
+		}
+		if err := a.s.parked.parkInCall(ctx, a, need); err != nil {
+			return nil, fmt.Errorf("repository: %s: %w", r.what, err)
+		}
+	}
+}
+
+// TakeInput is behind do.Input.Take.
+func (s *State) TakeInput(x *do.Object) (arg []byte, ok bool) {
+	o, err := s.Record(x, "take an input of")
+	if err != nil {
+		return nil, false
+	}
+	return s.inputs.takeForGame(o)
 }
