@@ -1,16 +1,55 @@
-// Package repository is the engine of an AI process, of which clients use a part: the objects that a process sees, owns
-// or runs, its open requests, and the game's handlers. It is a pure core: no I/O, no clock, no randomness of its own.
-// Build a new feature as a package on top of it, as package courier is.
+// Package aicore is the engine of an AI process: the objects that it sees, owns or runs, the game's handlers, and what it
+// has asked the cluster. It is a pure core: no I/O, no clock, no randomness of its own. Package ai drives a [State] in a
+// process, and the simulation drives it without one:
 //
-// [State] has the common part. Package aicore connects it to a director, by wire messages, and package clientcore to an agent, by frames.
-// Neither imports the other. Both are driven in the same way, by a process or by a simulation:
+//	s.Start(now)
+//	s.Step(message, now)
+//	s.Tick(now)                     at s.Next() at the latest
+//	s.TakeOutput() []wire.Message
 //
-//	ai.Start(now)                          client.Start(now)
-//	ai.Step(message, now)                  client.Receive(bytes, datagram, now)
-//	ai.Tick(now)                           client.Tick(now)
-//	ai.TakeOutput() []wire.Message         client.TakeOutput() Output
+// Handlers run on the scheduler of package loop. Package repository has what an AI does like a client, such as applying a
+// value to a Go object.
 //
-// Next returns when Tick is due at the latest. [loop.Loop] calls all of these: it has Run, Poll, Do and DoWait of both packages.
+// # Where a feature goes
+//
+// The engine has a core, parts around that core, and packages on top. Take the first of these that fits:
+//
+//  1. A feature that can be written with the API of package ai belongs on top of that, like ai/groups.
+//  2. A feature that keeps rows of its own, or has to follow the rows that handlers write, is a subpackage that implements
+//     [Feature], like scorekeeper. Package ai attaches it. It may use what this package exports.
+//  3. A feature that changes a rule of one of the parts below belongs in that part.
+//  4. Any other feature with state of its own is a new part.
+//  5. Only a new kind of effect, or a new cause of a retry, changes the core: see op.go and retry.go.
+//
+// # Parts
+//
+// A part is a struct that owns its state. It embeds *env, which has the clock, the scheduler, the table of objects and the
+// log, and it has a field for each other part that it uses. State.wireParts fills those in. A part may call the methods
+// of an Object or a Handler that it is given, but never reaches the State through one, and a test checks that. What a part
+// keeps for each object or handler is a struct in the part's file, which Object or Handler embeds.
+//
+// The core calls a part in four places: dispatch.go passes it its messages, stations.go lets it hold back, refuse or count
+// handlers, Handler.gatherAll lets it check what a run has done, and Object.Apply and Object.ReindexZone tell it of new
+// values and locations.
+//
+//	part            decides                                       uses
+//	zones           which zones are awake or held; their hooks    clusterLink role grids handlers parkedHandlers
+//	waking          whether a handler may wake a zone             zones parkedHandlers
+//	parkedHandlers  when a handler goes on that may not           zones waking turns
+//	playerInputs    when the next input of a player is used       clusterLink handlers transits
+//	lane            which steps need no Write                     clusterLink reloads writes loans
+//	loans           which steps bypass the State                  clusterLink reloads role lane
+//	leaving         when OnBeforeLeave runs, and an object goes   clusterLink role handlers zones waking transits sessions
+//	sessions        when a session's requests have been handled   clusterLink writes
+//	transits        which AI runs an object that has moved        clusterLink zoneView
+//	handBacks       which calls and events go to the next AI      clusterLink role writes
+//	draining        when waiting handlers have finished           writes handBacks
+//	releases        when an instance of a pool is given up        clusterLink draining transits lane loans
+//	grids           what the grid of a parent is
+//
+// The other structs that they name are simpler, or older. clusterLink is the way out to the cluster, handlers starts
+// handlers, and turns has their lines. The rest, such as writes, role and zoneView, still hold the whole State. Make a
+// part of such a struct when you rewrite it.
 //
 // # Glossary
 //
@@ -26,7 +65,7 @@
 //	save point   a wait inside a run. It first sends the ops so far, which must not be stored unless it commits
 //	write        the ops that leave as one message, and are applied or refused together
 //	sent         said of a run that has done something which cannot be undone. It is the last one
-//	gate         what a handler waits for when it cannot go on yet. It opens once
+//	gate         what a handler waits for when it cannot go on yet. It opens once: see loop.Gate
 //	line         the handlers of one object that have to start in their order. A turn is a place in it
 //	doubt        an object's present values are not known here, as during a transaction
 //	transit      it is not known yet which AI runs an object that has moved
@@ -43,9 +82,19 @@
 //
 // # Files
 //
+// The engine, and what is built on it:
+//
+//	state.go         State, and how its parts are wired
+//	config.go        its settings
+//	env.go           what every part may use
+//	dispatch.go      Step, Tick and TakeOutput, and which part gets a message
+//	features.go      what packages on top of the engine need of it
+//	embedding.go     how such a package finds the engine of an ai.Repository
+//
 // The life of a handler, in the order for reading:
 //
 //	handler.go       Handler: how it starts, sends what it did, and ends
+//	stations.go      where the parts have a say in that life
 //	run.go           what belongs to one run
 //	retry.go         the causes of a retry, their table, and the count of runs
 //	retrylog.go      the metric of retries, and their explanation in dev mode
@@ -53,38 +102,24 @@
 //	wait.go          waits for answers inside a run
 //	storedwait.go    which waits may follow a stored change
 //	confirm.go       answers that wait for the database
-//	context.go       a handler's context
+//	context.go       what a handler's context tells
 //	calls.go         incoming calls: checks, middleware, overload and tracing
-//	errors.go        errors, and what a caller is told of them
-//
-// What a handler may have to wait for:
-//
+//	errors.go        errors about a game's handlers
 //	doubt.go         objects in doubt, and the held writes of ticks
-//	transit.go       objects on their way to another AI
-//	tenure.go        OnRunHere, and the timers that end when another process runs the object
-//	handback.go      returning calls and events for the next AI, in order
-//	lull.go          letting waiting handlers finish before work leaves the process
-//	release.go       giving up one instance of a pool
-//	leaving.go       OnBeforeLeave, at a change of map and at a logout
-//	withdraw.go      stuck writes
 //
-// Who hears the events of hidden objects:
+// What a handler does:
 //
-//	reveals.go       what was revealed a moment ago
-//	listeners.go     for whom agents keep an event
-//	grants.go        an event follows the writes that have made its listeners
-//	eventorder.go    events among the changes that hide or reveal
-//	secrecy.go       events that a later reveal must not overtake
-//	sight.go         withdrawals, which leave ahead of what they hide
-//	ejections.go     Eject and Drop, which are such withdrawals
-//
-// What a handler does, and how that is sent:
-//
-//	link.go          Save, Commit, Move, Delete, events and calls
+//	objectlink.go    Save, Commit, Move, Delete, events and calls
 //	op.go            ops, and how changed fields become ops
 //	rows.go          inserted and removed rows
-//	sessionwork.go   the handlers for which a logout waits
+//	request.go       requests to States, sessions and the database
+//	create.go        Create
+//	transact.go      Transact, which changes rows in the database directly
+//	conditions.go    what such a transaction expects of its rows
+//	footprint.go     waiting until rows are stored
+//	unstored.go      persistent objects whose rows are still being written
 //	lasthandler.go   what may still change on an object that is gone
+//	last.go          writing the changes of objects that are gone
 //	copies.go        copies, which a handler must not change
 //	failedcalls.go   a transaction that goes on after a call has failed
 //	storedobjects.go a Create that lacks its row, and a Delete that leaves it
@@ -96,14 +131,6 @@
 //	strays.go        untracked changes
 //	publicreply.go   which part of an error a caller is told
 //	torn.go          transactions that have lost a change
-//	write.go         writes, and their answers
-//	order.go         which earlier writes a write follows
-//	unanswered.go    the open writes of each object
-//	lane.go          the fast path for ticks and inputs
-//	loans.go         the loans by which steps bypass the State
-//	reports.go       those steps, and what the State is told of them
-//	reportpace.go    when a report is due
-//	loaninputs.go    the inputs that bypass it
 //	ledger.go        a write's cause, for the ledger
 //	message.go       what the method of a durable message may do
 //	atstart.go       which messages Start and Restore may send
@@ -111,7 +138,15 @@
 //	isolation.go     lets a message or job run alone that may have crashed the last process
 //	reach.go         what a handler has touched in other processes
 //
-// Timers, ticks and inputs:
+// How that is sent:
+//
+//	write.go         writes, and their answers
+//	sendwrite.go     the message that a write becomes
+//	order.go         which earlier writes a write follows
+//	unanswered.go    the open writes of each object
+//	withdraw.go      stuck writes
+//
+// Timers and ticks:
 //
 //	timer.go         timers
 //	starts.go        what a handler starts, as a part of its transaction
@@ -120,44 +155,99 @@
 //	spread.go        TickEach, which is spread over its period
 //	visit.go         its visits
 //	skimmed.go       the large fields that they do not compare
-//	inputs.go        the inputs of players
-//	pace.go          how fast late ones catch up
-//	inputqueue.go    telling their sender that they are queued
-//	limits.go        the game's limits on what clients send
 //
 // Objects:
 //
-//	state.go         State, with its requests and what it knows of shards
-//	object.go        the record of one object
+//	object.go        Object: the record of one object
 //	apply.go         values from others, and the beginning and end of an object
-//	generate.go      the cache of Go objects, and deferred OnGenerate
-//	mirror.go        records of a game without Go types
-//	ownerview.go     owner views
+//	interest.go      zoneView: the zones that this AI watches
+//	openings.go      its requests for their objects
+//	takeover.go      objects that come from another AI, or go there
+//	reloads.go       asking States again after a lost link
+//	review.go        reviews of clients' values, and events to this process
+//	uberdog.go       serving and calling UberDOGs
+//	limits.go        the game's limits on what clients send
+//
+// Their places and positions:
+//
 //	places.go        objects by parent and zone
 //	near.go          objects by position
 //	stamp.go         the times and teleports of timed positions
 //	slowsteps.go     telling agents which objects a slow tick walks
 //	trail.go         their last half second
 //	rewind.go        objects by where they were
+//	grids.go         grids: those of the parents that are here
+//	fargrids.go      those of other parents
+//	sharedmaps.go    taking some cells of a map
 //	walk.go          steps on a grid
 //	cells.go         the cells of new objects, and of those that a tick has moved
 //
 // Zones that sleep:
 //
-//	sleeping.go      which zones are awake, their hooks, and the wait for them
+//	sleeping.go      zones: which zones are awake, their hooks, and the wait for them
 //	heldzones.go     which of them are held
-//	holders.go       which handlers may wake zones
-//	parked.go        the handlers that may not
-//	goods.go         those of them that must not be dropped
+//	waking.go        waking: what becomes of a handler that needs a sleeping zone
+//	holders.go       on whose behalf it may wake one
 //	spills.go        handlers that have woken a zone all the same
 //	surroundings.go  what a look needs to be complete
 //	terrain.go       what OnZoneGenerate creates across its border
+//	parked.go        parkedHandlers: the handlers that may not
+//	goods.go         those of them that must not be dropped
+//	tending.go       resetting and listing the zones of a parent
 //
-// The loop, and help for a game's author:
+// Inputs, and the fast paths of steps:
 //
-//	host.go          the simulated world that drives loops in a test
-//	heard.go         what such a world and a timeline hear of objects
+//	inputs.go        playerInputs: the inputs of players
+//	pace.go          how fast late ones catch up
+//	inputqueue.go    telling their sender that they are queued
+//	lane.go          lane: the fast path for ticks and inputs
+//	loans.go         loans: by which steps bypass the State
+//	reports.go       those steps, and what the State is told of them
+//	reportpace.go    when a report is due
+//	loaninputs.go    the inputs that bypass it
+//	bypass.go        the messages with those steps
+//
+// Leaving and handing over:
+//
+//	leaving.go       leaving: OnBeforeLeave, at a change of map and at a logout
+//	sessionwork.go   sessions: the handlers for which a logout waits
+//	transit.go       transits: objects on their way to another AI
+//	tenure.go        OnRunHere, and the timers that end when another process runs the object
+//	handback.go      handBacks: returning calls and events for the next AI, in order
+//	draining.go      draining: letting waiting handlers finish before work leaves
+//	release.go       releases: giving up one instance of a pool
+//
+// Who hears the events of hidden objects:
+//
+//	reveals.go       what was revealed a moment ago
+//	listeners.go     for whom agents keep an event
+//	grants.go        an event follows the writes that have made its listeners
+//	eventorder.go    events among the changes that hide or reveal
+//	secrecy.go       events that a later reveal must not overtake
+//	sight.go         withdrawals, which leave ahead of what they hide
+//	ejections.go     Eject and Drop, which are such withdrawals
+//
+// The process in its cluster:
+//
+//	linklost.go      clusterLink, and what follows when it is lost
+//	shards.go        which partitions share a State
+//	level.go         asking for the world's level
+//	schema.go        offering the game's schema, and keeping the cluster's
+//	role.go          being the AI of a role, one process after the other
+//	roleclasses.go   which classes a role needs
+//	rolemove.go      a role that moves to another daemon
+//	deadline.go      how long a game that stops may wait
+//	inherit.go       the open writes of the role's previous process
+//	trial.go         withholding what a game sends until it has started
+//	pool.go          a seat in a pool, and its load
+//	placing.go       choosing a process of a pool
+//	passing.go       gathering the instances that come from other seats
+//	suspects.go      the build, by which crashes are recorded
+//
+// Help for a game's author:
+//
 //	health.go        slow handlers and panics
+//	mistakes.go      code that compiles and does nothing
 //	advice.go        warnings about code that may be intended
 //	callsite.go      the line of the game that advice is about
 //	refunds.go       advice on a refund that an error undoes
@@ -168,22 +258,11 @@
 //
 // All code of the game runs in handlers: the On methods of behaviours, timers, and functions given to Do. A handler runs on a
 // coroutine, so it can wait for a call, a commit or an interest while others run. Only one runs at a time, on the loop, in an order
-// that only the input decides. The handlers of an AI are atomic, as package ai explains. A client's changes are judged one by one.
+// that only the input decides. Handlers are atomic, as package ai explains.
 //
-// # Own writes
+// # Last writes
 //
-// A writer does not receive its own value. Each write is acknowledged or refused instead. While a field has open writes, values that
-// others set only become its confirmed value, in the State's order. An acknowledgement confirms the written value, and a refusal the
-// value that it contains. When the last open write of a field is settled, the field gets its confirmed value. So all views converge,
-// the writer's too. A client's latest values are acknowledged by serial, and repeated on the stream after 200 ms.
-//
-// # Life
-//
-// An object is in the table as long as this side sees, owns or runs it. Each time it enters, OnGenerate runs once, and at the end either
-// OnDisable, if it left the view and may come back, or OnDelete, if it is gone from the world. The order at the beginning is: required
-// fields, OnGenerate, other fields (rule 156).
-//
-// If an AI has unsaved changes of db fields when the object goes, they are written before OnDisable or OnDelete runs, and the changes of
+// If an AI has unsaved changes of db fields when an object goes, they are written before OnDisable or OnDelete runs, and the changes of
 // these handlers follow. The handlers have 5 s for waits. Until they end, the object can be saved and committed, but nothing else. Such
 // writes are repeated while the database is away, and activating the object again in this AI waits for them.
 package aicore

@@ -42,3 +42,8 @@ func (pi *playerInputs) tellQueue(o *Object, number uint32) {
 		pi.link.TellInputsWait(session, &wire.InputsWait{DO: o.ID, Wait: uint16(wait / 1e6)})
 	}
 }
+
+// TellInputsWait tells a session that its inputs are queued.
+func (l *clusterLink) TellInputsWait(session do.Channel, b *wire.InputsWait) {
+	l.send(session, b)
+}

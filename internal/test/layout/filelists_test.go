@@ -13,7 +13,10 @@ import (
 var listedFile = regexp.MustCompile(`(?m)^//\t(\w+\.go) `)
 
 func TestDocListsEachFile(t *testing.T) {
-	for _, dir := range []string{"clientagent", "stateserver", "internal/repository", "internal/repository/aicore/courier"} {
+	for _, dir := range []string{
+		"clientagent", "stateserver", "internal/repository", "internal/repository/loop", "internal/repository/aicore",
+		"internal/repository/aicore/courier", "internal/repository/clientcore",
+	} {
 		listed := []string{"doc.go"}
 		for _, line := range listedFile.FindAllStringSubmatch(textOf(t, dir+"/doc.go"), -1) {
 			listed = append(listed, line[1])

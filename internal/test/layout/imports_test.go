@@ -51,7 +51,7 @@ ai/jobs             : ai internal/repository/... internal/stored/crashes interna
 ai/boards           : ai internal/repository/aicore internal/repository/aicore/scorekeeper internal/stored/scores do # leaderboards; operators share the code of their rows
 ai/groups           : ai do                             # groups of accounts, as a game could have written them
 ai/matchmaking      :                                   # one pure function
-tracing             : ai internal/repository internal/rules/... wire do # OpenTelemetry, for otpd and the games that import it
+tracing             : ai internal/repository/aicore internal/rules/... wire do # OpenTelemetry, for otpd and the games that import it
 client              : internal/repository/... internal/transport internal/class/... internal/sys/... wire do fields # a game client carries no bus and no server
 uberdog/...         : ai internal/operator/... internal/repository internal/repository/aicore internal/stored/... internal/class/... internal/sys/... wire do fields # global objects, served by an AI process
 tiles               :                                   # geometry, for a game's server and its Go clients
@@ -106,9 +106,11 @@ wire   :                                                # nothing between the by
 const never = `
 client              : messagedirector                 # a game client carries no bus
 ai                  : stateserver clientagent database messagedirector/natsserver # an AI needs no server role
-client              : stateserver clientagent database internal/repository/aicore
+client              : stateserver clientagent database
 ai                  : internal/repository/clientcore
-client              : internal/repository/aicore/courier
+client              : internal/repository/aicore/... internal/stored/...
+cmd/libotpd/...     : internal/repository/aicore/... internal/stored/...
+internal/repository : internal/repository/aicore internal/repository/clientcore internal/stored/...
 internal/repository/... : stateserver clientagent database messagedirector internal/transport
 internal/repository/loop       : internal/repository internal/stored/... internal/rules/... # the loop knows no objects
 internal/repository/aicore     : internal/repository/clientcore

@@ -30,11 +30,17 @@ var (
 // wanted is the share of mutants that the tests have to notice, in percent.
 const wanted = 80
 
+// engines has the tests of what an AI and a client share.
+var engines = []string{"internal/repository", "internal/repository/aicore", "internal/repository/clientcore"}
+
 var subjects = []*subject{
 	{"stateserver", []string{"stateserver"}},
 	{"clientagent", []string{"clientagent"}},
 	{"database", []string{"database"}},
-	{"internal/repository", []string{"internal/repository", "internal/repository/aicore", "internal/repository/clientcore"}},
+	{"internal/repository", engines},
+	{"internal/repository/loop", append([]string{"internal/repository/loop"}, engines...)},
+	{"internal/repository/aicore", []string{"internal/repository/aicore"}},
+	{"internal/repository/clientcore", []string{"internal/repository/clientcore"}},
 	{"internal/daemon/placement", []string{"internal/daemon/placement"}},
 	{"internal/admin", []string{"internal/admin"}},
 	{"internal/admin/accounts", []string{"internal/admin"}},
