@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/stored/table"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -52,7 +53,7 @@ func (s *Store) Apply(ctx context.Context, name string) (Round, error) {
 		return seen, err
 	}
 
-	err = s.commit(ctx, t.writes(began))
+	err = s.Ask.Commit(ctx, t.writes(began)...)
 	if isRace(err) {
 		return seen, nil
 	}
@@ -62,20 +63,20 @@ func (s *Store) Apply(ctx context.Context, name string) (Round, error) {
 // look is a round that applies nothing. It reads the board last, so that this has each change which no longer waits.
 func (s *Store) look(ctx context.Context, name string) (r Round, err error) {
 	changes := s.changes(name)
-	r.reached = changes.to
+	r.reached = afterChanges(name)
 
-	newest, err := s.page(ctx, changes, 1, true)
+	newest, err := changes.Last(ctx, 1)
 	if err != nil {
 		return r, err
 	}
 	if len(newest) > 0 {
-		r.Newest = keyOf(&newest[0])
-		oldest, err := s.first(ctx, changes, 1)
+		r.Newest = newest[0].Value.Key
+		oldest, err := changes.First(ctx, 1)
 		if err != nil {
 			return r, err
 		}
 		if len(oldest) > 0 {
-			r.reached = keyOf(&oldest[0])
+			r.reached = oldest[0].Value.Key
 		}
 	}
 
@@ -117,7 +118,7 @@ func (s *Store) Settle(ctx context.Context, name string) (*Board, error) {
 type transaction struct {
 	*Store
 	next    Board
-	changes []Change
+	changes []table.Row[RankedChange]
 	slots   []*slot // in the order of their first changes
 	result  Round
 }
@@ -138,19 +139,18 @@ func newTransaction(s *Store, seen Round) *transaction {
 
 // prepare reads the changes and what they concern, and works out their effect.
 func (t *transaction) prepare(ctx context.Context) error {
-	rows, err := t.first(ctx, t.Store.changes(t.next.Name), MaxPage)
+	rows, err := t.Store.changes(t.next.Name).First(ctx, MaxPage)
 	if err != nil || len(rows) == 0 {
 		return err
 	}
-	for i := range rows {
-		t.changes = append(t.changes, readChange(&rows[i]))
-	}
+	t.changes = rows
 	t.result.Behind = len(rows) == MaxPage
 
 	if t.next.id.IsZero() {
-		t.next.id = t.newID(rows[0].DO.Partition())
+		t.next.id = t.newID(rows[0].ID.Partition())
 	}
-	if i := slices.IndexFunc(t.changes, func(c Change) bool { return c.Action == Drop }); i >= 0 {
+	isDrop := func(row table.Row[RankedChange]) bool { return row.Value.Action == Drop }
+	if i := slices.IndexFunc(rows, isDrop); i >= 0 {
 		t.drop(i)
 		return nil
 	}
@@ -165,7 +165,7 @@ func (t *transaction) prepare(ctx context.Context) error {
 
 	isEmpty := t.next.counts.total() == 0
 	for i := range t.changes {
-		c := &t.changes[i]
+		c := &t.changes[i].Value
 		if isEmpty && c.Action.isScore() {
 			t.next.Order, isEmpty = c.Order, false
 		}
@@ -184,7 +184,8 @@ func (t *transaction) drop(at int) {
 // readSlots reads the entries that the changes concern.
 func (t *transaction) readSlots(ctx context.Context) (map[do.ID]*slot, error) {
 	slots := make(map[do.ID]*slot, len(t.changes))
-	for _, c := range t.changes {
+	for i := range t.changes {
+		c := &t.changes[i].Value
 		if c.Entrant.IsZero() {
 			continue
 		}
@@ -209,7 +210,7 @@ func (t *transaction) readSlots(ctx context.Context) (map[do.ID]*slot, error) {
 }
 
 // apply takes one change. s is nil if that has no entrant.
-func (t *transaction) apply(c *Change, s *slot) {
+func (t *transaction) apply(c *RankedChange, s *slot) {
 	switch {
 	case c.Action == Close:
 		t.next.Closed = true
@@ -229,9 +230,9 @@ func (t *transaction) apply(c *Change, s *slot) {
 }
 
 // scored returns an entry after a Set, an Add or a Best. old may be nil.
-func (t *transaction) scored(c *Change, old *Entry) *Entry {
+func (t *transaction) scored(c *RankedChange, old *Entry) *Entry {
 	e := &Entry{
-		Entrant: c.Entrant, Score: c.Score, Reached: time.Unix(0, c.Made).UTC(),
+		Entrant: c.Entrant, Points: c.Points, Tiebreak: c.Tiebreak, Name: c.Name, Reached: time.Unix(0, c.Made).UTC(),
 		id: entryID(t.next.id, c.Entrant), board: t.next.id,
 	}
 
@@ -239,7 +240,7 @@ func (t *transaction) scored(c *Change, old *Entry) *Entry {
 		switch {
 		case c.Action == Add:
 			e.Points, e.Tiebreak = sum(old.Points, c.Points), sum(old.Tiebreak, c.Tiebreak)
-		case c.Action == Best && t.next.Order.compare(c.Score, old.Score) > 0:
+		case c.Action == Best && t.next.Order.compare(e.Score, old.Score) > 0:
 			e.Score = old.Score
 		}
 		if t.next.Order.compare(e.Score, old.Score) == 0 { // it keeps its place among equal scores
@@ -262,7 +263,7 @@ func (t *transaction) writes(began time.Time) []wire.DBWrite {
 		}
 	}
 	for i := range t.changes {
-		rows = append(rows, removal(t.Change, t.changes[i].id))
+		rows = append(rows, t.changeTable().Delete(t.changes[i].ID))
 	}
 
 	b := &t.next
@@ -276,10 +277,7 @@ func (t *transaction) writes(began time.Time) []wire.DBWrite {
 	if t.result.Dropped {
 		stored.Name = droppedName(b.id)
 	}
-	rows[0] = creation(t.Board, b.id, stored.fields())
-	if b.version != 0 {
-		rows[0].Kind, rows[0].Row = wire.DBWriteSet, b.version
-	}
+	rows[0] = t.boardTable().Put(b.id, b.version, stored.row())
 	return rows
 }
 
@@ -289,27 +287,25 @@ func (t *transaction) move(s *slot) (write wire.DBWrite, changed bool) {
 		return write, false
 	}
 
+	var version uint64
 	if s.old != nil {
+		version = s.old.version
 		t.next.counts.add(s.old.position(), -1)
 	}
 	if s.next == nil {
-		return removal(t.Entry, s.old.id), true
+		return t.entryTable().Delete(s.old.id), true
 	}
 
 	t.next.counts.add(s.next.position(), 1)
-	write = creation(t.Entry, s.next.id, s.next.fields())
-	if s.old != nil {
-		write.Kind, write.Row = wire.DBWriteSet, s.old.version
-	}
-	return write, true
+	return t.entryTable().Put(s.next.id, version, s.next.row()), true
 }
 
 // round describes the committed transaction.
 func (t *transaction) round() Round {
 	r := t.result
-	r.Board, r.reached = &t.next, t.Store.changes(t.next.Name).to
+	r.Board, r.reached = &t.next, afterChanges(t.next.Name)
 	if r.Behind {
-		r.reached = changeKey(t.next.Name, t.changes[len(t.changes)-1].Made)
+		r.reached = changeKey(t.next.Name, t.changes[len(t.changes)-1].Value.Made)
 	}
 	if r.Dropped {
 		r.Board = &Board{Name: t.next.Name, counts: counts{{}}}

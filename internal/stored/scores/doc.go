@@ -13,10 +13,9 @@
 // # Files
 //
 //	rows.go      declares the three classes, and converts their rows
-//	values.go    encodes and decodes single values
 //	position.go  turns a score into a text that sorts best first
 //	counts.go    has the ranges of a board
-//	store.go     asks the database
+//	store.go     has the three tables
 //	apply.go     applies the waiting changes of a board
 //	ranges.go    checks and splits ranges
 //	read.go      finds pages and ranks

@@ -8,8 +8,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/stored/idscan"
+	"github.com/otpd/otpd/internal/stored/table"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -17,20 +16,6 @@ import (
 type Standing struct {
 	Board *Board
 	Entry
-}
-
-// scan visits the rows of some entrants.
-func (s *Store) scan(ctx context.Context, c *do.Class, f fields.Number, ids []do.ID, visit func(*wire.DBObject)) error {
-	ask := func(q wire.DBSelect) (*wire.DBFound, error) {
-		return query[*wire.DBFound](ctx, s, func(context uint32) wire.Body {
-			q.Context, q.Class = context, c.Number()
-			return &q
-		})
-	}
-	return idscan.Scan(f, ids, ask, func(row *wire.DBObject) bool {
-		visit(row)
-		return true
-	})
 }
 
 // Standings returns the stored entries of some entrants, by the names of their boards and without ranks. It only reads.
@@ -43,7 +28,7 @@ func (s *Store) Standings(ctx context.Context, entrants ...do.ID) ([]Standing, e
 func (s *Store) standings(ctx context.Context, entrants []do.ID) (all []Standing, _ error) {
 	var boards []*Board
 	byID := map[do.ID]*Board{}
-	err := s.scan(ctx, s.Entry, entryEntrant, entrants, func(row *wire.DBObject) {
+	err := s.entryTable().Scan(ctx, "Entrant", entrants, func(row *table.Row[RankedEntry]) {
 		e := readEntry(row)
 		if byID[e.board] == nil {
 			byID[e.board] = &Board{Name: droppedName(e.board), id: e.board}
@@ -56,7 +41,7 @@ func (s *Store) standings(ctx context.Context, entrants []do.ID) (all []Standing
 	}
 
 	err = s.each(ctx, len(boards), func(ctx context.Context, i int) error {
-		row, err := s.get(ctx, boards[i].id)
+		row, err := s.boardTable().Get(ctx, boards[i].id)
 		if row != nil {
 			*boards[i] = *readBoard(row)
 		}
@@ -79,8 +64,8 @@ func (s *Store) Rank(ctx context.Context, st *Standing) (err error) {
 // Waiting returns the names of the boards on which some entrants have changes that are not applied yet.
 func (s *Store) Waiting(ctx context.Context, entrants ...do.ID) ([]string, error) {
 	names := map[string]bool{}
-	err := s.scan(ctx, s.Change, changeEntrant, entrants, func(row *wire.DBObject) {
-		names[BoardOfChange(row.Fields)] = true
+	err := s.changeTable().Scan(ctx, "Entrant", entrants, func(row *table.Row[RankedChange]) {
+		names[boardOf(&row.Value)] = true
 	})
 	return slices.Sorted(maps.Keys(names)), err
 }
@@ -106,10 +91,10 @@ func (s *Store) RemoveAll(ctx context.Context, standings []Standing) error {
 		rows := make([]wire.DBWrite, len(some))
 		for i, st := range some {
 			c := Change{Board: st.Board.Name, Action: Remove, Entrant: st.Entrant, Made: s.Now().UnixNano()}
-			rows[i] = creation(s.Change, s.newID(1), c.fields())
+			rows[i] = s.changeTable().Put(s.newID(1), 0, c.Row())
 			entrants = append(entrants, st.Entrant)
 		}
-		if err := s.commit(ctx, rows); err != nil {
+		if err := s.Ask.Commit(ctx, rows...); err != nil {
 			return err
 		}
 	}
@@ -130,7 +115,7 @@ func (s *Store) Erase(ctx context.Context, entrants ...do.ID) error {
 	for _, st := range all {
 		if !st.Board.dropped() {
 			listed = append(listed, st)
-		} else if err := s.commit(ctx, []wire.DBWrite{removal(s.Entry, st.id)}); err != nil && !isRace(err) {
+		} else if err := s.Ask.Commit(ctx, s.entryTable().Delete(st.id)); err != nil && !isRace(err) {
 			return err
 		}
 	}
@@ -157,12 +142,13 @@ func (s *Store) Bury(ctx context.Context, entrants ...do.ID) error {
 			return err
 		}
 
-		rows[i] = creation(s.Entry, entryID(do.ID{}, entrant), tombstone.fields())
+		var version uint64
 		if old != nil {
-			rows[i].Kind, rows[i].Row = wire.DBWriteSet, old.version
+			version = old.version
 		}
+		rows[i] = s.entryTable().Put(entryID(do.ID{}, entrant), version, tombstone.row())
 	}
-	return s.commit(ctx, rows)
+	return s.Ask.Commit(ctx, rows...)
 }
 
 // isDeleted reports whether an entrant has a tombstone, and no row.
@@ -172,6 +158,6 @@ func (s *Store) isDeleted(ctx context.Context, entrant do.ID) (bool, error) {
 		return false, err
 	}
 
-	row, err := s.get(ctx, entrant)
-	return row == nil, err
+	exists, err := s.Ask.Exists(ctx, entrant)
+	return !exists, err
 }

@@ -43,7 +43,7 @@ func (t *transaction) tendRanges(ctx context.Context) error {
 // by hand.
 func (t *transaction) recount(ctx context.Context, i int) (err error) {
 	c := t.next.counts
-	c[i].count, err = t.count(ctx, t.entries(&t.next, c[i].start, c.end(i)))
+	c[i].count, err = t.entries(&t.next, c[i].start, c.end(i)).Count(ctx)
 	return err
 }
 
@@ -55,13 +55,13 @@ func (t *transaction) split(ctx context.Context, i int) (counts, error) {
 
 	parts, last := counts{{start: c[i].start}}, ""
 	for from := c[i].start; ; from = justAfter(last) {
-		rows, err := t.first(ctx, t.entries(&t.next, from, c.end(i)), MaxPage)
+		rows, err := t.entries(&t.next, from, c.end(i)).First(ctx, MaxPage)
 		if err != nil {
 			return nil, err
 		}
 
 		for j := range rows {
-			position := keyOf(&rows[j])[len(keyPrefix(t.next.id)):]
+			position := rows[j].Value.Key[len(keyPrefix(t.next.id)):]
 			if parts[len(parts)-1].count >= size {
 				parts = append(parts, span{start: separator(last, position)})
 			}

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/wire"
+	"github.com/otpd/otpd/internal/stored/table"
 )
 
 // The methods in this file take a board that was read a moment ago. Entries may have moved since, so they make sure
@@ -36,7 +36,7 @@ const listPage = 50
 func (s *Store) List(ctx context.Context, after string) iter.Seq2[*Board, error] {
 	return func(yield func(*Board, error) bool) {
 		for from := max(justAfter(after), " "); ; { // the names of dropped boards come before a space
-			rows, err := s.first(ctx, keyRange{s.Board, from, afterAllNames()}, listPage)
+			rows, err := s.boardTable().Range(from, afterAllNames()).First(ctx, listPage)
 			if err != nil {
 				yield(nil, err)
 				return
@@ -91,14 +91,14 @@ func (s *Store) Top(ctx context.Context, b *Board, after string, n int) (Page, e
 
 // following returns the first n entries after a position, and whether there are more.
 func (s *Store) following(ctx context.Context, b *Board, after string, n int) (_ []Entry, more bool, _ error) {
-	rows, err := s.first(ctx, s.entries(b, justAfter(after), afterAll), min(n+1, MaxPage))
+	rows, err := s.entries(b, justAfter(after), afterAll).First(ctx, min(n+1, MaxPage))
 	if err != nil {
 		return nil, false, err
 	}
 
 	entries := readEntries(rows[:min(n, len(rows))])
 	if n == MaxPage && len(rows) == n {
-		rest, err := s.first(ctx, s.entries(b, justAfter(entries[n-1].position()), afterAll), 1)
+		rest, err := s.entries(b, justAfter(entries[n-1].position()), afterAll).First(ctx, 1)
 		return entries, len(rest) > 0, err
 	}
 	return entries, len(rows) > n, nil
@@ -114,7 +114,7 @@ func (s *Store) Around(ctx context.Context, b *Board, entrant do.ID, n int) (Pag
 		return newPage(b, []Entry{*own}), nil
 	}
 
-	rows, err := s.page(ctx, s.entries(b, "", own.position()), n, true)
+	rows, err := s.entries(b, "", own.position()).Last(ctx, n)
 	if err != nil {
 		return Page{}, err
 	}
@@ -185,11 +185,11 @@ func (s *Store) ranked(ctx context.Context, b *Board, entrant do.ID) (*Entry, er
 
 func (s *Store) rank(ctx context.Context, b *Board, e *Entry) (int, error) {
 	i := b.counts.find(e.position())
-	ahead, err := s.count(ctx, s.entries(b, b.counts[i].start, e.position()))
+	ahead, err := s.entries(b, b.counts[i].start, e.position()).Count(ctx)
 	return b.counts.before(i) + ahead + 1, err
 }
 
-func readEntries(rows []wire.DBObject) []Entry {
+func readEntries(rows []table.Row[RankedEntry]) []Entry {
 	entries := make([]Entry, len(rows))
 	for i := range rows {
 		entries[i] = readEntry(&rows[i])

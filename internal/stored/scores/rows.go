@@ -11,7 +11,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/wire"
+	"github.com/otpd/otpd/internal/stored/table"
 )
 
 // RankedBoard is the row of a leaderboard.
@@ -52,37 +52,6 @@ type RankedChange struct {
 	Made     int64  `do:"required,db"` // unix nanoseconds
 }
 
-// The numbers of the fields, in the order of their declarations.
-const (
-	boardName fields.Number = iota
-	boardOrder
-	boardClosed
-	boardCounts
-	boardKeeper
-	boardKeptUntil
-)
-
-const (
-	entryKey fields.Number = iota
-	entryEntrant
-	entryBoard
-	entryName
-	entryPoints
-	entryTiebreak
-	entryReached
-)
-
-const (
-	changeKeyField fields.Number = iota
-	changeEntrant
-	changeAction
-	changeOrder
-	changeName
-	changePoints
-	changeTiebreak
-	changeMade
-)
-
 // Register registers the three classes.
 func Register(r *do.Registry) error {
 	return errors.Join(r.Class(RankedBoard{}), r.Class(RankedEntry{}), r.Class(RankedChange{}))
@@ -96,23 +65,14 @@ type Classes struct{ Board, Entry, Change *do.Class }
 
 // ClassesIn returns the classes in a schema, which may be nil. A game without boards may use the names for its own.
 func ClassesIn(s *do.Schema) (c Classes, ok bool) {
-	if s == nil {
-		return c, false
-	}
-
-	c = Classes{s.Class("RankedBoard"), s.Class("RankedEntry"), s.Class(ChangeClass)}
-	return c, has(c.Board, boardKeptUntil, "KeptUntil") && has(c.Entry, entryReached, "Reached") &&
-		has(c.Change, changeMade, "Made")
+	c = Classes{table.ClassIn[RankedBoard](s), table.ClassIn[RankedEntry](s), table.ClassIn[RankedChange](s)}
+	return c, c.Board != nil && c.Entry != nil && c.Change != nil
 }
 
 // IsClass reports whether a class of a schema is one of the three.
 func IsClass(s *do.Schema, class *do.Class) bool {
 	c, ok := ClassesIn(s)
 	return ok && slices.Contains([]string{c.Board.Name(), c.Entry.Name(), c.Change.Name()}, class.Name())
-}
-
-func has(c *do.Class, n fields.Number, name string) bool {
-	return c != nil && c.Field(n) != nil && c.Field(n).Name == name
 }
 
 // Limits in bytes.
@@ -170,8 +130,6 @@ type Change struct {
 	Entrant do.ID // zero for Close and Drop
 	Score
 	Made int64 // unix nanoseconds; changes that wait together are applied in this order
-
-	id do.ID
 }
 
 // changeKey sorts the changes of a board by their times.
@@ -179,7 +137,7 @@ func changeKey(board string, made int64) string { return changePrefix(board) + h
 
 func changePrefix(board string) string { return board + "\t" }
 
-// Row returns the Go object that a handler inserts.
+// Row returns the row that a handler inserts.
 func (c *Change) Row() *RankedChange {
 	return &RankedChange{
 		Key: changeKey(c.Board, c.Made), Entrant: c.Entrant, Action: c.Action, Order: c.Order,
@@ -187,25 +145,14 @@ func (c *Change) Row() *RankedChange {
 	}
 }
 
-func (c *Change) fields() fields.Map {
-	return rowOf(text(changeKey(c.Board, c.Made)), idValue(c.Entrant), unsigned(uint64(c.Action)),
-		unsigned(uint64(c.Order)), text(c.Name), signed(c.Points), signed(c.Tiebreak), signed(c.Made))
-}
-
-func readChange(o *wire.DBObject) Change {
-	v := values(o.Fields)
-	return Change{
-		Board: BoardOfChange(o.Fields), Action: Action(v.unsigned(changeAction)), Order: Order(v.unsigned(changeOrder)),
-		Entrant: v.id(changeEntrant), Made: v.signed(changeMade), id: o.DO,
-		Score: Score{Points: v.signed(changePoints), Tiebreak: v.signed(changeTiebreak), Name: v.text(changeName)},
-	}
+// boardOf returns the name of the board in the key of a change.
+func boardOf(c *RankedChange) string {
+	name, _, _ := strings.Cut(c.Key, "\t")
+	return name
 }
 
 // BoardOfChange returns the name of the board in the values of a RankedChange.
-func BoardOfChange(row fields.Map) string {
-	name, _, _ := strings.Cut(values(row).text(changeKeyField), "\t")
-	return name
-}
+func BoardOfChange(row fields.Map) string { return boardOf(new(table.Decode[RankedChange](row))) }
 
 // Entry is an entrant's place on a board.
 type Entry struct {
@@ -222,17 +169,18 @@ type Entry struct {
 // position returns the part of the key that sorts the entry on its board.
 func (e *Entry) position() string { return strings.TrimPrefix(e.key, keyPrefix(e.board)) }
 
-func (e *Entry) fields() fields.Map {
-	return rowOf(text(e.key), idValue(e.Entrant), idValue(e.board), text(e.Name), signed(e.Points), signed(e.Tiebreak),
-		signed(e.Reached.UnixNano()))
+func (e *Entry) row() *RankedEntry {
+	return &RankedEntry{
+		Key: e.key, Entrant: e.Entrant, Board: e.board,
+		Name: e.Name, Points: e.Points, Tiebreak: e.Tiebreak, Reached: e.Reached.UnixNano(),
+	}
 }
 
-func readEntry(o *wire.DBObject) Entry {
-	v := values(o.Fields)
+func readEntry(row *table.Row[RankedEntry]) Entry {
+	v := &row.Value
 	return Entry{
-		Entrant: v.id(entryEntrant), Reached: time.Unix(0, v.signed(entryReached)).UTC(),
-		Score: Score{Points: v.signed(entryPoints), Tiebreak: v.signed(entryTiebreak), Name: v.text(entryName)},
-		id:    o.DO, version: o.Row, board: v.id(entryBoard), key: v.text(entryKey),
+		Entrant: v.Entrant, Points: v.Points, Tiebreak: v.Tiebreak, Name: v.Name,
+		Reached: time.Unix(0, v.Reached).UTC(), id: row.ID, version: row.Version, board: v.Board, key: v.Key,
 	}
 }
 
@@ -257,18 +205,17 @@ func (b *Board) Total() int { return b.counts.total() }
 
 func (b *Board) dropped() bool { return strings.HasPrefix(b.Name, droppedPrefix) }
 
-func (b *Board) fields() fields.Map {
-	return rowOf(text(b.Name), unsigned(uint64(b.Order)), fields.AppendBool(nil, b.Closed),
-		fields.AppendBin(nil, b.counts.encode()), unsigned(b.keeper), signed(b.keptUntil))
+func (b *Board) row() *RankedBoard {
+	return &RankedBoard{
+		Name: b.Name, Order: b.Order, Closed: b.Closed,
+		Counts: b.counts.encode(), Keeper: b.keeper, KeptUntil: b.keptUntil,
+	}
 }
 
-func readBoard(o *wire.DBObject) *Board {
-	v := values(o.Fields)
-	closed, _, _ := fields.ReadBool(v.get(boardClosed))
-	encoded, _, _ := fields.ReadBin(v.get(boardCounts))
+func readBoard(row *table.Row[RankedBoard]) *Board {
+	v := &row.Value
 	return &Board{
-		Name: v.text(boardName), Order: Order(v.unsigned(boardOrder)), Closed: closed,
-		id: o.DO, version: o.Row, counts: decodeCounts(encoded),
-		keeper: v.unsigned(boardKeeper), keptUntil: v.signed(boardKeptUntil),
+		Name: v.Name, Order: v.Order, Closed: v.Closed, id: row.ID, version: row.Version,
+		counts: decodeCounts(v.Counts), keeper: v.Keeper, keptUntil: v.KeptUntil,
 	}
 }

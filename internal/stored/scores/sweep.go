@@ -11,16 +11,16 @@ import (
 // process. It asks once for each board that has any change.
 func (s *Store) Neglected(ctx context.Context, age time.Duration) (names []string, _ error) {
 	for from := ""; ; {
-		rows, err := s.first(ctx, keyRange{s.Change, from, afterAllNames()}, 1)
+		rows, err := s.changeTable().Range(from, afterAllNames()).First(ctx, 1)
 		if err != nil || len(rows) == 0 {
 			return names, err
 		}
 
-		oldest := readChange(&rows[0])
+		oldest := &rows[0].Value
 		if s.Now().Sub(time.Unix(0, oldest.Made)).Abs() >= age {
-			names = append(names, oldest.Board)
+			names = append(names, boardOf(oldest))
 		}
-		from = max(s.changes(oldest.Board).to, justAfter(keyOf(&rows[0])))
+		from = max(afterChanges(boardOf(oldest)), justAfter(oldest.Key))
 	}
 }
 
@@ -30,23 +30,27 @@ const sweepPage = 250
 // Sweep removes some rows of a dropped board, or some old tombstones. It reports false if there were none, or if
 // another process is removing them.
 func (s *Store) Sweep(ctx context.Context) (more bool, _ error) {
-	dropped, err := s.first(ctx, keyRange{s.Board, droppedPrefix, droppedPrefix + afterAll}, 1)
+	dropped, err := s.boardTable().Range(droppedPrefix, droppedPrefix+afterAll).First(ctx, 1)
 	if err != nil {
 		return false, err
 	}
 
-	garbage := keyRange{s.Entry, tombstonePrefix, tombstoneKey(s.Now().Add(-tombstoneLife))}
+	garbage := s.entryTable().Range(tombstonePrefix, tombstoneKey(s.Now().Add(-tombstoneLife)))
 	if len(dropped) > 0 {
 		garbage = s.entries(readBoard(&dropped[0]), "", afterAll)
 	}
-	rows, err := s.first(ctx, garbage, sweepPage)
+	rows, err := garbage.First(ctx, sweepPage)
 
 	switch {
 	case err != nil:
 	case len(rows) > 0:
-		err = s.removeAll(ctx, s.Entry, rows)
+		writes := make([]wire.DBWrite, len(rows))
+		for i := range rows {
+			writes[i] = s.entryTable().Delete(rows[i].ID)
+		}
+		err = s.Ask.Commit(ctx, writes...)
 	case len(dropped) > 0:
-		err = s.commit(ctx, []wire.DBWrite{removal(s.Board, dropped[0].DO)})
+		err = s.Ask.Commit(ctx, s.boardTable().Delete(dropped[0].ID))
 	default:
 		return false, nil
 	}
