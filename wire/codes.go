@@ -57,50 +57,68 @@ const CodeReason Code = 10_000
 
 // codeInfo describes a code.
 type codeInfo struct {
-	name string // as scenarios and metrics write it
-	text string // for people
+	name       string // as scenarios and metrics write it
+	text       string // for people
+	transience transience
+	outcome    outcome
 }
+
+// transience is what Code.Temporary reports. The zero value is for a code that nobody has classified.
+type transience uint8
+
+const (
+	notTemporary transience = iota + 1
+	temporary
+)
+
+// outcome is what Code.OutcomeUnknown reports. The zero value is for a code that nobody has classified.
+type outcome uint8
+
+const (
+	outcomeKnown outcome = iota + 1
+	outcomeUnknown
+)
 
 // codes is every code.
 var codes = [...]codeInfo{
-	CodeOK:             {"OK", "ok"},
-	CodeNoObject:       {"NoObject", "no such object"},
-	CodeExists:         {"Exists", "object already exists"},
-	CodeNoClass:        {"NoClass", "no such class"},
-	CodeNoField:        {"NoField", "no such field"},
-	CodeValue:          {"Value", "value does not decode as its type"},
-	CodeConstraint:     {"Constraint", "value breaks a constraint"},
-	CodeUnset:          {"Unset", "field is not set"},
-	CodeRequired:       {"Required", "field is required"},
-	CodeCycle:          {"Cycle", "object would be its own ancestor"},
-	CodeOtherPartition: {"OtherPartition", "objects are in different partitions"},
-	CodeDenied:         {"Denied", "not allowed"},
-	CodeUnique:         {"Unique", "value is taken"},
-	CodeConflict:       {"Conflict", "conflict with another change"},
-	CodeEpoch:          {"Epoch", "partition has a newer owner"},
-	CodeAway:           {"Away", "database is away"},
-	CodeTimeout:        {"Timeout", "deadline passed, nothing was done"},
-	CodeGone:           {"Gone", "gone before it answered"},
-	CodeUnknown:        {"Unknown", "outcome unknown"},
-	CodeNotReady:       {"NotReady", "not ready"},
-	CodeSchema:         {"Schema", "incompatible schema"},
-	CodeOverload:       {"Overload", "server is overloaded"},
-	CodeHandler:        {"Handler", "refused by the game"},
-	CodeNoAI:           {"NoAI", "object has no AI"},
-	CodeLinkLost:       {"LinkLost", "link lost"},
-	CodeMalformed:      {"Malformed", "malformed request"},
-	CodeActive:         {"Active", "object is already active"},
-	CodeNotDB:          {"NotDB", "object is not kept in the database"},
-	CodeNoParent:       {"NoParent", "no such parent"},
-	CodeRate:           {"Rate", "too many requests"},
-	CodeClosed:         {"Closed", "closed"},
-	CodeNoOwner:        {"NoOwner", "object has no owner to answer"},
-	CodePlace:          {"Place", "position does not match the zone"},
-	CodeReadOnly:       {"ReadOnly", "database is read-only"},
-	CodeDiskFull:       {"DiskFull", "database disk is full"},
-	CodeDBError:        {"DBError", "database failed to read or write the object"},
-	CodeFull:           {"Full", "parent is full"},
-	CodeAsleep:         {"Asleep", "the zone is not awake"},
+	CodeOK:             {"OK", "ok", notTemporary, outcomeKnown},
+	CodeNoObject:       {"NoObject", "no such object", notTemporary, outcomeKnown},
+	CodeExists:         {"Exists", "object already exists", notTemporary, outcomeKnown},
+	CodeNoClass:        {"NoClass", "no such class", notTemporary, outcomeKnown},
+	CodeNoField:        {"NoField", "no such field", notTemporary, outcomeKnown},
+	CodeValue:          {"Value", "value does not decode as its type", notTemporary, outcomeKnown},
+	CodeConstraint:     {"Constraint", "value breaks a constraint", notTemporary, outcomeKnown},
+	CodeUnset:          {"Unset", "field is not set", notTemporary, outcomeKnown},
+	CodeRequired:       {"Required", "field is required", notTemporary, outcomeKnown},
+	CodeCycle:          {"Cycle", "object would be its own ancestor", notTemporary, outcomeKnown},
+	CodeOtherPartition: {"OtherPartition", "objects are in different partitions", notTemporary, outcomeKnown},
+	CodeDenied:         {"Denied", "not allowed", notTemporary, outcomeKnown},
+	CodeUnique:         {"Unique", "value is taken", notTemporary, outcomeKnown},
+	CodeConflict:       {"Conflict", "conflict with another change", notTemporary, outcomeKnown},
+	CodeEpoch:          {"Epoch", "partition has a newer owner", temporary, outcomeKnown},
+	CodeAway:           {"Away", "database is away", temporary, outcomeKnown},
+	CodeTimeout:        {"Timeout", "deadline passed, nothing was done", temporary, outcomeKnown},
+	CodeGone:           {"Gone", "gone before it answered", notTemporary, outcomeKnown},
+	CodeUnknown:        {"Unknown", "outcome unknown", temporary, outcomeUnknown},
+	CodeNotReady:       {"NotReady", "not ready", temporary, outcomeKnown},
+	CodeSchema:         {"Schema", "incompatible schema", notTemporary, outcomeKnown},
+	CodeOverload:       {"Overload", "server is overloaded", temporary, outcomeKnown},
+	CodeHandler:        {"Handler", "refused by the game", notTemporary, outcomeKnown},
+	CodeNoAI:           {"NoAI", "object has no AI", notTemporary, outcomeKnown},
+	CodeLinkLost:       {"LinkLost", "link lost", temporary, outcomeUnknown},
+	CodeMalformed:      {"Malformed", "malformed request", notTemporary, outcomeKnown},
+	CodeActive:         {"Active", "object is already active", notTemporary, outcomeKnown},
+	CodeNotDB:          {"NotDB", "object is not kept in the database", notTemporary, outcomeKnown},
+	CodeNoParent:       {"NoParent", "no such parent", notTemporary, outcomeKnown},
+	CodeRate:           {"Rate", "too many requests", notTemporary, outcomeKnown},
+	CodeClosed:         {"Closed", "closed", notTemporary, outcomeKnown},
+	CodeNoOwner:        {"NoOwner", "object has no owner to answer", notTemporary, outcomeKnown},
+	CodePlace:          {"Place", "position does not match the zone", notTemporary, outcomeKnown},
+	CodeReadOnly:       {"ReadOnly", "database is read-only", temporary, outcomeKnown},
+	CodeDiskFull:       {"DiskFull", "database disk is full", temporary, outcomeKnown},
+	CodeDBError:        {"DBError", "database failed to read or write the object", temporary, outcomeKnown},
+	CodeFull:           {"Full", "parent is full", notTemporary, outcomeKnown},
+	CodeAsleep:         {"Asleep", "the zone is not awake", notTemporary, outcomeKnown},
 }
 
 // Codes returns all codes, ascending.
@@ -130,6 +148,34 @@ func (c Code) String() string {
 
 // Error returns String. CodeOK is no error: use Err.
 func (c Code) Error() string { return c.String() }
+
+// Temporary reports whether the cluster or its database could not serve a request for the moment, so that the same
+// request may succeed later. It may have taken effect all the same: see OutcomeUnknown.
+//
+// A refusal that is about the request, its sender or its object is not temporary, even if waiting can help, as with
+// CodeConflict, CodeRate and CodeNoAI. Neither is a code that this release does not know.
+func (c Code) Temporary() bool { return int(c) < len(codes) && codes[c].transience == temporary }
+
+// OutcomeUnknown reports whether the code says that a request may have taken effect, although it has failed.
+//
+// Packages ai and client know more than the code, such as whether the request was sent, and whether it was a call.
+// Their errors match CodeUnknown exactly if the outcome is unknown.
+func (c Code) OutcomeUnknown() bool { return int(c) < len(codes) && codes[c].outcome == outcomeUnknown }
+
+// HasCode reports whether err matches a code with a property, as in HasCode(err, Code.Temporary). An error can match
+// several codes.
+func HasCode(err error, property func(Code) bool) bool {
+	if err == nil {
+		return false
+	}
+
+	for c := range Code(len(codes)) {
+		if property(c) && errors.Is(err, c) {
+			return true
+		}
+	}
+	return false
+}
 
 // Error is the failure of a request. errors.Is(err, CodeGone) asks for a code.
 type Error struct {
