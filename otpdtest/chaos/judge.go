@@ -9,18 +9,29 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/otpdtest/internal/control"
 	"github.com/otpd/otpd/wire"
 )
 
-// transientErrors are those that faults cause in a correct game.
+// transientErrors are the errors without a code that faults cause in a correct game. The old process of an update gets
+// ErrRole if the daemon restarts before that process has handed over its role.
 var transientErrors = []error{
-	wire.CodeUnknown, wire.CodeAway, wire.CodeNotReady, wire.CodeTimeout, wire.CodeLinkLost, wire.CodeOverload,
-	wire.CodeGone, wire.CodeNoAI, wire.CodeNoOwner,
-	loop.ErrClosed, repository.ErrRestarted, loop.ErrUnanswered,
+	loop.ErrClosed, repository.ErrRestarted, loop.ErrUnanswered, ai.ErrRole,
 	context.Canceled, context.DeadlineExceeded,
+}
+
+// isTransientCode reports whether faults cause a code in a correct game. It differs from Code.Temporary in two ways.
+func isTransientCode(c wire.Code) bool {
+	switch c {
+	case wire.CodeGone, wire.CodeNoAI, wire.CodeNoOwner: // faults end sessions and processes, with their objects
+		return true
+	case wire.CodeEpoch, wire.CodeReadOnly, wire.CodeDiskFull, wire.CodeDBError: // no fault causes these
+		return false
+	}
+	return c.Temporary()
 }
 
 // transientAdvice has parts of the advice that a stalled database or a killed process causes. It has no error.
@@ -34,7 +45,8 @@ var transientAdvice = []string{
 var digits = regexp.MustCompile(`[0-9][-0-9a-f]*`)
 
 func isTransient(err error) bool {
-	return slices.ContainsFunc(transientErrors, func(target error) bool { return errors.Is(err, target) })
+	return wire.HasCode(err, isTransientCode) ||
+		slices.ContainsFunc(transientErrors, func(target error) bool { return errors.Is(err, target) })
 }
 
 func isTransientAdvice(text string) bool {

@@ -13,6 +13,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/otpdtest"
 	"github.com/otpd/otpd/server"
+	"github.com/otpd/otpd/wire"
 )
 
 // failingTimer is a test whose action starts a timer that returns err.
@@ -95,4 +96,22 @@ func addPanickingJob(r *realm) error {
 
 	defer worker.Start()
 	return jobs.Handle(worker, "mail", jobs.Policy{}, func(context.Context, jobs.Task, none) error { panic("oops") })
+}
+
+func TestErrorsThatNoFaultCausesAreNotExcused(t *testing.T) {
+	for _, code := range []wire.Code{wire.CodeEpoch, wire.CodeReadOnly, wire.CodeDiskFull, wire.CodeDBError} {
+		require.Contains(t, failureOf(t, failingTimer(code), cause(slowDatabase, time.Second), act), code.String())
+	}
+}
+
+// The old process of an update still has a call when the daemon crashes, and the new process takes the role first.
+func TestARoleThatIsLostDuringAnUpdateIsExcused(t *testing.T) {
+	test := realm{}.test()
+	test.Actions["act"] = func(ctx context.Context, _ *Player, me *Hero) error { return Call(ctx, &me.Nap, none{}) }
+
+	for pause := time.Millisecond; pause < 100*time.Millisecond; pause *= 2 {
+		call := step{Event: act.Event, Pause: 15 * time.Millisecond}
+		replace := step{Event: &event{fault: update}, Pause: pause}
+		require.Empty(t, failureOf(t, test, call, replace, cause(killDaemon, 0)), pause)
+	}
 }

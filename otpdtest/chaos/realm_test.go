@@ -58,6 +58,7 @@ type Hero struct {
 	Descend do.Call[none, none]  `do:"ownsend"`
 	Slay    do.Call[none, none]  `do:"ownsend"`
 	Act     do.Call[int64, none] `do:"ownsend"`
+	Nap     do.Call[none, none]  `do:"ownsend"`
 	Wave    do.Event[none]       `do:"ownsend,broadcast,rate=1"`
 
 	Gain  do.Message[int64]
@@ -196,6 +197,10 @@ func (h *HeroAI) OnAct(n int64) (none, error) {
 		return none{}, nil
 	}
 	return none{}, h.act(h, n)
+}
+
+func (h *HeroAI) OnNap(ctx context.Context, _ none) (none, error) {
+	return none{}, h.repo.Sleep(ctx, time.Second)
 }
 
 func (h *HeroAI) OnGain(gold int64)       { h.Gold += gold }

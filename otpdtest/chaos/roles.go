@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -50,6 +51,9 @@ func (r *role) start() {
 		ctx, p.stop = context.WithCancel(ctx)
 		err := game.Run(ctx, ai.Config{})
 		if w.judge.isKilled(p.name) {
+			return nil
+		}
+		if errors.Is(err, ai.ErrRole) && p != r.newest() { // its successor has taken the role without a handover
 			return nil
 		}
 		if isTransient(err) && !p.ready { // a fault has hit its start
