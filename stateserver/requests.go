@@ -182,17 +182,16 @@ func (s *State) rowDelayed(id do.ID, code wire.Code, text string, out *wire.Outb
 	}
 }
 
-// passes reports whether a request that was refused with this code may succeed later.
+// passes reports whether a request that the database has refused with this code may succeed later. Unlike
+// Code.Temporary, it includes a conflict, after which the State can read the row again, and leaves out CodeEpoch, which
+// ends the State.
 func passes(code wire.Code) bool {
-	switch code {
-	case wire.CodeAway, wire.CodeDBError, wire.CodeNotReady, wire.CodeOverload, wire.CodeTimeout, wire.CodeLinkLost, wire.CodeConflict:
-		return true
-	}
-	return takesNone(code)
+	return code == wire.CodeConflict || (code.Temporary() && code != wire.CodeEpoch)
 }
 
-// unanswered reports whether the database may have done what ended with this code: the request, or the answer to it, was lost.
-func unanswered(code wire.Code) bool { return code == wire.CodeTimeout || code == wire.CodeLinkLost }
+// unanswered reports whether the database may have done what ended with this code. Unlike Code.OutcomeUnknown, it
+// includes CodeTimeout, which the State gives to its own requests when their answers do not come.
+func unanswered(code wire.Code) bool { return code.OutcomeUnknown() || code == wire.CodeTimeout }
 
 // takesNone reports whether the database accepts no writes to the table at all.
 func takesNone(code wire.Code) bool { return code == wire.CodeReadOnly || code == wire.CodeDiskFull }

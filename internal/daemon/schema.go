@@ -145,6 +145,7 @@ func (d *Daemon) offerSchema(ctx context.Context, paths string, schema *do.Schem
 			d.log.Info("schema", "file", paths, "version", answer.Version, "classes", len(schema.Classes()))
 			return nil
 		case !errors.Is(err, wire.CodeNotReady) && !errors.Is(err, wire.CodeAway):
+			// Of the temporary codes, only those of a start are waited for. The operator hears of the others at once.
 			return fmt.Errorf("schema: %s: %w", paths, err)
 		}
 		if !sleep.For(ctx, offerRetry) {

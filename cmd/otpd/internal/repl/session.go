@@ -220,7 +220,8 @@ func (s *session) ask(ctx context.Context, method string, body any) (json.RawMes
 	case err != nil:
 		return nil, err
 	case answer.Error != nil:
-		if code := answer.Error.Code; code != wire.CodeUnknown && code != wire.CodeLinkLost && code != wire.CodeGone {
+		// The handler of a call may have saved changes before its object was gone.
+		if code := answer.Error.Code; !code.OutcomeUnknown() && code != wire.CodeGone {
 			outcome = api.OutcomeRefused
 		}
 		return nil, answer.Error
