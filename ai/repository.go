@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -346,7 +345,7 @@ func (r *Repository) report(err error) {
 		level = slog.LevelInfo
 	case errors.Is(err, aicore.ErrLate), errors.As(err, &h) && h.Tick && errors.Is(err, wire.CodeConflict):
 		level = slog.LevelWarn
-	case !passes(err):
+	case !wire.HasCode(err, passesByItself):
 	case errors.As(err, &h) && h.Handler == aicore.RestoreName: // Restore is repeated
 		level = slog.LevelDebug
 	default:
@@ -384,10 +383,9 @@ func (r *Repository) wrong() slog.Level {
 	return slog.LevelWarn
 }
 
-// passes reports whether the cause of an error is expected to pass by itself.
-func passes(err error) bool {
-	codes := []wire.Code{wire.CodeUnknown, wire.CodeAway, wire.CodeNotReady, wire.CodeOverload}
-	return slices.ContainsFunc(codes, func(code wire.Code) bool { return errors.Is(err, code) })
+// passesByItself is Code.Temporary without the failures of the database that an operator has to fix.
+func passesByItself(c wire.Code) bool {
+	return c.Temporary() && c != wire.CodeReadOnly && c != wire.CodeDiskFull && c != wire.CodeDBError
 }
 
 // wake returns a channel that receives when there are new messages; nil while the process is cut off.

@@ -2,7 +2,6 @@ package clientagent
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/otpd/otpd/do"
@@ -141,14 +140,14 @@ func (t *session) turnAway() {
 	t.eject(wire.ReasonMaintenance, t.env.restrictions.maintenance.text(t.env.now))
 }
 
-// outages are the codes of a call for which the game or the database is not there.
-var outages = []wire.Code{
-	wire.CodeNoAI, wire.CodeAway, wire.CodeNotReady, wire.CodeTimeout, wire.CodeUnknown, wire.CodeLinkLost,
-	wire.CodeReadOnly, wire.CodeDiskFull, wire.CodeDBError,
+// isOutage reports whether a call has failed because the game or the database is not there. Unlike Code.Temporary, it
+// includes a game that is stopped, and leaves out an overload, after which staff can still log in.
+func isOutage(code wire.Code) bool {
+	return code == wire.CodeNoAI || (code.Temporary() && code != wire.CodeOverload)
 }
 
 // failsForMaintenance reports whether a call before the login has met an outage during maintenance. Nobody can tell
 // staff from players then, and the client would keep trying without ever learning why.
 func (t *session) failsForMaintenance(code wire.Code) bool {
-	return t.env.restrictions.maintenance != nil && t.account.IsZero() && slices.Contains(outages, code)
+	return t.env.restrictions.maintenance != nil && t.account.IsZero() && isOutage(code)
 }

@@ -1,7 +1,10 @@
 package clientagent
 
 import (
+	"testing"
 	"time"
+
+	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/internal/test/scenario"
 	"github.com/otpd/otpd/wire"
@@ -35,4 +38,13 @@ func (s *stage) restrict(cmd *scenario.Command) error {
 	}
 	s.give(order)
 	return nil
+}
+
+func TestOnlyAnOutageTellsOfTheMaintenanceBeforeTheLogin(t *testing.T) {
+	for _, code := range []wire.Code{wire.CodeNoAI, wire.CodeAway, wire.CodeUnknown, wire.CodeEpoch} {
+		require.True(t, isOutage(code), code)
+	}
+	for _, code := range []wire.Code{wire.CodeOK, wire.CodeOverload, wire.CodeRate, wire.CodeDenied} {
+		require.False(t, isOutage(code), code)
+	}
 }

@@ -182,7 +182,7 @@ func (w *Worker) perform(t *run) {
 		}
 		return w.endWith(effects, t)
 	}, func(err error) {
-		blameless := isConflict(err) || (t.ending && passing(err))
+		blameless := isConflict(err) || (t.ending && wire.HasCode(err, wire.Code.Temporary))
 		t.spared = blameless && !effects.HasActed() && t.conflicts() < maxSpared
 		if cause := context.Cause(parent); err != nil && cause != nil {
 			err = fmt.Errorf("%w: %w", cause, err)
@@ -272,7 +272,7 @@ func (w *Worker) end(ctx context.Context, t *run, failure error) {
 			return
 		}
 		w.cfg.Log.Warn("jobs: could not record the outcome of an attempt", "job", t.job.Key, "do", t.id, "err", err)
-		if !passing(err) {
+		if !wire.HasCode(err, wire.Code.Temporary) { // during an outage, no other worker can take the job either
 			t.h.stats.lost.Add(1) // another worker has it, or will have it after the lease
 			return
 		}
@@ -292,18 +292,6 @@ func (w *Worker) release(ctx context.Context, t *run) {
 	if err != nil {
 		w.cfg.Log.Debug("jobs: could not release a job, which will wait for the end of its lease", "job", t.job.Key, "do", t.id, "err", err)
 	}
-}
-
-// passing reports whether an error of the database may pass soon. Meanwhile no other worker can take the job either.
-func passing(err error) bool {
-	for _, c := range []ai.Code{
-		ai.CodeAway, ai.CodeDBError, ai.CodeReadOnly, ai.CodeDiskFull, ai.CodeUnknown, ai.CodeOverload, ai.CodeNotReady, wire.CodeTimeout, wire.CodeLinkLost,
-	} {
-		if errors.Is(err, c) {
-			return true
-		}
-	}
-	return false
 }
 
 // settle stores the end of a job, if it is still this worker's. It repeats a write of unknown outcome, since the row then

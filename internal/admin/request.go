@@ -178,14 +178,14 @@ func statusOf(err error) int {
 		return slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
 	}
 	switch _, refused := errors.AsType[wire.Code](err); {
-	case is(context.DeadlineExceeded, context.Canceled, wire.CodeUnknown, wire.CodeLinkLost):
+	case is(context.DeadlineExceeded, context.Canceled), wire.HasCode(err, wire.Code.OutcomeUnknown):
 		return http.StatusGatewayTimeout
 	case is(wire.CodeNoObject, wire.CodeGone, database.ErrNotFound):
 		return http.StatusNotFound
 	case is(wire.CodeConflict):
 		return http.StatusConflict
-	case is(wire.CodeNotReady, wire.CodeAway, wire.CodeTimeout, wire.CodeOverload, wire.CodeReadOnly, wire.CodeDiskFull, wire.CodeDBError,
-		stateserver.ErrStopped, database.ErrUnavailable, database.ErrDenied, database.ErrFull, database.ErrFailed):
+	case wire.HasCode(err, wire.Code.Temporary),
+		is(stateserver.ErrStopped, database.ErrUnavailable, database.ErrDenied, database.ErrFull, database.ErrFailed):
 		return http.StatusServiceUnavailable
 	case refused:
 		return http.StatusUnprocessableEntity

@@ -272,10 +272,11 @@ func (a *addition) try(d *delivery) {
 	}
 }
 
-// mayPass reports whether a request may succeed when it is repeated. A State that dies or moves causes the last two.
+// mayPass reports whether a request may succeed when it is repeated. The status covers the temporary codes. A conflict
+// may pass because each attempt reads the object again, and CodeGone because a State that dies causes it.
 func mayPass(err error) bool {
 	return admin.ErrorOf(err).Status >= http.StatusInternalServerError || errors.Is(err, wire.CodeConflict) ||
-		errors.Is(err, wire.CodeGone) || errors.Is(err, wire.CodeEpoch)
+		errors.Is(err, wire.CodeGone)
 }
 
 // attempt reads an object, and sets the sums unless its fields have changed meanwhile.
