@@ -11,6 +11,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/client"
+	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/class/binding"
 )
@@ -523,6 +524,26 @@ func TestALogoutWaitsForItsTransactionWhenTheDatabaseStalls(t *testing.T) {
 
 	require.False(t, w.active())
 	require.Equal(t, oreTally{carter: 90, heaps: 10}, w.ore())
+}
+
+func TestALogoutTriesItsHookAgainWhileTheDatabaseTakesNoWrites(t *testing.T) {
+	t.Parallel()
+	for _, refusal := range []error{database.ErrReadOnly, database.ErrFull} {
+		t.Run(refusal.Error(), func(t *testing.T) {
+			data := database.NewMemory()
+			w, _ := newLeavers(t, dropTen, Shards(3), Database(data))
+			w.Expect("it is tried again")
+
+			data.Refuse(refusal)
+			w.Disconnect("player")
+			w.Advance(3 * time.Second)
+			data.Refuse(nil)
+			w.Advance(10 * time.Second)
+
+			require.False(t, w.active())
+			require.Equal(t, oreTally{carter: 90, heaps: 10}, w.ore())
+		})
+	}
 }
 
 func TestALogoutRightAfterTheLoginRunsTheHooksOfWhatIsStillLoading(t *testing.T) {

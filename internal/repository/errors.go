@@ -65,7 +65,7 @@ func LogAttrs(err error) []any {
 
 // RequestError returns the error for the cluster's answer to a request or write, nil for wire.CodeOK.
 func RequestError(code wire.Code, text string) error {
-	if code == wire.CodeLinkLost || code == wire.CodeAway && strings.HasSuffix(text, wire.MaybeStored) {
+	if code.OutcomeUnknown() || (code == wire.CodeAway && strings.HasSuffix(text, wire.MaybeStored)) {
 		return loop.OutcomeUnknown(code.Err(text))
 	}
 	return code.Err(text)

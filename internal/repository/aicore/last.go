@@ -360,11 +360,13 @@ func (x *lastWrites) endRequest(w *objectWrites) {
 	w.context, w.timer = 0, nil
 }
 
-// mayPass reports whether a request that failed by err may succeed later.
+// mayPass reports whether a write that failed by err may succeed later. Two temporary codes do not count. After
+// CodeUnknown alone, awaitSaved could repeat a write that was applied. After CodeEpoch, the values are from a deposed
+// State, and may be out of date.
 func mayPass(err error) bool {
-	return slices.ContainsFunc([]wire.Code{
-		wire.CodeAway, wire.CodeDBError, wire.CodeReadOnly, wire.CodeDiskFull, wire.CodeNotReady, wire.CodeOverload, wire.CodeTimeout, wire.CodeLinkLost,
-	}, func(c wire.Code) bool { return errors.Is(err, c) })
+	return wire.HasCode(err, func(c wire.Code) bool {
+		return c.Temporary() && c != wire.CodeUnknown && c != wire.CodeEpoch
+	})
 }
 
 // LinkLost repeats writes whose answer may have been lost.

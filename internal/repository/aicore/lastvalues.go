@@ -91,8 +91,9 @@ func (w *Write) hadNoEffect() bool {
 		return true
 	}
 
-	unknown := []wire.Code{wire.CodeUnknown, wire.CodeLinkLost, wire.CodeTimeout}
-	return w.Commit == nil && !slices.ContainsFunc(unknown, func(c wire.Code) bool { return errors.Is(w.err, c) })
+	// CodeTimeout counts as unknown here: a State also gives it when its database has not answered.
+	unknown := wire.HasCode(w.err, wire.Code.OutcomeUnknown) || errors.Is(w.err, wire.CodeTimeout)
+	return w.Commit == nil && !unknown
 }
 
 // dropRefusedValues gives each field that a refused write has set the value of the last other write, or else the

@@ -254,16 +254,15 @@ func (lv *leaving) leave(a *Handler, withHooks bool) (changes bool, err error) {
 // question starts another attempt. Otherwise the object leaves without the changes of its hooks.
 func (lv *leaving) departureFailed(o *Object, err error, withHooks, changes bool) {
 	o.departing = false
-	is := func(code wire.Code) bool { return errors.Is(err, code) }
 
 	switch {
-	case !withHooks || errors.Is(err, loop.ErrClosed) || is(wire.CodeLinkLost) || is(wire.CodeUnknown):
+	case !withHooks || errors.Is(err, loop.ErrClosed) || wire.HasCode(err, wire.Code.OutcomeUnknown):
 	case o.Gone:
 		if changes {
 			lv.reportHook(o, fmt.Errorf("it came too late: %w", err))
 		}
 	case !o.Runs || isTransit(err) || went(err):
-	case errors.Is(err, errStale) || slices.ContainsFunc(passingCodes, is):
+	case errors.Is(err, errStale) || wire.HasCode(err, wire.Code.Temporary):
 		err = fmt.Errorf("%w (it is tried again while the state server waits)", err)
 		lv.Report(&repository.HandlerError{Handler: leaveHookName, Class: o.Class.Name(), DO: o.ID, Err: err})
 	default:
@@ -271,9 +270,6 @@ func (lv *leaving) departureFailed(o *Object, err error, withHooks, changes bool
 		lv.depart(o, false)
 	}
 }
-
-// passingCodes are the refusals that the same transaction may not meet a second later.
-var passingCodes = []wire.Code{wire.CodeAway, wire.CodeNotReady, wire.CodeOverload, wire.CodeTimeout, wire.CodeReadOnly}
 
 // announce tells one State, or all, that this AI has OnBeforeLeave. A process that waits for its role does so
 // when it gets that.

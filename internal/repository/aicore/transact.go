@@ -411,7 +411,7 @@ func (t *transaction) removedAnyVersion() (ids map[do.ID]bool) {
 
 // unsure reports whether the transaction may have been done in spite of the error.
 func unsure(err error) bool {
-	return errors.Is(err, loop.ErrUnanswered) || errors.Is(err, wire.CodeLinkLost) || errors.Is(err, wire.CodeUnknown) ||
+	return errors.Is(err, loop.ErrUnanswered) || wire.HasCode(err, wire.Code.OutcomeUnknown) ||
 		errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
 }
 

@@ -291,10 +291,17 @@ const restoreTries = int(time.Minute / loginAgain)
 // notReady reports whether a Login may succeed in a moment. After a restart or a failover the agent is there before the process
 // that serves logins, and that is there before the root of the world is restored.
 func notReady(err error) bool {
-	return slices.ContainsFunc([]wire.Code{
-		wire.CodeNoAI, wire.CodeAway, wire.CodeNotReady, wire.CodeOverload, wire.CodeLinkLost, wire.CodeRate, wire.CodeGone, wire.CodeUnknown,
-		wire.CodeNoParent, wire.CodeClosed, wire.CodeTimeout, wire.CodeReadOnly, wire.CodeDiskFull, wire.CodeDBError,
-	}, func(code wire.Code) bool { return errors.Is(err, code) })
+	return wire.HasCode(err, func(c wire.Code) bool {
+		switch c {
+		case wire.CodeNoAI, wire.CodeGone, wire.CodeNoParent, wire.CodeClosed: // the game or its world is not back yet
+			return true
+		case wire.CodeRate: // all players log in at once
+			return true
+		case wire.CodeEpoch: // the clients in other languages do not wait for it, and all must behave alike
+			return false
+		}
+		return c.Temporary()
+	})
 }
 
 // missing reports whether a Login failed for lack of an object, or because the agent closed its interest below one.

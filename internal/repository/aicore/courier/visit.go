@@ -310,16 +310,17 @@ func (v *visit) postpone(ctx context.Context, m *messagerow.Row, state messagero
 	return v.c.postpone(ctx, m, state, cause)
 }
 
-// isCutOff reports whether a request has failed because the database could not be reached.
+// isCutOff reports whether a request has failed because the database could not be reached. It leaves out the other
+// temporary codes: a method can cause those itself, as by too many queries, and must not hold up later messages.
 func isCutOff(err error) bool {
-	return isAny(err, wire.CodeAway, wire.CodeNotReady, wire.CodeLinkLost, wire.CodeUnknown, loop.ErrClosed,
-		loop.ErrUnanswered)
+	return wire.HasCode(err, wire.Code.OutcomeUnknown) ||
+		isAny(err, wire.CodeAway, wire.CodeNotReady, loop.ErrClosed, loop.ErrUnanswered)
 }
 
-// isOutage reports whether the error of a transaction is about the cluster, and not about the messages.
+// isOutage reports whether the error of a transaction is about the cluster, and not about the messages. CodeDBError is
+// temporary, but may be about the rows of one message.
 func isOutage(err error) bool {
-	return isCutOff(err) ||
-		isAny(err, wire.CodeReadOnly, wire.CodeDiskFull, wire.CodeOverload, wire.CodeTimeout, wire.CodeEpoch)
+	return isCutOff(err) || wire.HasCode(err, func(c wire.Code) bool { return c.Temporary() && c != wire.CodeDBError })
 }
 
 func isAny(err error, causes ...error) bool {

@@ -169,14 +169,10 @@ func (b *board) goOnAfter(pause time.Duration) {
 
 // reportTrouble reports why work has failed, unless that is an outage, which others report.
 func (k *Keeper) reportTrouble(work string, err error) {
-	outages := []error{
-		wire.CodeAway, wire.CodeNotReady, wire.CodeLinkLost, wire.CodeUnknown, wire.CodeReadOnly, wire.CodeDiskFull,
-		wire.CodeOverload, wire.CodeTimeout, wire.CodeEpoch, loop.ErrClosed, loop.ErrUnanswered,
-	}
-	for _, outage := range outages {
-		if errors.Is(err, outage) {
-			return
-		}
+	// CodeDBError is temporary, but no outage: it may be about the rows of this board alone.
+	isOutage := func(c wire.Code) bool { return c.Temporary() && c != wire.CodeDBError }
+	if wire.HasCode(err, isOutage) || errors.Is(err, loop.ErrClosed) || errors.Is(err, loop.ErrUnanswered) {
+		return
 	}
 	k.repo.Report(fmt.Errorf("boards: %s: %w", work, err))
 }
