@@ -43,12 +43,13 @@ func BenchmarkBoard(b *testing.B) {
 	require.NoError(b, repo.DoWait(b.Context(), top))
 	for total < n {
 		first := total
-		require.NoError(b, repo.DoWait(b.Context(), func(ctx context.Context) (err error) {
+		require.NoError(b, repo.DoWait(b.Context(), func(context.Context) (err error) {
 			for i := first; i < min(n, first+900) && err == nil; i++ {
 				err = score(i)
 			}
-			return errors.Join(err, top(ctx))
+			return err
 		}))
+		require.NoError(b, repo.DoWait(b.Context(), top))
 	}
 
 	measure := func(name string, players int, handler func(context.Context) error) {
