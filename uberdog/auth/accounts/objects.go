@@ -188,16 +188,22 @@ func (s *service) logFailure(ctx context.Context, text string, session do.Channe
 	case errors.Is(err, ai.ErrClosed):
 	case errors.Is(err, ErrObjects):
 		level = slog.LevelError
-	case errors.Is(err, errStillActive), errors.Is(err, errNoMap), errors.Is(err, wire.CodeTimeout), errors.Is(err, wire.CodeAway),
+	case errors.Is(err, errStillActive), errors.Is(err, errNoMap), wire.HasCode(err, isOutage),
 		errors.Is(err, ai.ErrUnanswered), errors.Is(err, context.DeadlineExceeded):
 		level = slog.LevelWarn
 	}
 	s.log.Log(ctx, level, text, "session", session, "err", err)
 }
 
+// isOutage is Code.Temporary without the refusals that a busy server makes on purpose, and without unknown outcomes,
+// which a canceled login has, too.
+func isOutage(c wire.Code) bool {
+	return c.Temporary() && !c.OutcomeUnknown() && c != wire.CodeOverload && c != wire.CodeNotReady
+}
+
 // outcomeUnknown reports whether the request may have been done in spite of its error.
 func outcomeUnknown(err error) bool {
-	return errors.Is(err, ai.ErrUnanswered) || errors.Is(err, wire.CodeUnknown) || errors.Is(err, wire.CodeLinkLost) ||
+	return errors.Is(err, ai.ErrUnanswered) || wire.HasCode(err, wire.Code.OutcomeUnknown) ||
 		errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
 }
 
