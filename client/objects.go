@@ -74,7 +74,10 @@ func AwaitOwn[T any](ctx context.Context, r *Repository) (*T, error) {
 	var none T
 	x, err := r.core.AwaitOwned(ctx, fmt.Sprintf("an own %T", none), func(x any) bool { _, ok := do.As[T](x); return ok })
 	if err == nil && clientcore.OfSubclass[T](r.core, x) {
-		exact := r.core.FindOwned(func(x any) bool { _, ok := do.As[T](x); return ok && !clientcore.OfSubclass[T](r.core, x) })
+		exact := r.core.FindOwned(func(x any) bool {
+			_, ok := do.As[T](x)
+			return ok && !clientcore.OfSubclass[T](r.core, x)
+		})
 		x = cmp.Or(exact, x)
 	}
 	t, _ := do.As[T](x)

@@ -127,7 +127,10 @@ var begins = time.Date(2200, 1, 1, 12, 0, 0, 0, time.UTC)
 // for clients if it uses [World.Client]. The world ends with the test.
 func New(t testing.TB, registry *do.Registry, options ...Option) *World {
 	t.Helper()
-	w := &World{t: t, registry: registry, log: &logs{t: t}, driving: make(chan struct{}, 1), names: newNames(), home: loop.GoroutineID()}
+	w := &World{
+		t: t, registry: registry, log: &logs{t: t}, driving: make(chan struct{}, 1), names: newNames(),
+		home: loop.GoroutineID(),
+	}
 	for _, o := range options {
 		o(&w.cfg)
 	}

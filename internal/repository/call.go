@@ -25,8 +25,8 @@ func (r *Record) CallName(f *do.Field) string { return "call " + f.String() + " 
 // Handles reports whether the Go object has a handler for a field.
 func (r *Record) Handles(n fields.Number) bool { return r.Behaviour != nil && r.Behaviour.Handles(n) }
 
-// CheckCall checks that a call of the object can be given to its handler. handled says that there is one, and expired that
-// the caller does not wait any more.
+// CheckCall checks that a call of the object can be given to its handler. handled says that there is one, and expired
+// that the caller does not wait any more.
 func (r *Record) CheckCall(n fields.Number, args []byte, handled, expired bool) (wire.Code, string) {
 	f := r.Class.Field(n)
 	switch {
@@ -47,7 +47,8 @@ func (r *Record) CheckCall(n fields.Number, args []byte, handled, expired bool) 
 	return wire.CodeOK, ""
 }
 
-// Failure returns the code and the text for the caller of a handler that failed. They do not contain the text of a panic.
+// Failure returns the code and the text for the caller of a handler that failed. They do not contain the text of a
+// panic.
 func Failure(err error) (code wire.Code, text string) {
 	var coded *wire.Error
 	switch {

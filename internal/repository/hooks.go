@@ -49,13 +49,14 @@ func (l Life) IsHandledBy(b *binding.Behaviour) bool {
 // Task returns the task that runs the game's method for the turn.
 func (l Life) Task(b *binding.Behaviour, in *binding.Instance) func(context.Context) error {
 	run := [...]func(*binding.Behaviour, context.Context, *binding.Instance) error{
-		Generate: (*binding.Behaviour).Generate, Disable: (*binding.Behaviour).Disable, Delete: (*binding.Behaviour).Delete,
+		Generate: (*binding.Behaviour).Generate, Disable: (*binding.Behaviour).Disable,
+		Delete: (*binding.Behaviour).Delete,
 	}[l]
 	return func(ctx context.Context) error { return run(b, ctx, in) }
 }
 
-// EntriesTask returns the name and the task of a method like OnItemsEntry, for a change of a field from old to now. Either
-// is nil if the field is unset. The task keeps both values, since the field may change again before it runs.
+// EntriesTask returns the name and the task of a method like OnItemsEntry, for a change of a field from old to now.
+// Either is nil if the field is unset. The task keeps both values, since the field may change again before it runs.
 func EntriesTask(
 	b *binding.Behaviour, in *binding.Instance, f *do.Field, old, now []byte,
 ) (name string, task func(context.Context) error) {
@@ -66,7 +67,9 @@ func EntriesTask(
 		return bytes.Clone(value)
 	}
 	old, now = own(old), own(now)
-	return "On" + f.Name + "Entry", func(ctx context.Context) error { return b.HandleEntries(ctx, in, f.Number, old, now) }
+	return "On" + f.Name + "Entry", func(ctx context.Context) error {
+		return b.HandleEntries(ctx, in, f.Number, old, now)
+	}
 }
 
 // TaskName marks functions that the game gave to Do, After or Every.

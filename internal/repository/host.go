@@ -10,9 +10,9 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// Host is a simulated world that drives the loops of its repositories, as package otpdtest does. A context carries it to
-// where a program connects, so that a game's own functions run in such a world without knowing it. A world has one Host for
-// each named process.
+// Host is a simulated world that drives the loops of its repositories, as package otpdtest does. A context carries it
+// to where a program connects, so that a game's own functions run in such a world without knowing it. A world has one
+// Host for each named process.
 type Host interface {
 	loop.Host
 
@@ -21,8 +21,8 @@ type Host interface {
 	Log(given *slog.Logger) *slog.Logger // replaces the program's logger
 	Heard(h Heard)
 
-	// Join makes an AI a member of the cluster. The Host calls its loop's Round when there are messages for it. end closes the
-	// repository.
+	// Join makes an AI a member of the cluster. The Host calls its loop's Round when there are messages for it. end
+	// closes the repository.
 	Join(l *loop.Loop, end func()) Member
 	// Connect connects a client. receive and lost are called on its loop.
 	Connect(l *loop.Loop, end func(), receive func(b []byte, datagram bool), lost func(err error)) Line

@@ -19,7 +19,8 @@ type Interest interface {
 	Done() (bool, error)
 }
 
-// BaseInterest is what the interests of AIs and clients have in common: the newest operation, and the handlers that wait for it.
+// BaseInterest is what the interests of AIs and clients have in common: the newest operation, and the handlers that
+// wait for it.
 type BaseInterest struct {
 	Scheduler *loop.Scheduler
 	Parent    do.ID
@@ -44,7 +45,8 @@ func (i *BaseInterest) Wait(ctx context.Context) error {
 	if i.Completed {
 		return i.Err
 	}
-	if err := i.waiting.Until(i.Scheduler, ctx, "interest below "+i.Parent.String(), func() bool { return i.Completed }); err != nil {
+	if err := i.waiting.Until(i.Scheduler, ctx, "interest below "+i.Parent.String(),
+		func() bool { return i.Completed }); err != nil {
 		return err
 	}
 	return i.Err

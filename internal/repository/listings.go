@@ -24,8 +24,8 @@ func NewListings(registry *do.Registry) Listings {
 	return Listings{registry: registry, known: make(map[listing]bool), Ambiguous: binding.AmbiguousLists(registry)}
 }
 
-// Listed reports whether a list of T has the Go object of a record, and so all others of the same Go type. That is so if
-// do.As returns them as a *T, unless they are of a subclass of T and T lacks the word subclasses.
+// Listed reports whether a list of T has the Go object of a record, and so all others of the same Go type. That is so
+// if do.As returns them as a *T, unless they are of a subclass of T and T lacks the word subclasses.
 func Listed[T any](l *Listings, r *Record) bool {
 	key := listing{reflect.TypeFor[T](), r.Instance.GoType()}
 	is, known := l.known[key]

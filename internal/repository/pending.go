@@ -10,8 +10,8 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// Pending is a field with open writes. Meanwhile, values that others set only replace the confirmed one. When the last write
-// is settled, the field gets the confirmed value: the newest that the State has told, in its order.
+// Pending is a field with open writes. Meanwhile, values that others set only replace the confirmed one. When the last
+// write is settled, the field gets the confirmed value: the newest that the State has told, in its order.
 type Pending struct {
 	Number       fields.Number
 	Count        int        // open writes
@@ -57,7 +57,8 @@ func (p *PendingFields) Begin(n fields.Number, old []byte) {
 	*x = Pending{Number: n, Count: 1, Confirmed: old}
 }
 
-// End takes one open write of a field back. After the last of them it returns the confirmed value, which is valid until the next Begin.
+// End takes one open write of a field back. After the last of them it returns the confirmed value, which is valid until
+// the next Begin.
 func (p *PendingFields) End(n fields.Number) (confirmed []byte, last bool) {
 	x := p.Field(n)
 	if x == nil {
@@ -77,8 +78,8 @@ func (p *PendingFields) End(n fields.Number) (confirmed []byte, last bool) {
 // reuseMost is the size of the largest value whose memory is kept for the next write.
 const reuseMost = 256
 
-// SetTruth makes the value of an answer the confirmed one of a field with open writes. now is the object's counter of latest
-// values: it shows whether a datagram has brought a newer value before the answer. 0: not told.
+// SetTruth makes the value of an answer the confirmed one of a field with open writes. now is the object's counter of
+// latest values: it shows whether a datagram has brought a newer value before the answer. 0: not told.
 func (r *Record) SetTruth(pd *Pending, f *do.Field, value []byte, now uint16) {
 	if now != 0 && f.Keywords.Has(fields.Latest) && !r.Serials.Accept(f.Number, now) {
 		return
@@ -86,8 +87,8 @@ func (r *Record) SetTruth(pd *Pending, f *do.Field, value []byte, now uint16) {
 	pd.Confirmed = append(pd.Confirmed[:0], value...)
 }
 
-// Confirm makes a value that an own write has set the confirmed one, as of version v. number is that of the write, and now is
-// as in SetTruth. The answer to a commit may come after newer values of others, or of this side; these stay.
+// Confirm makes a value that an own write has set the confirmed one, as of version v. number is that of the write, and
+// now is as in SetTruth. The answer to a commit may come after newer values of others, or of this side; these stay.
 func (r *Record) Confirm(pd *Pending, f *do.Field, value []byte, number uint64, v do.Version, now uint16) {
 	if pd.After(v) || number < pd.LastOwn {
 		return
@@ -151,9 +152,11 @@ func (l *LatestSerials) Accept(n fields.Number, serial uint16) bool {
 	return true
 }
 
-// Reset is told of an entry with a serial. Datagrams may have overtaken it: what is newer stays, unless the entry begins
-// another view of the object.
+// Reset is told of an entry with a serial. Datagrams may have overtaken it: what is newer stays, unless the entry
+// begins another view of the object.
 func (l *LatestSerials) Reset(serial uint16, fresh bool) {
 	l.base = serial
-	l.heard = slices.DeleteFunc(l.heard, func(h wire.WrittenField) bool { return fresh || !serials.Newer(h.Serial, serial) })
+	l.heard = slices.DeleteFunc(l.heard, func(h wire.WrittenField) bool {
+		return fresh || !serials.Newer(h.Serial, serial)
+	})
 }

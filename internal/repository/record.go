@@ -66,7 +66,8 @@ func (r *Record) ErrNoGoType() error {
 	return fmt.Errorf("repository: uberdog %s: %w: no Go type for class %s", r.ID, ErrSchema, r.Class.Name())
 }
 
-// SetClass gives the record of an UberDOG, which has no values, its class in a newer schema. A nil class changes nothing.
+// SetClass gives the record of an UberDOG, which has no values, its class in a newer schema. A nil class changes
+// nothing.
 func (r *Record) SetClass(c *do.Class) {
 	if c == nil || c == r.Class {
 		return
@@ -80,7 +81,8 @@ func (r *Record) SetClass(c *do.Class) {
 
 func (r *Record) String() string { return r.Class.Name() + " " + r.ID.String() }
 
-// Relation returns whether this side sees and owns the object. Keywords use it to say what this side is told and may set.
+// Relation returns whether this side sees and owns the object. Keywords use it to say what this side is told and may
+// set.
 func (r *Record) Relation() (relation fields.Relation) {
 	if r.Visible {
 		relation = fields.Views

@@ -11,8 +11,8 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// Requests are the messages of this side that wait for an answer, by the context that the answer will carry. What a request is
-// about says what is to be done with its answer: a write, a waiting handler, an interest and so on.
+// Requests are the messages of this side that wait for an answer, by the context that the answer will carry. What a
+// request is about says what is to be done with its answer: a write, a waiting handler, an interest and so on.
 type Requests struct {
 	Last uint32
 	Open map[uint32]any

@@ -19,8 +19,8 @@ func (o *Object) EachValue(m fields.Map, fn func(f *do.Field, value []byte)) {
 	}
 }
 
-// ApplyRemote applies a value that somebody else set, or that an entry has. While own writes of the field are open, it only
-// becomes the confirmed value.
+// ApplyRemote applies a value that somebody else set, or that an entry has. While own writes of the field are open, it
+// only becomes the confirmed value.
 func (o *Object) ApplyRemote(f *do.Field, value []byte, n repository.News) {
 	if fields.IsNil(value) {
 		value = nil
@@ -84,8 +84,8 @@ func (o *Object) UpdateField(n fields.Number, value []byte, from Caller) {
 	}
 }
 
-// UpdateMolecular applies the wanted parts of a molecular, all of them before a handler runs. It reports whether there were
-// any.
+// UpdateMolecular applies the wanted parts of a molecular, all of them before a handler runs. It reports whether there
+// were any.
 func (o *Object) UpdateMolecular(f *do.Field, value []byte, from Caller, want func(part *do.Field) bool) (news bool) {
 	if err := f.CheckForm(value); err != nil {
 		o.s.Report(fmt.Errorf("repository: update %s of %s: %w", f, o.ID, err))
@@ -119,8 +119,8 @@ func (o *Object) Event(f *do.Field, arg []byte, from Caller) {
 	o.s.Spawn(a)
 }
 
-// Enter adds an object to the table, or applies the entry to the object that is there (rule 157). The order for a new object
-// is: required fields, OnGenerate, other fields (rule 156).
+// Enter adds an object to the table, or applies the entry to the object that is there (rule 157). The order for a new
+// object is: required fields, OnGenerate, other fields (rule 156).
 func (s *State) Enter(e repository.Entry, mark func(o *Object)) (*Object, error) {
 	o := s.Objects[e.ID]
 	if o != nil && o.IsBefore(e.Version) {
@@ -298,8 +298,8 @@ func (o *Object) remove() {
 	}
 }
 
-// ApplySets applies what others set. An AI is told of all stored fields, so that it has the present values. Handlers run
-// only for fields whose keywords say so.
+// ApplySets applies what others set. An AI is told of all stored fields, so that it has the present values. Handlers
+// run only for fields whose keywords say so.
 func (o *Object) ApplySets(m fields.Map, from Caller) {
 	if f, inputs := fieldset.Lone(o.Class, m); f != nil && f.Keywords.Has(fields.Input) {
 		o.s.loans.receiveStoredInput(o, f, inputs, from)
@@ -318,8 +318,8 @@ func (o *Object) ApplySets(m fields.Map, from Caller) {
 	}
 }
 
-// ApplyOwn applies the update of an own write. Fields with open writes get their value by the answer. Others belong to an
-// object that has entered again since.
+// ApplyOwn applies the update of an own write. Fields with open writes get their value by the answer. Others belong to
+// an object that has entered again since.
 func (o *Object) ApplyOwn(m fields.Map) {
 	o.EachValue(m, func(f *do.Field, value []byte) {
 		if !o.Writes(f.Number) {

@@ -61,8 +61,9 @@ func (s *State) checkBesideGrid(in *binding.Instance, at do.Location) error {
 	}
 
 	right, bottom := float64(g.Cols)*g.Cell/2, float64(g.Rows)*g.Cell/2
-	return errors.Join(repository.ErrOffGrid, Mistake("%s is %g, %g, and zone 0 is no cell. Check the second result of "+
-		"Grid.ZoneAt: the grid reaches from %g, %g to %g, %g. To keep an object beside the grid, use another zone",
+	return errors.Join(repository.ErrOffGrid, Mistake("%s is %g, %g, and zone 0 is no cell. "+
+		"Check the second result of Grid.ZoneAt: the grid reaches from %g, %g to %g, %g. "+
+		"To keep an object beside the grid, use another zone",
 		f, x, y, -right, -bottom, right, bottom))
 }
 

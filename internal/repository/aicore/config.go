@@ -17,14 +17,15 @@ type AIConfig struct {
 	Guest bool
 	// Keep keeps the AI's objects when it ends, so that another AI can adopt them.
 	Keep bool
-	// Role is the name of the AI that this process is to be, as one of several, one at a time. It has that one's channel then.
+	// Role is the name of the AI that this process is to be, as one of several, one at a time. It has that one's
+	// channel then.
 	Role string
 	// Pool lets all processes with this Role run at once, each with a channel of its own.
 	Pool bool
 	// Grace is how long the objects of a role wait for the next process; below 0: for good.
 	Grace time.Duration
-	// Restore puts back what is missing after objects of the AI were lost with a State, or while it was cut off. It is a
-	// handler, and run again until it returns nil. nil: nobody does.
+	// Restore puts back what is missing after objects of the AI were lost with a State, or while it was cut off. It is
+	// a handler, and run again until it returns nil. nil: nobody does.
 	Restore func(ctx context.Context) error
 	// Program says which release this process runs.
 	Program wire.Program
@@ -33,7 +34,8 @@ type AIConfig struct {
 	Rank func(release string) string
 	// Trial says that the game may fail between AwaitStart and Begin, which must cost its role nothing.
 	Trial bool
-	// Differs is told once of each difference between the cluster's schema and the game's that changes what the game can rely on. It may be nil.
+	// Differs is told once of each difference between the cluster's schema and the game's that changes what the game
+	// can rely on. It may be nil.
 	Differs func(text string)
 	// BuildID is the result of the function of that name.
 	BuildID string
@@ -41,8 +43,8 @@ type AIConfig struct {
 
 // Config configures a State. It is read once.
 type Config struct {
-	// Registry has the game's classes and behaviours, and Side selects among the behaviours. Objects of unknown classes are
-	// kept as values, without a Go object.
+	// Registry has the game's classes and behaviours, and Side selects among the behaviours. Objects of unknown classes
+	// are kept as values, without a Go object.
 	Registry *do.Registry
 	Side     do.Side
 	// Random is the source of ids. It must be set where objects are created.
@@ -61,14 +63,17 @@ type Config struct {
 	Dev bool
 	// Heard, if set, receives events of objects before their handlers run.
 	Heard func(h repository.Heard)
-	// Now is the loop's clock. With it, deadlines of contexts from elsewhere are converted. nil: they are used as they are.
+	// Now is the loop's clock. With it, deadlines of contexts from elsewhere are converted. nil: they are used as they
+	// are.
 	Now func() int64
 	// OnMachine converts a deadline by Now for libraries, which compare it with time.Now. nil: it is used as it is.
 	OnMachine func(deadline int64) time.Time
-	// Stopwatch returns the real time since some moment, to find slow handlers. Only Health depends on it. nil: none are found.
+	// Stopwatch returns the real time since some moment, to find slow handlers. Only Health depends on it. nil: none
+	// are found.
 	Stopwatch func() time.Duration
-	// Writing reports whether the output of an earlier tick is still being written on the processor that the next one needs. That one then
-	// waits: otherwise ticks that nobody gets would take the time from those that somebody does. nil: never.
+	// Writing reports whether the output of an earlier tick is still being written on the processor that the next one
+	// needs. That one then waits: otherwise ticks that nobody gets would take the time from those that somebody does.
+	// nil: never.
 	Writing func() bool
 	// PartLeast is how many objects are worth a part of a spread tick. 0: 250.
 	PartLeast int

@@ -201,7 +201,9 @@ func (cs *creations) answered(o *Object, err error) {
 		o.End(repository.Delete)
 		// It may be this AI's: from a Create that seemed to have failed, or from this one, of which one State had not heard yet.
 		if errors.Is(err, wire.CodeExists) || errors.Is(err, wire.CodeUnknown) && entered {
-			s.send(do.ObjectChannel(o.ID), &wire.AskHeld{Owners: []do.Channel{s.channel}, AI: s.channel, DOs: []do.ID{o.ID}})
+			s.send(do.ObjectChannel(o.ID), &wire.AskHeld{
+				Owners: []do.Channel{s.channel}, AI: s.channel, DOs: []do.ID{o.ID},
+			})
 		}
 	} else {
 		if o.Doubt != nil && o.Doubt.LinkLost {
@@ -227,7 +229,8 @@ func (cs *creations) Created(ctx context.Context, x *do.Object) error {
 	if c == nil {
 		return nil
 	}
-	if err := c.Waiting.Until(&s.Scheduler, ctx, "create "+o.String(), func() bool { return o.Creating != c }); err != nil {
+	if err := c.Waiting.Until(&s.Scheduler, ctx, "create "+o.String(),
+		func() bool { return o.Creating != c }); err != nil {
 		return loop.OutcomeUnknown(err)
 	}
 	return c.Err
@@ -276,7 +279,8 @@ func (cs *creations) Insert(target any) (do.ID, error) { return cs.InsertAs(targ
 // InsertAs is Insert with a choice of the id. If that is zero, the row gets a new one.
 func (cs *creations) InsertAs(target any, id do.ID) (do.ID, error) {
 	in, err := binding.Bind(target)
-	if err == nil && cs.s.Objects[in.Object().ID()] != nil && cs.s.Does(OpCreate, in.Object().ID()) { // the State takes the values from the creation
+	if err == nil && cs.s.Objects[in.Object().ID()] != nil && cs.s.Does(OpCreate, in.Object().ID()) {
+		// the State takes the values from the creation
 		o := cs.s.Objects[in.Object().ID()]
 		if !id.IsZero() && id != o.ID {
 			return do.ID{}, fmt.Errorf("repository: insert %s: %w: it was created as %s", id, wire.CodeExists, o.ID)

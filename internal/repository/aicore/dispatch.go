@@ -23,7 +23,9 @@ func (s *State) Start(now int64) {
 
 // leaveOrders leaves the post-removes that are run when this AI is gone.
 func (s *State) leaveOrders() {
-	last := wire.Message{To: []do.Channel{do.Control(do.RoleStateServer)}, From: s.channel, Body: &wire.DeleteAIObjects{AI: s.channel}}
+	last := wire.Message{
+		To: []do.Channel{do.Control(do.RoleStateServer)}, From: s.channel, Body: &wire.DeleteAIObjects{AI: s.channel},
+	}
 	switch {
 	case s.role.taken: // it has left it when it asked for the role
 		return
@@ -278,8 +280,8 @@ func (s *State) handle(m wire.Message) {
 	}
 }
 
-// beforeSchema reports whether a message can be handled before the schema is known. Messages about objects cannot, and have
-// to wait, since they are not repeated.
+// beforeSchema reports whether a message can be handled before the schema is known. Messages about objects cannot, and
+// have to wait, since they are not repeated.
 func beforeSchema(b wire.Body) bool {
 	switch b.(type) {
 	case *wire.Tick, *wire.SchemaRecord, *wire.Done, *wire.DoneEach, *wire.Failed, *wire.ChannelsAdded, *wire.StateDone:
@@ -336,8 +338,8 @@ func (s *State) applied(w *Write, b *wire.Done) {
 	s.view.movedBy(w)
 }
 
-// movedBy takes objects out of view that an acknowledged move took to another place. Only watchers of the old location are
-// told of it, and that may be out of view already.
+// movedBy takes objects out of view that an acknowledged move took to another place. Only watchers of the old location
+// are told of it, and that may be out of view already.
 func (v *zoneView) movedBy(w *Write) {
 	for i := range w.Ops {
 		if w.Ops[i].Kind != OpMove {
@@ -403,11 +405,12 @@ func (s *State) receiveFailed(b *wire.Failed) {
 	}
 }
 
-// keptInMemory reports whether a State may keep the values of a commit that failed for this reason. Then this side has to keep them,
-// too.
+// keptInMemory reports whether a State may keep the values of a commit that failed for this reason. Then this side has
+// to keep them, too.
 func keptInMemory(code wire.Code) bool {
 	switch code {
-	case wire.CodeConstraint, wire.CodeValue, wire.CodeUnique, wire.CodeNoObject, wire.CodeNoClass, wire.CodeNoField, wire.CodeUnknown:
+	case wire.CodeConstraint, wire.CodeValue, wire.CodeUnique, wire.CodeNoObject, wire.CodeNoClass, wire.CodeNoField,
+		wire.CodeUnknown:
 		return true
 	}
 	return false
@@ -471,8 +474,8 @@ func (l *clusterLink) AnswerCall(in *Incoming, reply wire.CallReply) { l.send(in
 // TraceCommit tells the database role the span of a commit.
 func (l *clusterLink) TraceCommit(b *wire.TraceCommit) { l.send(wire.TraceChannel(), b) }
 
-// Close ends the AI. It saves the objects that the AI runs, ends the waits of handlers, and sends the queued last writes. It
-// waits for no answer: States write what they have.
+// Close ends the AI. It saves the objects that the AI runs, ends the waits of handlers, and sends the queued last
+// writes. It waits for no answer: States write what they have.
 func (s *State) Close() {
 	open := !s.Scheduler.Closed.Load() && s.failure == nil
 	if open {

@@ -1,50 +1,50 @@
-// Package aicore is the engine of an AI process: the objects that it sees, owns or runs, the game's handlers, and what it
-// has asked the cluster. It is a pure core: no I/O, no clock, no randomness of its own. Package ai drives a [State] in a
-// process, and the simulation drives it without one:
+// Package aicore is the engine of an AI process: the objects that it sees, owns or runs, the game's handlers, and what
+// it has asked the cluster. It is a pure core: no I/O, no clock, no randomness of its own. Package ai drives a [State]
+// in a process, and the simulation drives it without one:
 //
 //	s.Start(now)
 //	s.Step(message, now)
 //	s.Tick(now)                     at s.Next() at the latest
 //	s.TakeOutput() []wire.Message
 //
-// Handlers run on the scheduler of package loop. Package repository has what an AI does like a client, such as applying a
-// value to a Go object.
+// Handlers run on the scheduler of package loop. Package repository has what an AI does like a client, such as applying
+// a value to a Go object.
 //
 // # Where a feature goes
 //
 // The engine has a core, parts around that core, and packages on top. Take the first of these that fits:
 //
 //  1. A feature that can be written with the API of package ai belongs on top of that, like ai/groups.
-//  2. A feature that keeps rows of its own, or has to follow the rows that handlers write, is a subpackage that implements
-//     [Feature], like scorekeeper. Package ai attaches it. It may use what this package exports.
+//  2. A feature that keeps rows of its own, or has to follow the rows that handlers write, is a subpackage that
+//     implements [Feature], like scorekeeper. Package ai attaches it. It may use what this package exports.
 //  3. A feature that changes a rule of one of the parts below belongs in that part.
 //  4. Any other feature with state of its own is a new part.
 //  5. Only a new kind of effect, or a new cause of a retry, changes the core: see op.go and retry.go.
 //
 // # Parts
 //
-// A part is a struct that owns its state. It embeds *env, which has the clock, the scheduler, the table of objects and the
-// log, and it has a field for each other part that it uses. State.wireParts fills those in. A part may call the methods
-// of an Object or a Handler that it is given, but never reaches the State through one, and a test checks that. What a part
-// keeps for each object or handler is a struct in the part's file, which Object or Handler embeds.
+// A part is a struct that owns its state. It embeds *env, which has the clock, the scheduler, the table of objects and
+// the log, and it has a field for each other part that it uses. State.wireParts fills those in. A part may call the
+// methods of an Object or a Handler that it is given, but never reaches the State through one, and a test checks that.
+// What a part keeps for each object or handler is a struct in the part's file, which Object or Handler embeds.
 //
-// The core calls a part in four places: dispatch.go passes it its messages, stations.go lets it hold back, refuse or count
-// handlers, Handler.gatherAll lets it check what a run has done, and Object.Apply and Object.ReindexZone tell it of new
-// values and locations.
+// The core calls a part in four places: dispatch.go passes it its messages, stations.go lets it hold back, refuse or
+// count handlers, Handler.gatherAll lets it check what a run has done, and Object.Apply and Object.ReindexZone tell it
+// of new values and locations.
 //
-//	part            decides                                       uses
-//	zones           which zones are awake or held; their hooks    clusterLink role grids handlers parkedHandlers
-//	waking          whether a handler may wake a zone             zones parkedHandlers
-//	parkedHandlers  when a handler goes on that may not           zones waking turns
-//	playerInputs    when the next input of a player is used       clusterLink handlers transits
-//	lane            which steps need no Write                     clusterLink reloads writes loans
-//	loans           which steps bypass the State                  clusterLink reloads role lane
-//	leaving         when OnBeforeLeave runs, and an object goes   clusterLink role handlers zones waking transits sessions
-//	sessions        when a session's requests have been handled   clusterLink writes
-//	transits        which AI runs an object that has moved        clusterLink zoneView
-//	handBacks       which calls and events go to the next AI      clusterLink role writes
-//	draining        when waiting handlers have finished           writes handBacks
-//	releases        when an instance of a pool is given up        clusterLink draining transits lane loans
+//	part            decides                                 uses
+//	zones           which zones are awake or held           clusterLink role grids handlers parkedHandlers
+//	waking          whether a handler may wake a zone       zones parkedHandlers
+//	parkedHandlers  when one goes on that may not           zones waking turns
+//	playerInputs    when a player's next input is used      clusterLink handlers transits
+//	lane            which steps need no Write               clusterLink reloads writes loans
+//	loans           which steps bypass the State            clusterLink reloads role lane
+//	leaving         when OnBeforeLeave runs                 clusterLink role handlers zones waking transits sessions
+//	sessions        when a session's requests are done      clusterLink writes
+//	transits        which AI runs an object that has moved  clusterLink zoneView
+//	handBacks       what goes to the next AI                clusterLink role writes
+//	draining        when waiting handlers have finished     writes handBacks
+//	releases        when a pool's instance is given up      clusterLink draining transits lane loans
 //	grids           what the grid of a parent is
 //
 // The other structs that they name are simpler, or older. clusterLink is the way out to the cluster, handlers starts
@@ -256,13 +256,14 @@
 //
 // # Handlers
 //
-// All code of the game runs in handlers: the On methods of behaviours, timers, and functions given to Do. A handler runs on a
-// coroutine, so it can wait for a call, a commit or an interest while others run. Only one runs at a time, on the loop, in an order
-// that only the input decides. Handlers are atomic, as package ai explains.
+// All code of the game runs in handlers: the On methods of behaviours, timers, and functions given to Do. A handler
+// runs on a coroutine, so it can wait for a call, a commit or an interest while others run. Only one runs at a time, on
+// the loop, in an order that only the input decides. Handlers are atomic, as package ai explains.
 //
 // # Last writes
 //
-// If an AI has unsaved changes of db fields when an object goes, they are written before OnDisable or OnDelete runs, and the changes of
-// these handlers follow. The handlers have 5 s for waits. Until they end, the object can be saved and committed, but nothing else. Such
-// writes are repeated while the database is away, and activating the object again in this AI waits for them.
+// If an AI has unsaved changes of db fields when an object goes, they are written before OnDisable or OnDelete runs,
+// and the changes of these handlers follow. The handlers have 5 s for waits. Until they end, the object can be saved
+// and committed, but nothing else. Such writes are repeated while the database is away, and activating the object again
+// in this AI waits for them.
 package aicore

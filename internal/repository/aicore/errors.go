@@ -62,11 +62,12 @@ const maxFrames = 32
 
 // dispatcher matches the functions between the start of a goroutine and the game's code.
 var dispatcher = regexp.MustCompile(
-	`^(runtime|reflect|iter|github\.com/otpd/otpd/(do|internal/class/\w+|internal/repository(/\w+core|/aicore/courier|/loop)?))\.`,
+	`^(runtime|reflect|iter|github\.com/otpd/otpd/(do|internal/class/\w+|` +
+		`internal/repository(/\w+core|/aicore/courier|/loop)?))\.`,
 )
 
-// panicked makes an error of a recovered panic, with the stack from the panic down to the handler. It is one line, because logs escape
-// line breaks. The deferred function that has recovered must call it.
+// panicked makes an error of a recovered panic, with the stack from the panic down to the handler. It is one line,
+// because logs escape line breaks. The deferred function that has recovered must call it.
 func panicked(p any) error {
 	var callers [maxFrames]uintptr
 	frames := runtime.CallersFrames(callers[:runtime.Callers(3, callers[:])])
@@ -77,7 +78,8 @@ func panicked(p any) error {
 		if f, more = frames.Next(); len(stack) == 0 && strings.HasPrefix(f.Function, "runtime.") {
 			continue
 		}
-		if stack = append(stack, fmt.Sprintf("%s (%s:%d)", f.Function, f.File, f.Line)); !dispatcher.MatchString(f.Function) {
+		stack = append(stack, fmt.Sprintf("%s (%s:%d)", f.Function, f.File, f.Line))
+		if !dispatcher.MatchString(f.Function) {
 			needed = len(stack)
 		}
 	}

@@ -17,13 +17,14 @@ import (
 // Walk is walk on the grid of a parent that this AI runs, owns, watches or has taken cells of.
 func (s *State) Walk(x *do.Object) error {
 	if at := x.Location(); !at.IsZero() && !s.KnowsParent(at.Parent) {
-		return fmt.Errorf("repository: walk %s: %w: its parent %s, which has the grid", x.ID(), repository.ErrNoObject, at.Parent)
+		return fmt.Errorf("repository: walk %s: %w: its parent %s, which has the grid", x.ID(), repository.ErrNoObject,
+			at.Parent)
 	}
 	return s.walk(x)
 }
 
-// farGrids has the grids of parents that are not in this repository. One is asked for when a handler first sets a position below it, so
-// that move comes a round trip late. Later ones leave with their handlers.
+// farGrids has the grids of parents that are not in this repository. One is asked for when a handler first sets a
+// position below it, so that move comes a round trip late. Later ones leave with their handlers.
 type farGrids struct {
 	byParent map[do.ID]*farGrid
 	sweepAt  int // number of entries at which old ones are dropped
@@ -64,17 +65,20 @@ func (s *State) FarGrid(o *Object) (do.Grid, bool) {
 
 func (fs *farGrids) add(parent do.ID, now int64) *farGrid {
 	if len(fs.byParent) >= fs.sweepAt {
-		maps.DeleteFunc(fs.byParent, func(_ do.ID, g *farGrid) bool { return g.waiting == nil && now-g.asked >= farGridAge })
+		maps.DeleteFunc(fs.byParent, func(_ do.ID, g *farGrid) bool {
+			return g.waiting == nil && now-g.asked >= farGridAge
+		})
 		fs.sweepAt = 2*len(fs.byParent) + 64
 	}
 	fs.byParent[parent] = &farGrid{asked: now - farGridAge}
 	return fs.byParent[parent]
 }
 
-// askGrid asks for a grid. If it is another than was known, the objects move whose positions were set meanwhile. Without an answer,
-// what was known stays until the next question.
+// askGrid asks for a grid. If it is another than was known, the objects move whose positions were set meanwhile.
+// Without an answer, what was known stays until the next question.
 func (s *State) askGrid(ctx context.Context, parent do.ID, g *farGrid) {
-	b, _ := s.Request(ctx, "grid of "+parent.String(), do.ObjectChannel(parent), func(c uint32) wire.Body { return &wire.GetAll{Context: c, DO: parent} })
+	b, _ := s.Request(ctx, "grid of "+parent.String(), do.ObjectChannel(parent),
+		func(c uint32) wire.Body { return &wire.GetAll{Context: c, DO: parent} })
 	waiting, before := g.waiting, g.grid
 	g.waiting, g.asked = nil, s.Now()
 	all, ok := b.(*wire.GetAllResp)

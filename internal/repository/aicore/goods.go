@@ -57,7 +57,8 @@ func (p *parking) checkGoods() {
 		return
 	}
 
-	p.parked.warnSeldom(fmt.Sprintf("%s wakes a zone although nobody is near, because the handler that has started it by "+
+	p.parked.warnSeldom(fmt.Sprintf("%s wakes a zone although nobody is near, "+
+		"because the handler that has started it by "+
 		"repo.Do has changed stored fields. If that goes on, the map never comes to rest, and a crash loses what "+
 		"is under way: take and deliver goods in one handler, or send them by a message (do.Message)",
 		a.handlerName()))

@@ -188,7 +188,9 @@ func (hb *handBacks) returnUnbegun() {
 		case a.forAI:
 			hb.returnEvent(a)
 		case a.Call != nil:
-			hb.returnCall(a, wire.CallReply{Context: a.Call.Context, DO: a.Call.ID, Field: a.Call.Field, Code: wire.CodeNoAI})
+			hb.returnCall(a, wire.CallReply{
+				Context: a.Call.Context, DO: a.Call.ID, Field: a.Call.Field, Code: wire.CodeNoAI,
+			})
 			a.replied = true
 		default:
 			a.refuse(&wire.Error{Code: wire.CodeNoAI})

@@ -395,10 +395,11 @@ func (a *Handler) ended(err error) {
 	a.recycle()
 }
 
-// tellFailure answers the caller of a handler that has failed, and reports the error unless After will get it. It returns
-// the error with what the caller was told.
+// tellFailure answers the caller of a handler that has failed, and reports the error unless After will get it. It
+// returns the error with what the caller was told.
 func (a *Handler) tellFailure(err error) error {
-	if a.retries.gone > 0 && errors.Is(err, repository.ErrNoObject) { // the first run has failed with the State's answer
+	if a.retries.gone > 0 && errors.Is(err, repository.ErrNoObject) {
+		// the first run has failed with the State's answer
 		err = fmt.Errorf("%w: %w", err, &wire.Error{Code: wire.CodeNoObject})
 	}
 	if concealed := a.refuse(err); concealed {

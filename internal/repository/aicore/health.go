@@ -45,8 +45,8 @@ func (s *State) Health() *wire.Health {
 	}
 }
 
-// run resumes a handler and times it. Reusable handlers come with each value of each moving object, and may take less time than the clock. So they
-// are only timed while somebody looks.
+// run resumes a handler and times it. Reusable handlers come with each value of each moving object, and may take less
+// time than the clock. So they are only timed while somebody looks.
 func (h *health) run(handler loop.Handler, resume func()) {
 	a, stopwatch := handler.(*Handler), h.Config.Stopwatch
 	if stopwatch == nil || a.reusable && h.Now() >= h.watchedUntil {
@@ -88,5 +88,7 @@ func (h *health) reported(err error) {
 	}
 	text := e.Err.Error()
 	text = strings.ToValidUTF8(text[:min(len(text), maxPanicText)], "?")
-	h.panicked = append(h.panicked, wire.Incident{Handler: e.Handler, Class: e.Class, DO: e.DO, Unix: h.Now(), Text: text})
+	h.panicked = append(h.panicked, wire.Incident{
+		Handler: e.Handler, Class: e.Class, DO: e.DO, Unix: h.Now(), Text: text,
+	})
 }

@@ -156,7 +156,8 @@ func (wk *waking) reasonToWake(a *Handler, need *asleepError) wire.WakeReasons {
 // object. That wakes nothing.
 func (wk *waking) needsOnlyItsOwnZone(a *Handler, need *asleepError) bool {
 	at := need.first()
-	return len(need.zones) == 1 && at == wk.Zones.home(a.Object) && wk.Zones.byParent[at.Parent].phases[at.Zone] < wire.ZoneAwake
+	return len(need.zones) == 1 && at == wk.Zones.home(a.Object) &&
+		wk.Zones.byParent[at.Parent].phases[at.Zone] < wire.ZoneAwake
 }
 
 // walks reports whether a move by the handler is the step of a persistent object, rather than that of goods which
@@ -193,7 +194,8 @@ func (wk *waking) causeOfDo(a *Handler) cause {
 	}
 
 	c := wk.origin(a)
-	if c.kind == byUnheld && !wk.Zones.home(a.Object).IsZero() { // the call will be over, so there is no caller to wait for
+	if c.kind == byUnheld && !wk.Zones.home(a.Object).IsZero() {
+		// the call will be over, so there is no caller to wait for
 		c = cause{kind: byObject, object: a.Object}
 	}
 	c.home = wk.Zones.homeOf(c)

@@ -66,12 +66,15 @@ type objectInputs struct {
 // maxOwed limits inputs.owed.
 const maxOwed = 128
 
-// start is called when this side becomes the object's AI. Nothing is saved up then, or a player would gain by each change of AI.
+// start is called when this side becomes the object's AI. Nothing is saved up then, or a player would gain by each
+// change of AI.
 func (pi *playerInputs) start(o *Object) {
 	if period := o.inputPeriod(); period > 0 {
 		if o.inputs == nil {
 			f, _ := o.Class.Inputs()
-			o.inputs = &objectInputs{scheduleLater: loop.Runnable{Step: func() { pi.schedule(o) }}, handler: "On" + f.Name}
+			o.inputs = &objectInputs{
+				scheduleLater: loop.Runnable{Step: func() { pi.schedule(o) }}, handler: "On" + f.Name,
+			}
 		}
 		o.inputs.next, o.inputs.owed = max(o.inputs.next, pi.Now()-period), 0
 		pi.wake(o)
@@ -155,7 +158,8 @@ func (pi *playerInputs) takeForGame(o *Object) (arg []byte, ok bool) {
 	}
 }
 
-// changed is told of each field that gets a value. It reports whether that is the input field, whose handler is not about changes.
+// changed is told of each field that gets a value. It reports whether that is the input field, whose handler is not
+// about changes.
 func (pi *playerInputs) changed(o *Object, f *do.Field) bool {
 	if o.inputs != nil && f.Keywords.Any(fields.Input|fields.Predicted) {
 		pi.Scheduler.Enqueue(o.inputs.scheduleLater)
@@ -211,7 +215,9 @@ func (pi *playerInputs) newRun(o *Object) (r *inputRun) {
 		r.a.After = r.ended
 	}
 
-	*r = inputRun{inputs: pi, o: o, a: Handler{What: o.inputs.handler, Object: o, Task: r.a.Task, After: r.a.After, steps: true}}
+	*r = inputRun{
+		inputs: pi, o: o, a: Handler{What: o.inputs.handler, Object: o, Task: r.a.Task, After: r.a.After, steps: true},
+	}
 	return r
 }
 
@@ -271,7 +277,8 @@ func (r *inputRun) run(ctx context.Context) error {
 	if !errors.Is(err, repository.ErrOffGrid) {
 		x.offGrid = 0
 	} else if x.offGrid++; float64(x.offGrid) > f.Rate {
-		r.inputs.Advise(fmt.Sprintf("the steps of a %s keep ending outside of the grid, so each is undone as a whole, with any velocity in %s: "+
+		r.inputs.Advise(fmt.Sprintf("the steps of a %s keep ending outside of the grid, so each is undone as a whole, "+
+			"with any velocity in %s: "+
 			"clamp the position in On%s", o.Class, predicted, f.Name))
 	}
 	return err
@@ -299,7 +306,8 @@ func (r *inputRun) ended(err error) {
 		r.inputs.scheduleAt(o, r.inputs.Now()+o.inputPeriod()) // the predicted field will say whether it counted
 		return
 	}
-	if !errors.Is(err, repository.ErrOffGrid) || errors.Is(err, repository.ErrNotFinite) { // the edge of the grid is a wall
+	if !errors.Is(err, repository.ErrOffGrid) || errors.Is(err, repository.ErrNotFinite) {
+		// the edge of the grid is a wall
 		r.inputs.Report(r.a.failed(err))
 	}
 	if r.idle {

@@ -41,7 +41,9 @@ func (i *Isolation) Enter(ctx context.Context, alone bool) (*Admission, error) {
 	i.admit()
 
 	for !a.admitted {
-		err := a.granted.Until(&i.s.Scheduler, ctx, "wait for a job or message that runs alone", func() bool { return a.admitted })
+		err := a.granted.Until(&i.s.Scheduler, ctx, "wait for a job or message that runs alone", func() bool {
+			return a.admitted
+		})
 		if err != nil && (!errors.Is(err, loop.ErrUnanswered) || ctx.Err() != nil) {
 			a.End()
 			return nil, err

@@ -248,7 +248,8 @@ func (l *lane) find(context uint32) *laneSet {
 	}
 
 	i, found := slices.BinarySearchFunc(open, context, func(set laneSet, context uint32) int {
-		return cmp.Compare((set.context-first)&repository.MaxContext, (context-first)&repository.MaxContext) // contexts wrap around
+		// contexts wrap around
+		return cmp.Compare((set.context-first)&repository.MaxContext, (context-first)&repository.MaxContext)
 	})
 	if !found || open[i].context != context || open[i].object == nil {
 		return nil

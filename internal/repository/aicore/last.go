@@ -388,7 +388,9 @@ func (x *lastWrites) Commit(ctx context.Context, o *Object) error {
 		return nil
 	}
 	failures := w.failures
-	err := w.waiting.Until(&x.s.Scheduler, ctx, "last write of "+o.String(), func() bool { return len(w.queue) == 0 || w.failures > failures })
+	err := w.waiting.Until(&x.s.Scheduler, ctx, "last write of "+o.String(), func() bool {
+		return len(w.queue) == 0 || w.failures > failures
+	})
 	if err != nil {
 		err = loop.OutcomeUnknown(err) // the writes stay queued
 	} else if w.failures > failures {

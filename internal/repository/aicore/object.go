@@ -59,8 +59,8 @@ type Object struct {
 	Doubt           *doubt              // nil: its present values are known, but for open writes
 }
 
-// aheadFields has the versions at which bundles over several shards have set fields. Their coordinator's answer can overtake older entries
-// and updates from the object's own State, which must not bring back the values before.
+// aheadFields has the versions at which bundles over several shards have set fields. Their coordinator's answer can
+// overtake older entries and updates from the object's own State, which must not bring back the values before.
 type aheadFields map[fields.Number]do.Version
 
 // outdated reports whether an own write has replaced the value that the field had at the object's version.

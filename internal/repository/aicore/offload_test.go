@@ -86,7 +86,8 @@ func TestOffloadRunsBesideTheLoop(t *testing.T) {
 		})
 		return nil
 	}))
-	require.NoError(t, l.DoWait(context.Background(), func(context.Context) error { return nil }), "the loop goes on meanwhile")
+	require.NoError(t, l.DoWait(context.Background(), func(context.Context) error { return nil }),
+		"the loop goes on meanwhile")
 	require.Empty(t, slow)
 	close(release)
 	require.NoError(t, <-slow)

@@ -239,8 +239,8 @@ func (o *Object) saveFields(m fields.Map) (old []repository.OldValue) {
 	return old
 }
 
-// Emit sends ops, and keeps their memory. They leave together as the write w. Messages to other channels among them follow when it is
-// applied. The result is valid until the next call.
+// Emit sends ops, and keeps their memory. They leave together as the write w. Messages to other channels among them
+// follow when it is applied. The result is valid until the next call.
 func (ws *writes) Emit(ops []Op, w *Write) []*Write {
 	var sends []Op
 	deletes := false

@@ -44,8 +44,8 @@ type parkedHandlers struct {
 	Waking *waking
 	turns  *turns
 
-	// byKey has them by what may end their wait: the news of a do.Location, the move or end of an *Object, or the loss of
-	// the parent with a do.ID.
+	// byKey has them by what may end their wait: the news of a do.Location, the move or end of an *Object, or the loss
+	// of the parent with a do.ID.
 	byKey map[any]map[*parking]struct{}
 }
 

@@ -80,7 +80,8 @@ func TestPartsDoNotReachTheState(t *testing.T) {
 		checked++
 		for node := range ast.Preorder(file) {
 			if id, ok := node.(*ast.Ident); ok && (id.Name == "s" || id.Name == "State") {
-				assert.Fail(t, "a part reaches the State", "%s: give it a field for what it uses", files.Position(id.Pos()))
+				assert.Fail(t, "a part reaches the State", "%s: give it a field for what it uses",
+					files.Position(id.Pos()))
 			}
 		}
 	}

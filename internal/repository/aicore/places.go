@@ -12,8 +12,8 @@ import (
 	"github.com/otpd/otpd/internal/repository"
 )
 
-// places has an AI's objects by where the game sees them, which includes its own moves without an answer: by parent, then by the type of
-// their Go object (nil: they have none), then by zone.
+// places has an AI's objects by where the game sees them, which includes its own moves without an answer: by parent,
+// then by the type of their Go object (nil: they have none), then by zone.
 type places map[do.ID]map[reflect.Type]index[do.Zone]
 
 // placeEntry is the key of an object in places. It is zero for an object that is not listed.
@@ -76,13 +76,14 @@ func (p places) remove(o *Object) {
 	}
 }
 
-// In returns the Go objects in some zones below a parent, or in all if none is given, that are listed as a *T, in the order of their
-// ids. Objects in other places and of other types cost nothing.
+// In returns the Go objects in some zones below a parent, or in all if none is given, that are listed as a *T, in the
+// order of their ids. Objects in other places and of other types cost nothing.
 func In[T any](s *State, parent do.ID, zones []do.Zone) []*T {
 	checkList[T](s)
 	s.transits.lookAbroad(parent)
 	stored := len(zones) > 0 && comesWithZones[T](&s.Zones)
-	s.Waking.lookForOthers(parent, func(zone do.Zone) bool { return len(zones) == 0 || slices.Contains(zones, zone) }, nil)
+	s.Waking.lookForOthers(parent, func(zone do.Zone) bool { return len(zones) == 0 || slices.Contains(zones, zone) },
+		nil)
 	if stored {
 		s.Waking.look(parent, zones, nil)
 	}
@@ -111,12 +112,12 @@ func In[T any](s *State, parent do.ID, zones []do.Zone) []*T {
 	return useAs[T](slices.Compact(sortByID(list)))
 }
 
-// doomedFor is how long the children of a deleted object are hidden. Their own State deletes them much sooner, unless it does not
-// know that they were there.
+// doomedFor is how long the children of a deleted object are hidden. Their own State deletes them much sooner, unless
+// it does not know that they were there.
 const doomedFor = time.Second
 
-// HideBelow hides what is below a deleted object from the game, until the States have said what became of it. It does not end these
-// objects: somebody else may have moved one away in time.
+// HideBelow hides what is below a deleted object from the game, until the States have said what became of it. It does
+// not end these objects: somebody else may have moved one away in time.
 func (s *State) HideBelow(parent do.ID) {
 	var list []*Object
 	for _, byZone := range s.places[parent] {
@@ -142,7 +143,8 @@ func (s *State) HideBelow(parent do.ID) {
 // setDoomed notes whether the object's parent was deleted.
 func (o *Object) setDoomed(doomed bool) { o.s.countDeletion(&o.doomed, doomed) }
 
-// isDoomed reports whether HideBelow hides the object. If its parent is persistent and here again, that was only unloaded.
+// isDoomed reports whether HideBelow hides the object. If its parent is persistent and here again, that was only
+// unloaded.
 func (o *Object) isDoomed() bool {
 	return o.doomed && (o.s.Objects[o.At.Parent] == nil || !o.s.Objects[o.At.Parent].Class.Traits().Persistent)
 }
@@ -225,8 +227,8 @@ func (s *State) VisibleIn(zones map[do.Location]bool) []*Object {
 	return sortByID(list)
 }
 
-// listed reports whether a list of T has the objects of a set, which all have the same Go type. That is so if do.As returns them as a *T,
-// unless they are of a subclass of T and T lacks the word subclasses.
+// listed reports whether a list of T has the objects of a set, which all have the same Go type. That is so if do.As
+// returns them as a *T, unless they are of a subclass of T and T lacks the word subclasses.
 func listed[T any](s *State, set objectSet) bool {
 	for o := range set {
 		return repository.Listed[T](&s.listings, &o.Record)
@@ -234,7 +236,8 @@ func listed[T any](s *State, set objectSet) bool {
 	return false
 }
 
-// Declared returns the class that a Go object's type declares. Only the registry can tell a subclass without fields from a behaviour.
+// Declared returns the class that a Go object's type declares. Only the registry can tell a subclass without fields
+// from a behaviour.
 func (s *State) Declared(in *binding.Instance) *do.Class {
 	if s.Config.Registry != nil {
 		if b, err := binding.BehaviourOf(s.Config.Registry, in.Target()); err == nil {

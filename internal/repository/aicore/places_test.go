@@ -85,8 +85,10 @@ func TestInAndNearAgreeWithASearch(t *testing.T) {
 		}
 		centre, radius := all[r.IntN(len(all))], []float64{0, 5, 8, 13, 30, math.Inf(1)}[r.IntN(6)]
 		at := centre.Location()
-		require.Equal(t, keep(func(s *Sheep) bool { return s.Location().Parent == at.Parent }), In[Sheep](x.a, at.Parent, nil))
-		require.Equal(t, keep(func(s *Sheep) bool { return s.Location() == at }), In[Sheep](x.a, at.Parent, []do.Zone{at.Zone, 7, at.Zone}))
+		require.Equal(t, keep(func(s *Sheep) bool { return s.Location().Parent == at.Parent }),
+			In[Sheep](x.a, at.Parent, nil))
+		require.Equal(t, keep(func(s *Sheep) bool { return s.Location() == at }),
+			In[Sheep](x.a, at.Parent, []do.Zone{at.Zone, 7, at.Zone}))
 		lambs := slices.DeleteFunc(FindAll[Lamb](x.a), func(l *Lamb) bool { return l.Location().Parent != at.Parent })
 		require.ElementsMatch(t, lambs, In[Lamb](x.a, at.Parent, nil))
 

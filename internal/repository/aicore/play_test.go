@@ -105,7 +105,8 @@ func newPlay(t *testing.T) *play {
 	p := &play{
 		ids: map[string]do.ID{"street": coretest.Street}, pawns: map[string]*PawnAI{}, shown: map[string][]string{},
 		names: map[string]string{coretest.Street.String(): "street", coretest.AuthID.String(): "dog", playSession.ID.String(): "player"},
-		steps: map[string][]string{}, runs: map[string]int{}, timers: map[string]*Timer{}, cancels: map[string]context.CancelFunc{},
+		steps: map[string][]string{}, runs: map[string]int{}, timers: map[string]*Timer{},
+		cancels: map[string]context.CancelFunc{},
 	}
 	p.states = playStates{p: p, truth: map[do.ID]*playTruth{}, byContext: map[uint32]*playRequest{}}
 	p.aiTest = newAITest(t, func(c *Config) {

@@ -29,7 +29,8 @@ var ownPrefixes = []string{"repository: ", "do: ", "fields: "}
 
 // ownErrors are sometimes returned without a prefix.
 var ownErrors = []error{
-	repository.ErrNoObject, loop.ErrNoHandler, repository.ErrDenied, loop.ErrOffLoop, loop.ErrOnLoop, repository.ErrSchema, loop.ErrUnanswered, errStale,
+	repository.ErrNoObject, loop.ErrNoHandler, repository.ErrDenied, loop.ErrOffLoop, loop.ErrOnLoop,
+	repository.ErrSchema, loop.ErrUnanswered, errStale,
 }
 
 // isOwn reports whether otpd has made an error.
@@ -49,7 +50,8 @@ func isOwn(err error) bool {
 // publicCodes have texts that are meant for players: the name of a unique field, or a limit.
 var publicCodes = []wire.Code{wire.CodeUnique, wire.CodeFull, wire.CodePlace, wire.CodeRate, wire.CodeOverload}
 
-// PublicReply makes the reply of a handler that failed, with a text that a player may read. concealed reports whether that leaves something out.
+// PublicReply makes the reply of a handler that failed, with a text that a player may read. concealed reports whether
+// that leaves something out.
 func PublicReply(in *Incoming, err error) (r wire.CallReply, concealed bool) {
 	r = wire.CallReply{Context: in.Context, DO: in.ID, Field: in.Field}
 	r.Code, r.Text = repository.Failure(err)

@@ -20,9 +20,9 @@ type releases struct {
 	byTop map[do.ID]*release
 }
 
-// release gives up one instance of a pool, while the process goes on with the others. It takes the steps of draining.go.
-// Then the objects are in transit, until their States have given them to the heir. If a step takes too long, the
-// instance stays, and no handler is cut off.
+// release gives up one instance of a pool, while the process goes on with the others. It takes the steps of
+// draining.go. Then the objects are in transit, until their States have given them to the heir. If a step takes too
+// long, the instance stays, and no handler is cut off.
 type release struct {
 	releases *releases
 	tops     []do.ID

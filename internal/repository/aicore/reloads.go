@@ -147,7 +147,8 @@ func (l *reloads) brought(e *wire.Entry) *Object {
 			o.s.inputs.start(o)
 		}
 		o.Runs, o.AI = true, l.s.channel
-		o.Owned = o.Owned || e.Owner == l.s.channel && e.Version.Compare(o.Version) >= 0 // a page has no EnterOwner besides
+		// a page has no EnterOwner besides
+		o.Owned = o.Owned || e.Owner == l.s.channel && e.Version.Compare(o.Version) >= 0
 	})
 	if told && o != nil {
 		o.Doubt.Told()
@@ -411,7 +412,8 @@ func (ts *transactions) catchUp(ctx context.Context, h *Handler, t *transaction,
 			case s.Delivery(to) == loop.NotSent: // the transaction says so
 			case here && !asked[shard]:
 				asked[shard] = true
-				err = s.ask(ctx, "transact "+p.id.String(), to, func(c uint32) wire.Body { return &wire.GetActivated{Context: c, DO: p.id} })
+				err = s.ask(ctx, "transact "+p.id.String(), to,
+					func(c uint32) wire.Body { return &wire.GetActivated{Context: c, DO: p.id} })
 			case !here && again:
 				ts.checkRow(ctx, h, p)
 			}
@@ -419,7 +421,8 @@ func (ts *transactions) catchUp(ctx context.Context, h *Handler, t *transaction,
 	})
 	h.AwaitsTransaction = false
 	if unsure(err) {
-		return fmt.Errorf("repository: transact: %w: nothing was done: %w", &wire.Error{Code: wire.CodeTimeout}, NotDone(err))
+		return fmt.Errorf("repository: transact: %w: nothing was done: %w", &wire.Error{Code: wire.CodeTimeout},
+			NotDone(err))
 	}
 	return err
 }
@@ -438,7 +441,8 @@ func (ts *transactions) checkRow(ctx context.Context, h *Handler, p *transaction
 		if loaded, _ := p.in.Saved(f.Number); !transacted(f) || repository.Equal(loaded, now) {
 			continue
 		}
-		if ts.s.ask(ctx, what, to, func(c uint32) wire.Body { return &wire.Bundle{Context: c, DO: p.id, Durable: true} }) == nil {
+		commit := func(c uint32) wire.Body { return &wire.Bundle{Context: c, DO: p.id, Durable: true} }
+		if ts.s.ask(ctx, what, to, commit) == nil {
 			_ = h.Outdated(f.String())
 		}
 		return

@@ -27,7 +27,9 @@ func (s *State) ask(ctx context.Context, what string, to do.Channel, body func(c
 const databaseAgain = 50 * time.Millisecond
 
 // Request sends a message with a context and waits for its answer. It is a save point.
-func (s *State) Request(ctx context.Context, what string, to do.Channel, body func(context uint32) wire.Body) (wire.Body, error) {
+func (s *State) Request(
+	ctx context.Context, what string, to do.Channel, body func(context uint32) wire.Body,
+) (wire.Body, error) {
 	for limit := s.Scheduler.Deadline(ctx); ; {
 		b, err := s.requestOnce(ctx, what, to, body)
 		var refused *wire.Error
@@ -38,7 +40,9 @@ func (s *State) Request(ctx context.Context, what string, to do.Channel, body fu
 	}
 }
 
-func (s *State) requestOnce(ctx context.Context, what string, to do.Channel, body func(context uint32) wire.Body) (wire.Body, error) {
+func (s *State) requestOnce(
+	ctx context.Context, what string, to do.Channel, body func(context uint32) wire.Body,
+) (wire.Body, error) {
 	if s.failure != nil {
 		return nil, s.failure
 	}
@@ -213,7 +217,8 @@ func (s *State) Activate(ctx context.Context, id do.ID, p Place, override fields
 	if err := s.AwaitRows(ctx, "activate "+id.String(), Reading{ID: id}); err != nil {
 		return nil, err
 	}
-	if err := s.Scheduler.SavePoint("activate " + id.String()); err != nil { // the earlier life may end while that waits
+	if err := s.Scheduler.SavePoint("activate " + id.String()); err != nil {
+		// the earlier life may end while that waits
 		return nil, err
 	}
 	if err := s.lastWrites.wait(ctx, id); err != nil {
@@ -290,7 +295,8 @@ func (s *State) Arrived(ctx context.Context, id do.ID) (any, error) {
 	if x := s.Find(id); x != nil {
 		return x, nil
 	}
-	if o, game := s.Objects[id], s.Config.Registry; o != nil && game != nil && game.Schema().Class(o.Class.Name()) == nil {
+	if o, game := s.Objects[id], s.Config.Registry; o != nil && game != nil &&
+		game.Schema().Class(o.Class.Name()) == nil {
 		return nil, fmt.Errorf("repository: await %s: %w: this program has not registered its class %s", id, repository.ErrNoObject, o.Class)
 	}
 	return nil, fmt.Errorf("repository: await %s: %w", id, repository.ErrNoObject)
@@ -307,7 +313,8 @@ func (s *State) Remote(ctx context.Context, id do.ID, in *binding.Instance) erro
 	if id.IsZero() {
 		return absent
 	}
-	b, err := s.Request(ctx, what, do.ObjectChannel(id), func(c uint32) wire.Body { return &wire.GetAll{Context: c, DO: id} })
+	b, err := s.Request(ctx, what, do.ObjectChannel(id),
+		func(c uint32) wire.Body { return &wire.GetAll{Context: c, DO: id} })
 	if err != nil {
 		return err
 	}

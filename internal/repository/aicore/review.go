@@ -158,7 +158,9 @@ func (s *State) setBack(o *Object, refused fields.Map) {
 		}
 		reviewed := fields.MapOf(fields.Pair{Number: f.Number, Value: value})
 		had := fieldset.Had(o.Class, reviewed, func(int) []byte { return value })
-		s.send(o.Channel(), &wire.DeleteFields{Context: s.Requests.Add(&setBack{o: o}), DO: o.ID, Fields: []fields.Number{f.Number}, Had: had})
+		s.send(o.Channel(), &wire.DeleteFields{
+			Context: s.Requests.Add(&setBack{o: o}), DO: o.ID, Fields: []fields.Number{f.Number}, Had: had,
+		})
 	})
 	if len(pairs) > 0 {
 		set := fields.MapOf(pairs...)

@@ -191,7 +191,8 @@ func (r *role) claim() {
 	r.claimed = s.Requests.Add(roleClaim{})
 	s.out.SendTo(to, r.process, &wire.TakeRole{Context: r.claimed, Role: r.ai, Again: true, Joins: r.joins})
 	for _, id := range slices.SortedFunc(maps.Keys(s.uberdogs), do.ID.Compare) {
-		s.send(to, &wire.ServeUberDOG{Context: s.Requests.Add(serving{id}), Role: r.ai, UberDOG: id}) // the first answer may be lost
+		// the first answer may be lost
+		s.send(to, &wire.ServeUberDOG{Context: s.Requests.Add(serving{id}), Role: r.ai, UberDOG: id})
 	}
 }
 
@@ -248,7 +249,9 @@ func (r *role) serve(id do.ID) {
 		return
 	}
 	r.early[id] = nil
-	r.s.send(do.ObjectChannel(r.ai.ID), &wire.ServeUberDOG{Context: r.s.Requests.Add(serving{id}), Role: r.ai, UberDOG: id})
+	r.s.send(do.ObjectChannel(r.ai.ID), &wire.ServeUberDOG{
+		Context: r.s.Requests.Add(serving{id}), Role: r.ai, UberDOG: id,
+	})
 }
 
 // keepsOrder takes a message to an UberDOG that has to wait for those that came before it.

@@ -50,7 +50,8 @@ func (m *Mover) Prepare(ctx context.Context) error {
 // AwaitPlayersHandlers waits until the handlers that are waiting for a player now have ended. They may still have to
 // change an object that leaves with the player's session.
 func (m *Mover) AwaitPlayersHandlers(ctx context.Context) {
-	_ = m.await(ctx, func(s *State, then func(bool)) { s.draining.awaitMidway(servesPlayer, then) }) // the daemon stops in any case
+	// the daemon stops in any case
+	_ = m.await(ctx, func(s *State, then func(bool)) { s.draining.awaitMidway(servesPlayer, then) })
 }
 
 // servesPlayer reports whether a handler is that of a call or event from a session, or to a player's object.

@@ -13,8 +13,8 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// A row that a handler inserts or removes is an op like any other. Its record is not among the objects, and has only an id, a class and
-// the unanswered writes. So these keep their order as those of an object do.
+// A row that a handler inserts or removes is an op like any other. Its record is not among the objects, and has only an
+// id, a class and the unanswered writes. So these keep their order as those of an object do.
 
 // isRow reports whether the op inserts or removes a row.
 func (p Op) isRow() bool { return p.Kind == OpInsert || p.Kind == OpRemove }
@@ -27,7 +27,8 @@ func (p *Op) CreatesOrErases() bool {
 // HasRows reports whether the write inserts or removes rows.
 func (w *Write) HasRows() bool { return slices.ContainsFunc(w.Ops, Op.isRow) }
 
-// InsertRow adds a new row to what the running handler does. It keeps values, which are those of the Go object of, if that is not nil.
+// InsertRow adds a new row to what the running handler does. It keeps values, which are those of the Go object of, if
+// that is not nil.
 func (s *State) InsertRow(id do.ID, class *do.Class, values fields.Map, of *do.Object) error {
 	return s.WriteRow(id, class, Op{Kind: OpInsert, Fields: values, of: of})
 }
@@ -77,7 +78,8 @@ func (a *Handler) does(kind opKind, id do.ID) bool {
 	return slices.ContainsFunc(a.ops, is)
 }
 
-// RemoveBareRow adds the removal of a row, but not of its alarms, to what the running handler does. The row must have the version, or with 0 the class.
+// RemoveBareRow adds the removal of a row, but not of its alarms, to what the running handler does. The row must have
+// the version, or with 0 the class.
 func (s *State) RemoveBareRow(id do.ID, class *do.Class, version uint64) error {
 	return s.WriteRow(id, class, Op{Kind: OpRemove, Row: version})
 }
@@ -103,10 +105,14 @@ func (s *State) WriteRow(id do.ID, class *do.Class, p Op) error {
 	case id.IsZero():
 		return &wire.Error{Code: wire.CodeNoObject}
 	case s.Objects[id] != nil && !s.Does(with, id):
-		return clusterError{&wire.Error{Code: wire.CodeActive, Text: "its object is in the world: Delete it first, in the same handler"}}
+		return clusterError{&wire.Error{
+			Code: wire.CodeActive, Text: "its object is in the world: Delete it first, in the same handler",
+		}}
 	case a.HasRow(id) && !a.ops[a.lastOpOn(id)].foldsWith(&p):
 		a.message.noteClash()
-		return clusterError{&wire.Error{Code: wire.CodeConflict, Text: "this handler has inserted or removed it already"}}
+		return clusterError{
+			&wire.Error{Code: wire.CodeConflict, Text: "this handler has inserted or removed it already"},
+		}
 	}
 	if p.Object = s.Writes.rows[id]; p.Object == nil || p.Object.Instance != nil {
 		p.Object = &Object{s: s, Record: repository.Record{ID: id, Class: class}}
@@ -177,8 +183,8 @@ type Reading struct {
 	Shards bool
 }
 
-// AwaitRowWrites waits until earlier handlers' insertions and removals of some rows are answered, so that a query finds what they did. If there
-// are any, it is a save point.
+// AwaitRowWrites waits until earlier handlers' insertions and removals of some rows are answered, so that a query finds
+// what they did. If there are any, it is a save point.
 func (s *State) AwaitRowWrites(ctx context.Context, what string, r Reading) error {
 	a, err := s.CurrentHandler()
 	if err != nil || a.tick != nil { // the request says that it cannot wait
@@ -208,7 +214,8 @@ func (ps *predecessors) rowWrites(rows map[do.ID]*Object, r *Reading) {
 		return
 	}
 	for _, o := range rows {
-		if slices.ContainsFunc(r.Class.Ancestors(), func(c *do.Class) bool { return c.Name() == o.Class.Name() }) { // a removal may name a base class
+		if slices.ContainsFunc(r.Class.Ancestors(), func(c *do.Class) bool { return c.Name() == o.Class.Name() }) {
+			// a removal may name a base class
 			add(o)
 		}
 	}

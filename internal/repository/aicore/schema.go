@@ -32,9 +32,10 @@ type schemaSync struct {
 	asksFirst bool        // the next offer follows a look at the cluster's schema
 	outdated  bool        // an object has a class that is not known
 	timer     *loop.Timer // repeats the offer
-	longer    *do.Schema  // the game's schema with the longer types of the cluster's; nil: there are none, or that is not known yet
-	refusal   error       // of the game's own schema
-	claims    bool        // the offer is repeated by a process that has just got its role
+	// the game's schema with the longer types of the cluster's; nil: there are none, or that is not known yet
+	longer  *do.Schema
+	refusal error // of the game's own schema
+	claims  bool  // the offer is repeated by a process that has just got its role
 
 	newest        *do.Schema // of the cluster. ClusterSchema follows only when this process needs a new class
 	newestVersion uint32

@@ -118,10 +118,10 @@ func (s *State) post(w *Write, to do.Channel, b wire.Body) {
 	}
 }
 
-// had sums up what a set replaces, so that the State refuses it if somebody else was faster. Of an object that another AI
-// runs, this side only knows the fields that it is told of, or the values from when it ran the object. A set of other
-// fields is not compared, unless it is stored: the handler has then seen the initial value, and may have added to it.
-// The refusal brings the present values for its next run.
+// had sums up what a set replaces, so that the State refuses it if somebody else was faster. Of an object that another
+// AI runs, this side only knows the fields that it is told of, or the values from when it ran the object. A set of
+// other fields is not compared, unless it is stored: the handler has then seen the initial value, and may have added to
+// it. The refusal brings the present values for its next run.
 func had(p *Op, set fields.Map) uint32 {
 	o := p.Object
 	if o.Runs || o.Creating != nil || o.RanBefore {
@@ -165,7 +165,8 @@ func valueBefore(p *Op, slot int) []byte {
 	return p.Object.Values[slot]
 }
 
-// patched returns the fields of a set with patches for its large maps and lists, if this side knows what they replace: had is not 0.
+// patched returns the fields of a set with patches for its large maps and lists, if this side knows what they replace:
+// had is not 0.
 func patched(p *Op, had uint32) fields.Map {
 	if had == 0 {
 		return p.Fields
@@ -182,7 +183,8 @@ func nothing(numbers []fields.Number) fields.Map {
 	return fields.MapOf(pairs...)
 }
 
-// hasPlainMessage reports whether the only op of a write needs no bundle. SetLocation cannot name the life of a persistent object.
+// hasPlainMessage reports whether the only op of a write needs no bundle. SetLocation cannot name the life of a
+// persistent object.
 func hasPlainMessage(w *Write, p *Op) bool {
 	return p.Kind < OpInsert && (w.Commit == nil || w.Commit == p.Object && p.Kind <= OpUnset) &&
 		(p.Kind != OpMove || !p.Reparents() || !p.Object.Class.Traits().Persistent)
@@ -200,18 +202,27 @@ func (s *State) writeOne(w *Write, p *Op) {
 		// Latest values need no serial here, since messages stay in order.
 		sum := had(p, p.Fields)
 		if phase, shares := s.sharesMessage(w, p); shares && !w.Queued() && s.Shards.Known(p.Object.ID) {
-			s.sendInTick(s.Shards.Of(p.Object.ID), wire.Set{Context: w.Context, DO: p.Object.ID, Fields: patched(p, sum), Had: sum}, phase)
+			s.sendInTick(s.Shards.Of(p.Object.ID),
+				wire.Set{Context: w.Context, DO: p.Object.ID, Fields: patched(p, sum), Had: sum}, phase)
 			return
 		}
-		s.post(w, to, &wire.SetFields{Context: w.Context, DO: p.Object.ID, Fields: patched(p, sum), Durable: w.Commit != nil, Had: sum})
+		s.post(w, to, &wire.SetFields{
+			Context: w.Context, DO: p.Object.ID, Fields: patched(p, sum), Durable: w.Commit != nil, Had: sum,
+		})
 	case OpUnset:
-		s.post(w, to, &wire.DeleteFields{Context: w.Context, DO: p.Object.ID, Fields: p.Numbers, Durable: w.Commit != nil, Had: had(p, nothing(p.Numbers))})
+		s.post(w, to, &wire.DeleteFields{
+			Context: w.Context, DO: p.Object.ID, Fields: p.Numbers, Durable: w.Commit != nil,
+			Had: had(p, nothing(p.Numbers)),
+		})
 	case OpMove:
 		s.post(w, to, &wire.SetLocation{Context: w.Context, DO: p.Object.ID, Location: p.To})
 	case OpDelete:
 		s.post(w, to, &wire.DeleteRAM{Context: w.Context, DO: p.Object.ID, Erase: p.CreatesOrErases()})
 	case OpCreate:
-		s.post(w, to, &wire.Create{Context: w.Context, DO: p.Object.ID, Class: p.Object.Class.Number(), Location: p.To, AI: p.Object.AI, Owner: p.Object.Owner, Fields: p.Fields})
+		s.post(w, to, &wire.Create{
+			Context: w.Context, DO: p.Object.ID, Class: p.Object.Class.Number(), Location: p.To, AI: p.Object.AI,
+			Owner: p.Object.Owner, Fields: p.Fields,
+		})
 		s.creations.sent(w)
 	}
 }
@@ -221,12 +232,14 @@ func (l *clusterLink) SendCall(context uint32, o *Object, f *do.Field, arg []byt
 	if l.failure != nil {
 		return l.failure
 	}
-	l.send(o.Channel(), &wire.Call{Context: context, Caller: l.channel, DO: o.ID, Field: f.Number, Args: arg, Deadline: deadline})
+	l.send(o.Channel(), &wire.Call{
+		Context: context, Caller: l.channel, DO: o.ID, Field: f.Number, Args: arg, Deadline: deadline,
+	})
 	return nil
 }
 
-// SendTo sends an event to one channel, past the normal audience. All clients receive an event to AllClients, whether they
-// know the object or not.
+// SendTo sends an event to one channel, past the normal audience. All clients receive an event to AllClients, whether
+// they know the object or not.
 func (l *clusterLink) SendTo(o *Object, m fields.Map, to do.Channel) {
 	if to == do.AllClients() && !o.UberDOG {
 		l.send(to, &wire.Announce{DO: o.ID, Class: o.Class.Number(), Fields: m})
@@ -235,7 +248,8 @@ func (l *clusterLink) SendTo(o *Object, m fields.Map, to do.Channel) {
 	l.send(to, &wire.SendFields{DO: o.ID, Fields: m})
 }
 
-// Delivery says how far a message to a channel gets if it is sent now. Without a link, only messages to the AI itself arrive.
+// Delivery says how far a message to a channel gets if it is sent now. Without a link, only messages to the AI itself
+// arrive.
 func (s *State) Delivery(to do.Channel) loop.Delivery {
 	local := to == s.channel || to.Kind == do.KindUberDOG && s.uberdogs[to.ID] != nil
 	if s.failure != nil || s.reloads.away && !local {
@@ -263,7 +277,8 @@ type openSets struct {
 }
 
 const (
-	// setEachMost is the size at which a SetEach is full, in bytes. The State can start on it while the next one is on the bus.
+	// setEachMost is the size at which a SetEach is full, in bytes. The State can start on it while the next one is on
+	// the bus.
 	setEachMost = 256 << 10
 	// setSize is about what a set takes on the bus besides its values.
 	setSize = 32
@@ -301,7 +316,9 @@ func (l *clusterLink) sendInTick(shard do.Partition, set wire.Set, phase wire.Ph
 		i++
 	}
 	if i == len(t.open) {
-		t.open = append(t.open, openSets{shard: shard, body: &wire.SetEach{Sets: make([]wire.Set, 0, t.expect), Phase: phase}})
+		t.open = append(t.open, openSets{
+			shard: shard, body: &wire.SetEach{Sets: make([]wire.Set, 0, t.expect), Phase: phase},
+		})
 		l.out.SendTo(do.ObjectChannel(set.DO), l.channel, t.open[i].body)
 	}
 	if phase != stepPhase && set.Serial == 0 {
@@ -334,8 +351,8 @@ func (s *State) receiveDoneEach(b *wire.DoneEach) {
 	}
 }
 
-// sharesMessage reports whether a write of the one set p joins others in a SetEach, and with which phase. Those of a tick do, and so do the
-// steps of inputs that change nothing but the predicted field.
+// sharesMessage reports whether a write of the one set p joins others in a SetEach, and with which phase. Those of a
+// tick do, and so do the steps of inputs that change nothing but the predicted field.
 func (s *State) sharesMessage(w *Write, p *Op) (wire.Phase, bool) {
 	if w.OfTick() {
 		return s.Phase, true

@@ -20,7 +20,8 @@ type sessions struct {
 	Writes *writes
 
 	bySession map[do.Channel]*sessionWork // the newest of each session, unless that is over
-	setter    do.Channel                  // the sender of the value that is being applied, whose On method has no Caller
+	// the sender of the value that is being applied, whose On method has no Caller
+	setter do.Channel
 }
 
 // sessionWork counts handlers of one session. Once something waits for them, later handlers get a new sessionWork.

@@ -60,8 +60,8 @@ func (s *Shards) learn(b *wire.Shard) {
 	}
 }
 
-// Heard notes a message from the State of an object, and reports whether that State has to be asked. It may have started after the last
-// question.
+// Heard notes a message from the State of an object, and reports whether that State has to be asked. It may have
+// started after the last question.
 func (s *Shards) Heard(id do.ID) (ask bool) {
 	p := s.at(id.Partition())
 	ask, p.asked = !p.known && !p.asked, true

@@ -14,8 +14,8 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// The AI of a parent is told when all that is stored in a zone is in memory, and before that stops being so. A handler that looks into
-// another zone is undone, and runs again when the zone is awake. So nothing is decided by half a zone.
+// The AI of a parent is told when all that is stored in a zone is in memory, and before that stops being so. A handler
+// that looks into another zone is undone, and runs again when the zone is awake. So nothing is decided by half a zone.
 
 // zones knows which zones are awake and which are held, for the parents that this AI runs. It runs the hooks of zones.
 type zones struct {
@@ -62,7 +62,8 @@ func (zs *zones) of(parent do.ID) *parentZones {
 	return zs.byParent[parent]
 }
 
-// Awake reports whether all that is stored at a location is in memory. It is true below the parents that this side does not run.
+// Awake reports whether all that is stored at a location is in memory. It is true below the parents that this side does
+// not run.
 func (zs *zones) Awake(at do.Location) bool {
 	z := zs.byParent[at.Parent]
 	if z == nil {
@@ -74,7 +75,8 @@ func (zs *zones) Awake(at do.Location) bool {
 	return !z.loading
 }
 
-// expect is called when this side begins to run an object. created says that it is making it, so that its State cannot be asked yet.
+// expect is called when this side begins to run an object. created says that it is making it, so that its State cannot
+// be asked yet.
 func (zs *zones) expect(id do.ID, class *do.Class, created bool) {
 	if class.Traits().Paged != 0 {
 		zs.of(id)
@@ -134,7 +136,8 @@ func (zs *zones) allAwake(need *asleepError) bool {
 	return !need.unknown && !slices.ContainsFunc(need.zones, asleep)
 }
 
-// changed takes the news of a zone, and runs the hook that it asks for. refused sends the answer of a hook that has failed.
+// changed takes the news of a zone, and runs the hook that it asks for. refused sends the answer of a hook that has
+// failed.
 func (zs *zones) changed(b *wire.ZoneState, refused func()) {
 	parent := zs.Objects[b.At.Parent]
 	if !b.Whole && (parent == nil || !parent.Runs) {
@@ -165,7 +168,8 @@ func (zs *zones) changed(b *wire.ZoneState, refused func()) {
 	zs.letWaitingGo(z)
 }
 
-// hook returns the handler of a hook. Its answer leaves with what it does, so it counts once, whichever process runs it.
+// hook returns the handler of a hook. Its answer leaves with what it does, so it counts once, whichever process runs
+// it.
 func (zs *zones) hook(parent *Object, z *parentZones, b wire.ZoneState, refused func()) *Handler {
 	a := &Handler{Object: parent, What: "OnZoneWake", zone: &b}
 	answer := Op{Kind: OpZone, Object: parent.standIn(b.DO), Row: uint64(b.Turn), To: b.At, Class: wire.AnyClass}
@@ -255,7 +259,8 @@ func (e *asleepError) Error() string {
 		return fmt.Sprintf("a look reaches more than %d sleeping zones of %s: use a smaller radius, or fewer zones",
 			MostZonesAtOnce, e.parent)
 	}
-	return fmt.Sprintf("zone %s did not wake in time, or the handler cannot wait for it. One that has waited before, or has just created the parent, calls WakeZones first",
+	return fmt.Sprintf("zone %s did not wake in time, or the handler cannot wait for it. One that has waited before, "+
+		"or has just created the parent, calls WakeZones first",
 		e.first())
 }
 
@@ -271,7 +276,9 @@ func (zs *zones) asleep(parent do.ID, zones []do.Zone) *asleepError {
 	if zs.byParent[parent] == nil {
 		return nil
 	}
-	zones = slices.DeleteFunc(slices.Clone(zones), func(z do.Zone) bool { return zs.sees(do.Location{Parent: parent, Zone: z}) })
+	zones = slices.DeleteFunc(slices.Clone(zones), func(z do.Zone) bool {
+		return zs.sees(do.Location{Parent: parent, Zone: z})
+	})
 	if len(zones) == 0 {
 		return nil
 	}
@@ -314,7 +321,9 @@ func (zs *zones) await(need *asleepError, why wire.WakeReasons, until int64) *zo
 // receiveState runs the hooks of a zone. If one fails, the zone goes on without what it did.
 func (zs *zones) receiveState(b *wire.ZoneState) {
 	zs.changed(b, func() {
-		zs.link.send(do.ObjectChannel(b.DO), &wire.Bundle{DO: b.DO, Ops: []wire.Op{{Kind: wire.OpZone, DO: b.DO, Had: b.Turn, Class: wire.AnyClass}}})
+		zs.link.send(do.ObjectChannel(b.DO), &wire.Bundle{
+			DO: b.DO, Ops: []wire.Op{{Kind: wire.OpZone, DO: b.DO, Had: b.Turn, Class: wire.AnyClass}},
+		})
 	})
 }
 

@@ -97,7 +97,8 @@ func (sp *spread) schedule() {
 func (sp *spread) run(ctx context.Context, a *Handler) {
 	s := sp.s
 	if sp.next == 0 {
-		if sp.loops = slices.DeleteFunc(sp.loops, func(l *tickLoop) bool { return l.timer.stopped }); len(sp.loops) == 0 {
+		sp.loops = slices.DeleteFunc(sp.loops, func(l *tickLoop) bool { return l.timer.stopped })
+		if len(sp.loops) == 0 {
 			s.spreads = slices.DeleteFunc(s.spreads, func(x *spread) bool { return x == sp })
 			return
 		}

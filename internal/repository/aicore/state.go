@@ -230,8 +230,8 @@ func (s *State) wireParts() {
 // Next returns when Tick has to be called at the latest, unix nanoseconds, or 0.
 func (s *State) Next() int64 { return s.Scheduler.Next() }
 
-// Do runs fn as a handler whose context is derived from parent, unless that has ended. done, if not nil, is called with the
-// handler's error at its end.
+// Do runs fn as a handler whose context is derived from parent, unless that has ended. done, if not nil, is called with
+// the handler's error at its end.
 func (s *State) Do(parent context.Context, fn func(ctx context.Context) error, done func(error)) {
 	s.do(parent, &Handler{Task: fn, After: done})
 }
@@ -326,11 +326,12 @@ func (s *State) Find(id do.ID) any {
 	return o.Instance.Target()
 }
 
-// FindAll returns the Go objects for which want returns true, in the order of their ids. It looks at all objects, so it is for
-// tests.
+// FindAll returns the Go objects for which want returns true, in the order of their ids. It looks at all objects, so it
+// is for tests.
 func (s *State) FindAll(want func(target any) bool) []any { return useAll(s.Sorted(), want) }
 
-// FindAll returns the Go objects that are listed as a *T, in the order of their ids. Objects of other types cost nothing.
+// FindAll returns the Go objects that are listed as a *T, in the order of their ids. Objects of other types cost
+// nothing.
 func FindAll[T any](s *State) []*T {
 	t := reflect.TypeFor[T]()
 	list, ok := s.found[t] // a game loop asks in each tick

@@ -22,8 +22,8 @@ func (a *Handler) wouldWait() bool {
 	return a.Object.fullBacklog() != nil || a.s.transits.of(a.Object) != nil
 }
 
-// awaitStart waits for as long as a part holds the handler back, and for its turn in its line. It reports whether it had
-// to wait. It fails if the handler is for the AI of an object that has another one by now.
+// awaitStart waits for as long as a part holds the handler back, and for its turn in its line. It reports whether it
+// had to wait. It fails if the handler is for the AI of an object that has another one by now.
 func (a *Handler) awaitStart() (waited bool, err error) {
 	s, o := a.s, a.Object
 	if full := o.fullBacklog(); full != nil && a.timer != nil && a.turn == nil {
@@ -55,8 +55,8 @@ func (a *Handler) awaitStart() (waited bool, err error) {
 	return waited, err
 }
 
-// claim is called when the handler has its turn. It reports false if the handler is not to run at all, and nobody has to
-// be told: its timer has stopped, or its event is another AI's.
+// claim is called when the handler has its turn. It reports false if the handler is not to run at all, and nobody has
+// to be told: its timer has stopped, or its event is another AI's.
 func (a *Handler) claim() bool {
 	if claimed := a.claimTimer(); !claimed || a.isOrphaned() || a.s.handBacks.overheard(a) {
 		return false

@@ -303,6 +303,7 @@ func (o *Object) changedField() (changed *do.Field) {
 
 // strayError describes the change of an object that the handler did not use.
 func (a *Handler) strayError(o *Object, changed *do.Field) error {
-	return fmt.Errorf("repository: %s has set %s of %s, through a pointer from outside the handler: Find it in the handler, or pass it to Change, so that it is saved with the rest",
+	return fmt.Errorf("repository: %s has set %s of %s, through a pointer from outside the handler: Find it in the "+
+		"handler, or pass it to Change, so that it is saved with the rest",
 		a.name(), changed.Name, o)
 }

@@ -49,7 +49,9 @@ func (ts *takeovers) TakeOver(ctx context.Context, id do.ID) error {
 	if err := ts.s.SetAI(ctx, id, ts.s.channel); err != nil {
 		return err
 	}
-	err := t.waiting.Until(&ts.s.Scheduler, ctx, "take over "+id.String(), func() bool { return t.err != nil || t.complete() })
+	err := t.waiting.Until(&ts.s.Scheduler, ctx, "take over "+id.String(), func() bool {
+		return t.err != nil || t.complete()
+	})
 	if err = cmp.Or(err, t.err); err != nil {
 		return fmt.Errorf("repository: take over %s: %w", id, err)
 	}

@@ -32,7 +32,8 @@ var (
 	ErrLate = errors.New("ticks are late")
 )
 
-var errTickWaits = fmt.Errorf("%w: a tick cannot wait; start work that waits with repo.Do(func(ctx context.Context) error { ... })", ErrTick)
+var errTickWaits = fmt.Errorf("%w: a tick cannot wait; start work that waits with repo.Do(func(ctx context.Context) "+
+	"error { ... })", ErrTick)
 
 const (
 	maxYield    = 2                       // for so many periods at most, a tick waits for the output of the one before
@@ -130,7 +131,8 @@ func (s *State) newTicker(name string, period time.Duration) *ticker {
 	}
 }
 
-// begin counts a tick and returns its dt. That is 0 if the tick before began so late that it has covered this period, too.
+// begin counts a tick and returns its dt. That is 0 if the tick before began so late that it has covered this period,
+// too.
 func (t *ticker) begin() time.Duration {
 	now := t.s.Now()
 	periods := (now - t.last) / t.period
@@ -159,13 +161,16 @@ func (t *ticker) late(dt time.Duration) {
 		return
 	}
 	t.s.Report(&repository.HandlerError{Handler: t.name, Tick: true, Err: fmt.Errorf(
-		"%w since %s: the last one took the place of %d with a period of %s; do less in ticks and handlers, or choose a longer period",
+		"%w since %s: the last one took the place of %d with a period of %s; do less in ticks and handlers, or choose "+
+			"a longer period",
 		ErrLate, time.Duration(now-t.lateSince).Round(time.Second), int64(dt)/t.period, time.Duration(t.period))})
 }
 
-// report reports an error about an object and a field, either of which may be nil, unless one of its kind was reported a moment ago.
+// report reports an error about an object and a field, either of which may be nil, unless one of its kind was reported
+// a moment ago.
 func (t *ticker) report(o *Object, f *do.Field, err error) {
-	e, kind := &repository.HandlerError{Handler: t.name, Tick: true, Err: err}, refusalKind{field: f, panic: errors.Is(err, repository.ErrPanic)}
+	e := &repository.HandlerError{Handler: t.name, Tick: true, Err: err}
+	kind := refusalKind{field: f, panic: errors.Is(err, repository.ErrPanic)}
 	if o != nil {
 		e.Class, e.DO, kind.class = o.Class.Name(), o.ID, o.Class
 	}
@@ -180,7 +185,8 @@ func (t *ticker) report(o *Object, f *do.Field, err error) {
 	}
 }
 
-// refused reports that a State has refused a write of a tick. An object that went is no error, and a lost link is reported elsewhere.
+// refused reports that a State has refused a write of a tick. An object that went is no error, and a lost link is
+// reported elsewhere.
 func (t *ticker) refused(w *Write, r Refusal) {
 	o := w.Lead()
 	var names []string
@@ -259,8 +265,8 @@ type reportedError struct{ error }
 
 func (e reportedError) Unwrap() error { return e.error }
 
-// refuseChanges undoes the unsaved changes of an object, of which a tick may not send one. It is reported here, since the game may
-// ignore the error that Save or Walk returns.
+// refuseChanges undoes the unsaved changes of an object, of which a tick may not send one. It is reported here, since
+// the game may ignore the error that Save or Walk returns.
 func (a *Handler) refuseChanges(o *Object, f *do.Field, err error) error {
 	if errors.Is(err, ErrTick) { // the end of the tick undoes it with the rest
 		a.involve(o)
@@ -424,8 +430,8 @@ func (a *Handler) sendByObject(objects []*Object) {
 	}
 }
 
-// splitByObject makes writes that concern one object each, and returns what goes to no State separately. Creations, moves, deletions
-// and events stay in their order. A set joins the last write of its object.
+// splitByObject makes writes that concern one object each, and returns what goes to no State separately. Creations,
+// moves, deletions and events stay in their order. A set joins the last write of its object.
 func splitByObject(ops []Op) (writes []*Write, last map[*Object]*Write, messages []Op) {
 	last = make(map[*Object]*Write, len(ops))
 	for i, p := range ops {
@@ -450,8 +456,8 @@ func (p *Op) joinsLastWrite() bool {
 	return !p.behindEvent && (p.Kind == OpSet || p.Kind == OpUnset || step)
 }
 
-// Atomic runs fn in the running handler of the repository that ctx is from. If fn fails, what it did is undone. In a tick, what it did
-// leaves at once, as one write. In another handler that leaves with the rest.
+// Atomic runs fn in the running handler of the repository that ctx is from. If fn fails, what it did is undone. In a
+// tick, what it did leaves at once, as one write. In another handler that leaves with the rest.
 func Atomic(ctx context.Context, fn func(ctx context.Context) error) error {
 	of := handlerOf(ctx)
 	if of == nil {
@@ -533,8 +539,8 @@ func (a *Handler) sendAtomic() {
 	})
 }
 
-// allOrNothing runs fn, gathers its changes and checks them. After an error or a panic it undoes what fn did since it began, or since
-// it last waited. The objects must have no unsaved changes before.
+// allOrNothing runs fn, gathers its changes and checks them. After an error or a panic it undoes what fn did since it
+// began, or since it last waited. The objects must have no unsaved changes before.
 func (a *Handler) allOrNothing(fn, check func() error) error {
 	if a.visit && a.atomics == 0 { // a failure of fn must not undo what came before
 		if err := a.gatherUnseen(); err != nil {

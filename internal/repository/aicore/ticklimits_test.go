@@ -19,7 +19,8 @@ import (
 func TestWhatTheDatabaseKeepsNeedsAtomicInATick(t *testing.T) {
 	x, isle := newIsle(t, 20, 21)
 	palm, crab := placed[Palm](x, "palm", zoneOf(isle, 20)), x.crab("crab", zoneOf(isle, 21))
-	x.a.Objects[palm.ID()].s.transits.keepsAI(x.a.Objects[palm.ID()]) // or its move to the street would be followed by questions about its AI
+	// or its move to the street would be followed by questions about its AI
+	x.a.transits.keepsAI(x.a.Objects[palm.ID()])
 	x.change(crab, func() error { crab.Shells = 1; return nil })
 	x.settle()
 	for _, c := range []struct {

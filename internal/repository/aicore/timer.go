@@ -34,7 +34,8 @@ func (s *State) After(d time.Duration, fn func(ctx context.Context) error) *Time
 	return s.gameTimer(int64(d), 0, fn, func() *Handler { return &Handler{What: repository.TaskName, Task: fn} })
 }
 
-// Every runs fn as a handler each d. Missed runs are not repeated, and a run is left out while the one before waits for its turn.
+// Every runs fn as a handler each d. Missed runs are not repeated, and a run is left out while the one before waits for
+// its turn.
 func (s *State) Every(d time.Duration, fn func(ctx context.Context) error) *Timer {
 	every := int64(max(d, time.Millisecond))
 	return s.gameTimer(int64(d), every, fn, func() *Handler { return &Handler{What: repository.TaskName, Task: fn} })
@@ -113,9 +114,9 @@ func (s *State) StopTimer(t *Timer) {
 	}
 }
 
-// For ties the timer to an object, and returns the timer. It stops when the object leaves the process, before OnDisable or OnDelete,
-// and at once if the object is not here. Its runs are handlers of the object, which they need not find or name. They are left out while
-// the object is being deleted, and while another AI has taken it from this one.
+// For ties the timer to an object, and returns the timer. It stops when the object leaves the process, before OnDisable
+// or OnDelete, and at once if the object is not here. Its runs are handlers of the object, which they need not find or
+// name. They are left out while the object is being deleted, and while another AI has taken it from this one.
 func (t *Timer) For(obj *do.Object) *Timer {
 	if t.s == nil || t.stopped {
 		return t

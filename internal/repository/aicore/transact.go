@@ -422,7 +422,8 @@ func (ts *transactions) settle(ctx context.Context, t *transaction, why error) e
 		return fmt.Errorf("repository: transact %s: %w: %w, and then %w", t.tx, &wire.Error{Code: wire.CodeUnknown}, why, err)
 	}
 	if !committed {
-		return fmt.Errorf("repository: transact %s: %w: nothing was done: %w", t.tx, &wire.Error{Code: wire.CodeTimeout}, NotDone(why))
+		return fmt.Errorf("repository: transact %s: %w: nothing was done: %w", t.tx,
+			&wire.Error{Code: wire.CodeTimeout}, NotDone(why))
 	}
 	return nil
 }

@@ -2,9 +2,9 @@ package aicore
 
 import "slices"
 
-// Handlers do not wait for the answers to each other's writes (order.go), with two exceptions. Those of an object that is being deleted
-// wait to see whether it stays. And so do those of an object with writes that build on a refused one without naming it, as a tick's do:
-// else each new write would build on a doomed one.
+// Handlers do not wait for the answers to each other's writes (order.go), with two exceptions. Those of an object that
+// is being deleted wait to see whether it stays. And so do those of an object with writes that build on a refused one
+// without naming it, as a tick's do: else each new write would build on a doomed one.
 
 // eachObject calls fn for the object of each op, and for the object that the write is addressed to.
 func (w *Write) eachObject(fn func(o *Object, p *Op)) {
@@ -48,8 +48,8 @@ func (o *Object) hasUnanswered(after uint64) bool {
 	return n > 0 && o.Unanswered[n-1].number > after
 }
 
-// untrack forgets a write that is settled. If it was refused, handlers wait for the later writes that do not fail with it. An earlier
-// write may be a commit, which can take as long as the database is away.
+// untrack forgets a write that is settled. If it was refused, handlers wait for the later writes that do not fail with
+// it. An earlier write may be a commit, which can take as long as the database is away.
 func (ws *writes) untrack(w *Write) {
 	for _, list := range w.listed {
 		*list = without(*list, w)

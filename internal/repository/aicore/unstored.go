@@ -25,7 +25,9 @@ func (v *zoneView) hold(parent do.ID, zones []do.Zone) {
 	if v.s.ClusterSchema == nil || v.s.ClusterSchema.Traits().Paged == 0 {
 		return
 	}
-	zones = slices.DeleteFunc(slices.Clone(zones), func(z do.Zone) bool { return !v.sees(do.Location{Parent: parent, Zone: z}) })
+	zones = slices.DeleteFunc(slices.Clone(zones), func(z do.Zone) bool {
+		return !v.sees(do.Location{Parent: parent, Zone: z})
+	})
 	if len(zones) > 0 {
 		v.s.Zones.holdFor(parent, zones, wire.ForInterest)
 	}
@@ -41,8 +43,8 @@ func (v *zoneView) hold(parent do.ID, zones []do.Zone) {
 	})
 }
 
-// createRow adds the row of a new persistent object to the running handler, if only the database can tell whether it may have one: its id
-// was given, or it has a unique value. Otherwise the State writes it in passing.
+// createRow adds the row of a new persistent object to the running handler, if only the database can tell whether it
+// may have one: its id was given, or it has a unique value. Otherwise the State writes it in passing.
 func (cs *creations) createRow(id do.ID, class *do.Class, p Place) error {
 	s := cs.s
 	if !class.Traits().Persistent {
@@ -53,7 +55,8 @@ func (cs *creations) createRow(id do.ID, class *do.Class, p Place) error {
 	}
 	if parent := s.Objects[p.At.Parent]; persist.ComesWithZone(class) && parent != nil &&
 		!parent.ID.IsWellKnown() && !parent.Class.Traits().Persistent {
-		return fmt.Errorf("%w: a persistent %s needs a parent that is persistent or well-known, and that is a %s", repository.ErrDenied, class, parent.Class)
+		return fmt.Errorf("%w: a persistent %s needs a parent that is persistent or well-known, and that is a %s",
+			repository.ErrDenied, class, parent.Class)
 	}
 	unique := slices.ContainsFunc(class.Fields(), func(f *do.Field) bool { return f.Keywords.Has(fields.Unique) })
 	if p.ID.IsZero() && !unique || s.Inserts(id) {
@@ -62,13 +65,14 @@ func (cs *creations) createRow(id do.ID, class *do.Class, p Place) error {
 	return s.InsertRow(id, class, fields.EmptyMap(), nil)
 }
 
-// wakePlaceOf returns the stored location of an object that is not in memory, once its parent is: the ship in a cell that sleeps. It is zero
-// if there is none, or if an ancestor is gone or is not loaded with its zone.
+// wakePlaceOf returns the stored location of an object that is not in memory, once its parent is: the ship in a cell
+// that sleeps. It is zero if there is none, or if an ancestor is gone or is not loaded with its zone.
 func (s *State) wakePlaceOf(ctx context.Context, id do.ID) (do.Location, error) {
 	const deepest, patience = 64, int64(5 * time.Second)
 	var chain []do.Location // of the object and of its ancestors, up to one that is in memory
 	for {
-		b, err := s.Request(ctx, "find the place of "+id.String(), do.ObjectChannel(id), func(c uint32) wire.Body { return &wire.GetAll{Context: c, DO: id} })
+		b, err := s.Request(ctx, "find the place of "+id.String(), do.ObjectChannel(id),
+			func(c uint32) wire.Body { return &wire.GetAll{Context: c, DO: id} })
 		all, ok := b.(*wire.GetAllResp)
 		if errors.Is(err, wire.CodeNoObject) {
 			return do.Location{}, nil
@@ -88,7 +92,8 @@ func (s *State) wakePlaceOf(ctx context.Context, id do.ID) (do.Location, error) 
 	for i, began := len(chain)-1, s.Now(); i > 0; {
 		at, child := chain[i], chain[i-1].Parent
 		s.HoldZones(at.Parent, []do.Zone{at.Zone})
-		b, err := s.Request(ctx, "wake "+at.String(), do.ObjectChannel(child), func(c uint32) wire.Body { return &wire.GetActivated{Context: c, DO: child} })
+		b, err := s.Request(ctx, "wake "+at.String(), do.ObjectChannel(child),
+			func(c uint32) wire.Body { return &wire.GetActivated{Context: c, DO: child} })
 		switch is, _ := b.(*wire.Activated); {
 		case is != nil && is.Active:
 			i--
@@ -104,7 +109,8 @@ func (s *State) wakePlaceOf(ctx context.Context, id do.ID) (do.Location, error) 
 	return chain[0], nil
 }
 
-// unstored has, by shard, how many writes have created or deleted persistent objects, and how many of these the database is known to have.
+// unstored has, by shard, how many writes have created or deleted persistent objects, and how many of these the
+// database is known to have.
 type unstored map[do.Partition]*unstoredWrites
 
 type unstoredWrites struct {
@@ -125,10 +131,12 @@ func (u unstored) note(s *State, w *Write) {
 	}
 }
 
-// AwaitRows is AwaitRowWrites, and also waits until the database has the persistent objects that this process has created or deleted.
+// AwaitRows is AwaitRowWrites, and also waits until the database has the persistent objects that this process has
+// created or deleted.
 func (s *State) AwaitRows(ctx context.Context, what string, r Reading) (err error) {
 	h, noHandler := s.CurrentHandler()
-	if err = s.AwaitRowWrites(ctx, what, r); err != nil || noHandler != nil || r.Class != nil && !r.Class.Traits().Persistent {
+	if err = s.AwaitRowWrites(ctx, what, r); err != nil || noHandler != nil ||
+		r.Class != nil && !r.Class.Traits().Persistent {
 		return err
 	}
 	for _, shard := range slices.Sorted(maps.Keys(s.unstored)) {

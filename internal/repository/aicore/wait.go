@@ -27,7 +27,8 @@ func handlerAt(r *loop.Routine) *Handler {
 // Wait implements loop.Handler.
 func (a *Handler) Wait(w *loop.Waiter, deadline int64) (body any, err error) {
 	d := &a.s.Scheduler
-	if !a.mayRunAgain() && !a.awaitsOwnWrite { // the transaction is over, and the handler may wait for what it has started
+	if !a.mayRunAgain() && !a.awaitsOwnWrite {
+		// the transaction is over, and the handler may wait for what it has started
 		a.endStarts(nil)
 	}
 	defer func() { a.waitFailed = err != nil && a.begun }()
@@ -69,7 +70,8 @@ func (a *Handler) resumed() {
 	a.watchVariables()
 }
 
-// Sleep lets a handler wait for d while others run. It fails if ctx ends first or the repository closes. It is a save point.
+// Sleep lets a handler wait for d while others run. It fails if ctx ends first or the repository closes. It is a save
+// point.
 func (s *State) Sleep(ctx context.Context, d time.Duration) error {
 	a, err := s.CurrentHandler()
 	if err != nil {
@@ -127,7 +129,9 @@ func (a *Handler) noteWait() {
 // SendRequest sends a request by ask, and waits for the answer. What the handler did before is applied first, and so is
 // what it has built on. ask reports whether the request was a query, which changes nothing: after any other, the
 // handler cannot run again.
-func (s *State) SendRequest(ctx context.Context, what string, to do.Channel, deadline int64, ask func(context uint32) (query bool, err error)) (any, error) {
+func (s *State) SendRequest(
+	ctx context.Context, what string, to do.Channel, deadline int64, ask func(context uint32) (query bool, err error),
+) (any, error) {
 	return s.exchange(ctx, request{what: what, to: to, deadline: deadline, ask: ask})
 }
 
@@ -206,7 +210,8 @@ func (s *State) SendQueries(
 	return errs, nil
 }
 
-// RunAll runs each task as a handler of its own, waits for all of them, and returns the first error. It is a save point.
+// RunAll runs each task as a handler of its own, waits for all of them, and returns the first error. It is a save
+// point.
 func (s *State) RunAll(ctx context.Context, what string, tasks []func(context.Context) error) error {
 	if err := s.Scheduler.SavePoint(what); err != nil {
 		return err

@@ -53,7 +53,8 @@ func (wk *waking) WakeZones(ctx context.Context, parent do.ID, zones []do.Zone) 
 	switch o, e := wk.Objects[parent], wk.Zones.asleep(parent, zones); {
 	case err != nil:
 	case o == nil || !o.Runs:
-		err = fmt.Errorf("%w: this process does not run it; AddInterest wakes the zones of others", repository.ErrNoObject)
+		err = fmt.Errorf("%w: this process does not run it; AddInterest wakes the zones of others",
+			repository.ErrNoObject)
 	case len(zones) > MostZonesAtOnce:
 		err = fmt.Errorf("%w: the limit is %d zones", &wire.Error{Code: wire.CodeOverload}, MostZonesAtOnce)
 	case e != nil:
@@ -69,9 +70,9 @@ func (wk *waking) WakeZones(ctx context.Context, parent do.ID, zones []do.Zone) 
 	return nil
 }
 
-// look has the running handler run again if some zones are not awake, whatever it returns. Ticks and the hooks of zones only see less: a
-// hook that woke its neighbors would wake the whole map.
-// subject is the object around which it looks, or nil.
+// look has the running handler run again if some zones are not awake, whatever it returns. Ticks and the hooks of zones
+// only see less: a hook that woke its neighbors would wake the whole map. subject is the object around which it looks,
+// or nil.
 func (wk *waking) look(parent do.ID, zones []do.Zone, subject *Object) {
 	a := wk.running()
 	if a == nil || a.zone != nil || wk.Zones.byParent[parent] == nil {
@@ -141,15 +142,17 @@ func (wk *waking) checkStep(a *Handler, o *Object, to do.Location) error {
 	return fmt.Errorf("zone %s: %w", to, errNotHeld)
 }
 
-// put is called before the running handler brings an object to a location. Any arrival wakes a zone, so a handler that cannot run again
-// may go on, except with a step that it may not wake a zone for. A client's object holds its zone anyway.
+// put is called before the running handler brings an object to a location. Any arrival wakes a zone, so a handler that
+// cannot run again may go on, except with a step that it may not wake a zone for. A client's object holds its zone
+// anyway.
 func (wk *waking) put(o *Object, at do.Location) error {
 	a, e := wk.running(), wk.Zones.asleep(at.Parent, []do.Zone{at.Zone})
 	switch parent := wk.Objects[at.Parent]; {
 	case e == nil || a == nil || parent == nil || parent.Class.Traits().Paged == 0:
 	case wk.mayGenerateAsleep(a, o):
 	case a.zone != nil:
-		return fmt.Errorf("%s only puts objects into its own zone, and into those that are awake: %w", a.What, e.Unwrap())
+		return fmt.Errorf("%s only puts objects into its own zone, and into those that are awake: %w", a.What,
+			e.Unwrap())
 	case a.tick != nil && (o == nil || o.Owner.Kind != do.KindSession):
 		wakes := wk.wakeIfAllowed(a, wk.forMove(a, e, o))
 		if !wakes {
@@ -166,7 +169,8 @@ func (wk *waking) put(o *Object, at do.Location) error {
 	return nil
 }
 
-// waitsForZones lets the next run of a handler wait for the zones that it needs. It reports false if there is to be none.
+// waitsForZones lets the next run of a handler wait for the zones that it needs. It reports false if there is to be
+// none.
 func (wk *waking) waitsForZones(a *Handler, e *asleepError) bool {
 	a.retries.wakeUntil = cmp.Or(a.retries.wakeUntil, wk.Now()+int64(wakePatience))
 	if a.carriesGoods() {

@@ -14,11 +14,12 @@ import (
 	"github.com/otpd/otpd/internal/rules/offgrid"
 )
 
-// An object on a grid is in the cell of its position. A step (walk) cannot leave the grid. A position that an AI's handler just sets may
-// be outside, and the object is then in the nearest cell.
+// An object on a grid is in the cell of its position. A step (walk) cannot leave the grid. A position that an AI's
+// handler just sets may be outside, and the object is then in the nearest cell.
 
-// walk saves an object, and moves it in the same bundle if its position has left its grid cell by more than the hysteresis
-// (rule 169). Outside the grid nothing is sent, unless the object was there before and has not gone further out.
+// walk saves an object, and moves it in the same bundle if its position has left its grid cell by more than the
+// hysteresis (rule 169). Outside the grid nothing is sent, unless the object was there before and has not gone further
+// out.
 func (s *State) walk(x *do.Object) error {
 	o, err := s.Record(x, "walk")
 	if err != nil {
@@ -133,7 +134,8 @@ func (a *Handler) checkOps() error {
 	return a.checkRows()
 }
 
-// followPositions adds a move for each object whose position the ops have taken out of its cell, unless the handler has moved it itself.
+// followPositions adds a move for each object whose position the ops have taken out of its cell, unless the handler has
+// moved it itself.
 func (a *Handler) followPositions() error {
 	var done objectSet // moved by the handler, or looked at; made for the first object that is out of its cell
 	for i := range len(a.ops) {
@@ -214,8 +216,8 @@ func (o *Object) walkTo(to do.Location) Op {
 	return p
 }
 
-// FollowPosition moves an object to the cell of its saved position, in a handler of its own. It is for a position that could not take the
-// move along.
+// FollowPosition moves an object to the cell of its saved position, in a handler of its own. It is for a position that
+// could not take the move along.
 func (o *Object) FollowPosition() {
 	at := o.At
 	o.s.Spawn(&Handler{What: "walk", Object: o, Task: func(context.Context) error {
@@ -241,8 +243,8 @@ func (s *State) gridAround(o *Object) (do.Grid, bool) {
 	return s.FarGrid(o)
 }
 
-// recoverPosition replaces coordinates of a predicted position that are not finite, since no step leads away from those. They may come
-// from a tick, a creation or an old row.
+// recoverPosition replaces coordinates of a predicted position that are not finite, since no step leads away from
+// those. They may come from a tick, a creation or an old row.
 func (o *Object) recoverPosition() {
 	_, f := o.Class.Inputs()
 	if !f.Keywords.Has(fields.Position) {
@@ -269,6 +271,7 @@ func (o *Object) recoverPosition() {
 		}
 	}
 	if replaced {
-		o.s.Report(fmt.Errorf("repository: %s of %s was %g, %g, so it continues from the middle of its cell: %w", f, o.ID, x, y, repository.ErrNotFinite))
+		o.s.Report(fmt.Errorf("repository: %s of %s was %g, %g, so it continues from the middle of its cell: %w", f,
+			o.ID, x, y, repository.ErrNotFinite))
 	}
 }

@@ -151,8 +151,8 @@ func (ws *writes) post(w *Write) *Write {
 	return w
 }
 
-// Acknowledge settles a write that was applied. v is the version of the object id after it, and now its counter of latest
-// values.
+// Acknowledge settles a write that was applied. v is the version of the object id after it, and now its counter of
+// latest values.
 func (ws *writes) Acknowledge(w *Write, id do.ID, v do.Version, now uint16, others []wire.Applied) {
 	ws.s.Requests.Remove(w.Context)
 	ws.sweeper.noteAnswer(w.Lead(), w.left())
@@ -205,9 +205,9 @@ func (ws *writes) Acknowledge(w *Write, id do.ID, v do.Version, now uint16, othe
 	ws.Settle(w, nil)
 }
 
-// recordOf returns the record that an acknowledged op applies to. The object may have left and entered again since. If the
-// entry of its new record is older than the write, the written values are applied to it, unless it has received something
-// newer: see reloads.superseded.
+// recordOf returns the record that an acknowledged op applies to. The object may have left and entered again since. If
+// the entry of its new record is older than the write, the written values are applied to it, unless it has received
+// something newer: see reloads.superseded.
 func (ws *writes) recordOf(p *Op, id do.ID, v do.Version) *Object {
 	if p.Object == nil {
 		return nil
@@ -236,8 +236,8 @@ func (ws *writes) recordOf(p *Op, id do.ID, v do.Version) *Object {
 	return nil
 }
 
-// confirmFields makes the values of an applied set the confirmed ones, as of version v, and ends the field's writes. The
-// answer to a commit may come after newer values of others, or of this side; these stay.
+// confirmFields makes the values of an applied set the confirmed ones, as of version v, and ends the field's writes.
+// The answer to a commit may come after newer values of others, or of this side; these stay.
 func (o *Object) confirmFields(p *Op, number uint64, v do.Version, now uint16) {
 	if p.Kind == OpUnset {
 		for _, x := range repository.OncePerField(p.Old) {
@@ -258,8 +258,8 @@ func (o *Object) confirmFields(p *Op, number uint64, v do.Version, now uint16) {
 	o.endWrites(p)
 }
 
-// Refuse settles a write that was not applied. Fields without other open writes get the value that the refusal has, or the
-// confirmed one. The writes that depend on it are refused, too. No handler runs before all of them are undone.
+// Refuse settles a write that was not applied. Fields without other open writes get the value that the refusal has, or
+// the confirmed one. The writes that depend on it are refused, too. No handler runs before all of them are undone.
 func (ws *writes) Refuse(w *Write, r Refusal) {
 	defer ws.s.Scheduler.PostponeDrain()()
 	dependents := w.dependents(!r.lost && w.notApplied(r.Err))
@@ -312,8 +312,10 @@ func (w *Write) revert(r Refusal) {
 			}
 		case OpMove:
 			p.Object.endMove()
-			if x, q := p.Object.uncovered(w, func(q *Op) bool { return q.Kind == OpMove }); x != nil && p.Object.moving.count > 0 {
-				if p.Object.At = q.To; x.number < p.Object.moving.lastOwn { // a commit, which is answered after later moves
+			if x, q := p.Object.uncovered(w, func(q *Op) bool { return q.Kind == OpMove }); x != nil &&
+				p.Object.moving.count > 0 {
+				if p.Object.At = q.To; x.number < p.Object.moving.lastOwn {
+					// a commit, which is answered after later moves
 					p.Object.At = p.Object.moving.confirmed
 				}
 				p.Object.UpdateTarget()
@@ -324,7 +326,8 @@ func (w *Write) revert(r Refusal) {
 	}
 }
 
-// uncovered returns the last open op of a kind on an AI's object, if it is earlier than the refused write w, and so counts again.
+// uncovered returns the last open op of a kind on an AI's object, if it is earlier than the refused write w, and so
+// counts again.
 func (o *Object) uncovered(w *Write, is func(*Op) bool) (*Write, *Op) {
 	if o.held != nil && slices.ContainsFunc(o.held.Ops, func(p Op) bool { return is(&p) }) {
 		return nil, nil
@@ -342,7 +345,8 @@ func (o *Object) uncovered(w *Write, is func(*Op) bool) (*Write, *Op) {
 	return nil, nil
 }
 
-// uncoverValue takes the value of a refused write out of a field that has earlier open writes, so that no handler builds on it.
+// uncoverValue takes the value of a refused write out of a field that has earlier open writes, so that no handler
+// builds on it.
 func (o *Object) uncoverValue(w *Write, f *do.Field) {
 	pd := o.Pending.Field(f.Number)
 	if pd == nil {
@@ -378,7 +382,8 @@ func (ws *writes) Settle(w *Write, err error) {
 		w.eachObject(func(o *Object, _ *Op) { o.checkHeld() })
 	}
 	ws.tell(w)
-	w.eachObject(func(o *Object, _ *Op) { o.Doubt.Settle() }) // only now, so that the handler is ahead of them if it runs again
+	// only now, so that the handler is ahead of them if it runs again
+	w.eachObject(func(o *Object, _ *Op) { o.Doubt.Settle() })
 	if w.waits == 0 {
 		ws.release(w)
 		w.followers = nil
@@ -426,7 +431,9 @@ func (ws *writes) newOps(n int) (ops []Op) {
 }
 
 // verbs name a write by its first op. Any other is a set.
-var verbs = map[opKind]string{OpCreate: "create", OpDelete: "delete", OpMove: "move", OpInsert: "insert", OpRemove: "remove"}
+var verbs = map[opKind]string{
+	OpCreate: "create", OpDelete: "delete", OpMove: "move", OpInsert: "insert", OpRemove: "remove",
+}
 
 func (w *Write) describe() string {
 	if len(w.Ops) == 0 {
@@ -475,8 +482,8 @@ func (o *Object) SetLocation(to do.Location) {
 	}
 }
 
-// Lose settles writes and waits whose answer was lost. Lost writes are remembered for a while, since their answer may still
-// come.
+// Lose settles writes and waits whose answer was lost. Lost writes are remembered for a while, since their answer may
+// still come.
 func (ws *writes) Lose(err error, lostWrite func(*Write) bool, lostWait func(*Asker) bool) {
 	ws.s.lane.bookAll()
 
@@ -501,9 +508,10 @@ func (ws *writes) Lose(err error, lostWrite func(*Write) bool, lostWait func(*As
 
 // Awaited reports whether a handler waits for an answer, or for an object that it creates.
 func (ws *writes) Awaited() bool {
-	return len(repository.RequestsOf[*Asker](&ws.s.Requests)) > 0 || slices.ContainsFunc(repository.RequestsOf[*Write](&ws.s.Requests), func(w *Write) bool {
-		return !w.Settled && slices.ContainsFunc(w.Ops, func(p Op) bool { return p.Kind == OpCreate })
-	})
+	return len(repository.RequestsOf[*Asker](&ws.s.Requests)) > 0 ||
+		slices.ContainsFunc(repository.RequestsOf[*Write](&ws.s.Requests), func(w *Write) bool {
+			return !w.Settled && slices.ContainsFunc(w.Ops, func(p Op) bool { return p.Kind == OpCreate })
+		})
 }
 
 // LoseAll is lose after the link is gone for good.
@@ -514,8 +522,8 @@ func (ws *writes) LoseAll(err error) {
 // maxLost is how many writes are remembered whose answer was lost.
 const maxLost = 1024
 
-// followUps are messages to sessions, processes and UberDOGs that a handler has sent. Each leaves when the write with what else
-// the handler did is applied, and after earlier messages to the same channel.
+// followUps are messages to sessions, processes and UberDOGs that a handler has sent. Each leaves when the write with
+// what else the handler did is applied, and after earlier messages to the same channel.
 type followUps struct {
 	waiting map[do.Channel][]*followUp // in order; the first of each channel waits for its write
 	last    uint64                     // number of the last message

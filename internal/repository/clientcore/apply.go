@@ -29,8 +29,8 @@ func (o *Object) updateField(n fields.Number, value []byte) {
 	}
 }
 
-// updateMolecular applies the wanted parts of a molecular, all of them before a handler runs. It reports whether there were
-// any.
+// updateMolecular applies the wanted parts of a molecular, all of them before a handler runs. It reports whether there
+// were any.
 func (o *Object) updateMolecular(f *do.Field, value []byte, want func(part *do.Field) bool) (news bool) {
 	if err := f.CheckForm(value); err != nil {
 		o.c.Report(fmt.Errorf("repository: update %s of %s: %w", f, o.ID, err))
@@ -72,8 +72,8 @@ func (o *Object) event(f *do.Field, arg []byte) {
 	}
 }
 
-// applyRemote applies a value that somebody else set, or that an entry has. While own writes of the field are open, it only
-// becomes the confirmed value.
+// applyRemote applies a value that somebody else set, or that an entry has. While own writes of the field are open, it
+// only becomes the confirmed value.
 func (o *Object) applyRemote(f *do.Field, value []byte, n repository.News) {
 	if fields.IsNil(value) {
 		value = nil

@@ -7,8 +7,8 @@ import (
 	"github.com/otpd/otpd/internal/class/binding"
 )
 
-// Cacheable is what a behaviour implements whose Go objects are kept for a while when they leave the view. When the object comes
-// back it has the same Go object, with what the game stored there beside its fields (rule 159).
+// Cacheable is what a behaviour implements whose Go objects are kept for a while when they leave the view. When the
+// object comes back it has the same Go object, with what the game stored there beside its fields (rule 159).
 type Cacheable interface{ Cacheable() bool }
 
 // DefaultCache is how many Go objects a client keeps of objects that left the view.

@@ -63,8 +63,8 @@ type Incoming struct {
 // expired reports whether nobody waits for the answer any more.
 func (in *Incoming) expired(now int64) bool { return in.Deadline != 0 && in.Deadline <= now }
 
-// receiveCalled runs the handler of a call to an object's owner. Every call gets exactly one answer, after what the handler
-// set.
+// receiveCalled runs the handler of a call to an object's owner. Every call gets exactly one answer, after what the
+// handler set.
 func (c *Client) receiveCalled(f *wire.ClientCalled) {
 	in := &Incoming{context: f.Call, Field: f.Field, session: c.sessions}
 	if f.Timeout > 0 {
@@ -121,11 +121,14 @@ func (c *Client) sendCall(context uint32, o *Object, f *do.Field, arg []byte, de
 		return fmt.Errorf("repository: call %s of %s: %w", f, o.ID, err)
 	}
 	left := max(1, (deadline-c.Now())/int64(time.Millisecond))
-	c.sendAbout(o, &wire.ClientCall{Call: context, Ref: c.ref(o), Field: f.Number, Timeout: uint32(min(left, 1<<31)), Args: arg})
+	c.sendAbout(o, &wire.ClientCall{
+		Call: context, Ref: c.ref(o), Field: f.Number, Timeout: uint32(min(left, 1<<31)), Args: arg,
+	})
 	return nil
 }
 
-// AnswerCall answers a call. After the end of the session the agent does that, and in a later one the number means another call.
+// AnswerCall answers a call. After the end of the session the agent does that, and in a later one the number means
+// another call.
 func (c *Client) AnswerCall(in *Incoming, r wire.CallReply) {
 	if c.failure == nil && in.session == c.sessions {
 		if err := fits(len(r.Text) + len(r.Result)); err != nil {

@@ -191,8 +191,8 @@ func (h *handler) gather() (err error) {
 	return nil
 }
 
-// losesChangesOf reports whether the handler has changed an object that is gone. OnDisable and OnDelete may tidy up their
-// own object. And a Go object that has come back from the cache belongs to its next record.
+// losesChangesOf reports whether the handler has changed an object that is gone. OnDisable and OnDelete may tidy up
+// their own object. And a Go object that has come back from the cache belongs to its next record.
 func (h *handler) losesChangesOf(o *Object) bool {
 	isLastHandler := h.object == o && h.deadline != 0
 	next := h.c.Objects[o.ID]

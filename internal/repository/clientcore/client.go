@@ -17,7 +17,8 @@ import (
 
 // Config configures a Client.
 type Config struct {
-	// Registry has the game's classes and behaviours. Objects of unknown classes are kept as values, without a Go object.
+	// Registry has the game's classes and behaviours. Objects of unknown classes are kept as values, without a Go
+	// object.
 	Registry *do.Registry
 	// Mirror is set in a client without Go types.
 	Mirror Mirror
@@ -33,7 +34,8 @@ type Config struct {
 	GenerateEvery time.Duration
 	// Dev checks that objects are used on the loop only.
 	Dev bool
-	// Now is the loop's clock. With it, deadlines of contexts from elsewhere are converted. nil: they are used as they are.
+	// Now is the loop's clock. With it, deadlines of contexts from elsewhere are converted. nil: they are used as they
+	// are.
 	Now func() int64
 
 	Version   string // of the game, compared by the agent when it has one
@@ -188,7 +190,10 @@ func (c *Client) Close() {
 func (c *Client) begin() {
 	c.beforeLogin, c.loginRun, c.unanswered = beforeLogin{}, nil, nil
 	c.latest = latestSender{c: c, departed: make(map[do.ID]*Object), formerAliases: make(map[uint32]*Object)}
-	c.link = &agentLink{timers: &c.Timers, take: c.takeFrame, answers: c.tellConnected, datagrams: c.Config.Datagrams, traffic: &c.traffic}
+	c.link = &agentLink{
+		timers: &c.Timers, take: c.takeFrame, answers: c.tellConnected, datagrams: c.Config.Datagrams,
+		traffic: &c.traffic,
+	}
 }
 
 // Start says hello.
@@ -219,7 +224,9 @@ func (c *Client) hello(early bool) {
 	if c.Config.Maintenance {
 		reads |= wire.ReadsMaintenance
 	}
-	c.link.send(&wire.ClientHello{Version: c.Config.Version, Schema: sum[:], Meta: c.Config.Meta, Early: early, Enters: true, Reads: reads})
+	c.link.send(&wire.ClientHello{
+		Version: c.Config.Version, Schema: sum[:], Meta: c.Config.Meta, Early: early, Enters: true, Reads: reads,
+	})
 }
 
 // Goodbye ends the session, after what the running handler has changed so far. The connection is to be closed after the

@@ -1,10 +1,10 @@
 package clientcore
 
-// Clock estimates a server's clock, and how wrong the estimate may be. Each exchange of four timestamps gives an interval
-// for the difference of the clocks: NTP's formula gives the middle (RFC 5905, section 8), half of the round trip extends to
-// either side. Intervals are intersected, so the shortest round trips decide, and they widen with time by Drift. If the
-// intersection is empty, one of the clocks has jumped, and the newest sample counts (rule 166, with tighter numbers: a tenth
-// of a millisecond on a local link, not a second).
+// Clock estimates a server's clock, and how wrong the estimate may be. Each exchange of four timestamps gives an
+// interval for the difference of the clocks: NTP's formula gives the middle (RFC 5905, section 8), half of the round
+// trip extends to either side. Intervals are intersected, so the shortest round trips decide, and they widen with time
+// by Drift. If the intersection is empty, one of the clocks has jumped, and the newest sample counts (rule 166, with
+// tighter numbers: a tenth of a millisecond on a local link, not a second).
 type Clock struct {
 	lo, hi int64 // bounds of the server's clock minus the local one, at time at
 	at     int64 // local
@@ -39,8 +39,8 @@ func (c *Clock) widened(local int64) int64 {
 	return max(0, local-c.at) / 1000 * Drift / 1_000_000
 }
 
-// Time returns the server's time at a local time, and the bound of its error, both in nanoseconds. Before the first sample
-// known is false.
+// Time returns the server's time at a local time, and the bound of its error, both in nanoseconds. Before the first
+// sample known is false.
 func (c *Clock) Time(local int64) (server, bound int64, known bool) {
 	if !c.known {
 		return local, 0, false
@@ -48,5 +48,6 @@ func (c *Clock) Time(local int64) (server, bound int64, known bool) {
 	return local + c.lo + (c.hi-c.lo)/2, (c.hi-c.lo)/2 + c.widened(local) + 1, true
 }
 
-// RoundTrip returns the nanoseconds that the newest exchange took, without the time at the server. Before the first sample known is false.
+// RoundTrip returns the nanoseconds that the newest exchange took, without the time at the server. Before the first
+// sample known is false.
 func (c *Clock) RoundTrip() (ns int64, known bool) { return c.trip, c.known }

@@ -5,7 +5,8 @@ import (
 	"github.com/otpd/otpd/internal/repository/loop"
 )
 
-// Deferrable is what a behaviour implements whose OnGenerate may run later, so that many objects do not enter at once (rule 161).
+// Deferrable is what a behaviour implements whose OnGenerate may run later, so that many objects do not enter at once
+// (rule 161).
 type Deferrable interface{ Deferrable() bool }
 
 // deferredObjects wait to be generated.

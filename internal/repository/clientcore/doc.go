@@ -1,13 +1,13 @@
-// Package clientcore is the engine of a game's client. It is a pure core: no I/O, no clock, no randomness. Package client
-// drives a [Client] behind a connection, and the simulation drives it without one:
+// Package clientcore is the engine of a game's client. It is a pure core: no I/O, no clock, no randomness. Package
+// client drives a [Client] behind a connection, and the simulation drives it without one:
 //
 //	c.Start(now)
 //	c.Receive(bytes, datagram, now)
 //	c.Tick(now)                       at c.Next() at the latest
 //	c.TakeOutput() repository.Output
 //
-// Handlers run on the scheduler of package loop. Package repository has what a client does like an AI, such as applying a
-// value to a Go object. Prediction and the timeline are subpackages: predict, playback and stage.
+// Handlers run on the scheduler of package loop. Package repository has what a client does like an AI, such as applying
+// a value to a Go object. Prediction and the timeline are subpackages: predict, playback and stage.
 //
 // A client's handler is no transaction. It runs once, and its changes leave one by one, when it returns or waits. The
 // server judges each by itself. A handler that fails is undone as far as it has not been sent.

@@ -74,7 +74,8 @@ func ofType[T any](ts *types) []*Object {
 	return all
 }
 
-// FindAll returns the Go objects that are listed as a *T, in the order of their ids. Objects of other types cost nothing.
+// FindAll returns the Go objects that are listed as a *T, in the order of their ids. Objects of other types cost
+// nothing.
 func FindAll[T any](c *Client) (all []*T) {
 	if err := c.types.listings.Ambiguous[reflect.TypeFor[T]()]; err != nil {
 		delete(c.types.listings.Ambiguous, reflect.TypeFor[T]()) // or it would be reported in each frame
@@ -153,13 +154,14 @@ func (o *Object) view() repository.ObjectView {
 // EverOwned returns the objects that the client owns or has owned, in the order of their ids.
 func (c *Client) EverOwned() []*Object { return sortByID(maps.Keys(c.everOwned)) }
 
-// Related waits until all objects of a list are generated, and returns their Go objects in the order of the list. Zero ids are
-// skipped, and nil in the result (rule 170). With an error, the result has the objects that are here, and nil for the others. It is
-// a save point.
+// Related waits until all objects of a list are generated, and returns their Go objects in the order of the list. Zero
+// ids are skipped, and nil in the result (rule 170). With an error, the result has the objects that are here, and nil
+// for the others. It is a save point.
 func (c *Client) Related(ctx context.Context, ids ...do.ID) ([]any, error) {
 	d := &c.Scheduler
 	err := d.SavePoint("wait for objects")
-	// An object may have left while the handler waited for another one, so all must be here one after the other without a wait.
+	// An object may have left while the handler waited for another one, so all must be here one after the other without
+	// a wait.
 	for i, here, end := 0, 0, d.Deadline(ctx); err == nil && here < len(ids); {
 		if ids[i].IsZero() || c.Find(ids[i]) != nil {
 			i, here = (i+1)%len(ids), here+1

@@ -14,8 +14,8 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// handler is a piece of the game's code. It has one run. What it does is kept in ops until it returns nil or waits, and is
-// then sent together with what it has changed on the objects that it used. An error undoes what has not been sent.
+// handler is a piece of the game's code. It has one run. What it does is kept in ops until it returns nil or waits, and
+// is then sent together with what it has changed on the objects that it used. An error undoes what has not been sent.
 type handler struct {
 	c       *Client
 	routine loop.Routine
@@ -73,8 +73,8 @@ func (c *Client) Spawn(what string, task func(ctx context.Context) error) {
 	c.spawn(&handler{what: what, task: task})
 }
 
-// Do runs fn as a handler whose context is derived from parent, unless that has ended. done, if not nil, is called with the
-// handler's error at its end.
+// Do runs fn as a handler whose context is derived from parent, unless that has ended. done, if not nil, is called with
+// the handler's error at its end.
 func (c *Client) Do(parent context.Context, fn func(ctx context.Context) error, done func(error)) {
 	err := parent.Err() // the caller has given up
 	if c.Scheduler.Closed.Load() {
@@ -139,8 +139,8 @@ func (h *handler) Perform() {
 	})
 }
 
-// invoke calls the game's code. A panic ends the process, with the stack of the coroutine, which the loop's stack does not
-// show.
+// invoke calls the game's code. A panic ends the process, with the stack of the coroutine, which the loop's stack does
+// not show.
 func (h *handler) invoke() (reply []byte, err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -227,7 +227,8 @@ func (h *handler) Wait(w *loop.Waiter, deadline int64) (any, error) {
 	return body, err
 }
 
-// Sleep lets a handler wait for d while others run. It fails if ctx ends first or the client closes. It is a save point.
+// Sleep lets a handler wait for d while others run. It fails if ctx ends first or the client closes. It is a save
+// point.
 func (c *Client) Sleep(ctx context.Context, d time.Duration) error {
 	if err := c.savePoint(); err != nil {
 		return err

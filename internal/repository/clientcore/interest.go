@@ -229,7 +229,10 @@ func (hs *handles) opened(f *wire.ClientInterestOpened) {
 		return
 	}
 	if h == nil {
-		h = &Handle{interest: repository.BaseInterest{Scheduler: &hs.c.Scheduler}, c: hs.c, id: f.Handle, server: f.Handle&serverHandle != 0, session: hs.c.sessions}
+		h = &Handle{
+			interest: repository.BaseInterest{Scheduler: &hs.c.Scheduler}, c: hs.c, id: f.Handle,
+			server: f.Handle&serverHandle != 0, session: hs.c.sessions,
+		}
 		hs.interests[f.Handle] = h
 	}
 	h.interest.Parent, h.interest.Zones, h.interest.Completed = f.Parent, slices.Clone(f.Zones), false

@@ -41,7 +41,8 @@ func onlyLatest(w *write) bool {
 	}
 	p := &w.ops[0]
 	for it := p.fields.Iter(); it.Next(); {
-		if f := p.object.Class.Field(it.Number()); f == nil || f.Kind != do.FieldState || !f.Keywords.Has(fields.Latest) {
+		if f := p.object.Class.Field(it.Number()); f == nil || f.Kind != do.FieldState ||
+			!f.Keywords.Has(fields.Latest) {
 			return false
 		}
 	}
@@ -60,7 +61,9 @@ func (l *latestSender) send(w *write) {
 		f := o.Class.Field(it.Number())
 		o.latestOut.Serial++
 		supersede(o, f)
-		o.latestOut.Sent = append(o.latestOut.Sent, sentLatest{Field: f, Serial: o.latestOut.Serial, Value: slices.Clone(it.Value()), At: l.c.Now()})
+		o.latestOut.Sent = append(o.latestOut.Sent, sentLatest{
+			Field: f, Serial: o.latestOut.Serial, Value: slices.Clone(it.Value()), At: l.c.Now(),
+		})
 	}
 	l.flush(o)
 	l.c.settle(w, nil)
@@ -92,7 +95,9 @@ func supersede(o *Object, f *do.Field) {
 // the datagram's acknowledgement would count for both.
 func (l *latestSender) flush(o *Object) {
 	var b []byte
-	streams := o.setsOnStream > 0 || slices.ContainsFunc(o.latestOut.Sent, func(x sentLatest) bool { return x.OnStream && !x.Superseded })
+	streams := o.setsOnStream > 0 || slices.ContainsFunc(o.latestOut.Sent, func(x sentLatest) bool {
+		return x.OnStream && !x.Superseded
+	})
 	for i := range o.latestOut.Sent {
 		x := &o.latestOut.Sent[i]
 		if x.OnStream || x.Superseded {
@@ -143,7 +148,9 @@ func (l *latestSender) arm(after time.Duration) {
 // outcome stays unknown. This happens if an object had left when its State answered, and the agent had forgotten the client's
 // alias for it. A late acknowledgement still counts.
 func (l *latestSender) checkOverdue() {
-	l.unacknowledged = slices.DeleteFunc(l.unacknowledged, func(o *Object) bool { return o.Gone || len(o.latestOut.Sent) == 0 })
+	l.unacknowledged = slices.DeleteFunc(l.unacknowledged, func(o *Object) bool {
+		return o.Gone || len(o.latestOut.Sent) == 0
+	})
 	for _, o := range l.unacknowledged {
 		for i := 0; i < len(o.latestOut.Sent) && !o.Gone; i++ {
 			x := &o.latestOut.Sent[i]

@@ -91,8 +91,8 @@ func (c *Client) Move(x *do.Object, to do.Location) error {
 	return nil
 }
 
-// Walk saves an owned object, and moves it if its position has left its grid cell by more than the hysteresis (rule 169).
-// Outside the grid nothing is sent, unless the object was there before and has not gone further out.
+// Walk saves an owned object, and moves it if its position has left its grid cell by more than the hysteresis (rule
+// 169). Outside the grid nothing is sent, unless the object was there before and has not gone further out.
 func (c *Client) Walk(x *do.Object) error {
 	o, err := c.recordOf(x, "walk")
 	if err != nil {

@@ -55,8 +55,8 @@ func (c *Client) newObject(id do.ID, class *do.Class) *Object {
 	return o
 }
 
-// enter adds an object to the table, or applies the entry to the object that is there (rule 157). The order for a new object
-// is: required fields, OnGenerate, other fields (rule 156).
+// enter adds an object to the table, or applies the entry to the object that is there (rule 157). The order for a new
+// object is: required fields, OnGenerate, other fields (rule 156).
 func (c *Client) enter(e repository.Entry, mark func(o *Object)) (*Object, error) {
 	o := c.Objects[e.ID]
 	if o != nil && o.IsBefore(e.Version) {

@@ -12,8 +12,8 @@ type owned struct {
 	waiting loop.Waitlist // handlers in AwaitOwned
 }
 
-// AwaitOwned waits until this client owns an object for whose Go object wanted returns true. Of several it returns the one with
-// the lowest id. It is a save point.
+// AwaitOwned waits until this client owns an object for whose Go object wanted returns true. Of several it returns the
+// one with the lowest id. It is a save point.
 func (ow *owned) AwaitOwned(ctx context.Context, what string, wanted func(target any) bool) (found any, err error) {
 	err = ow.waiting.Until(&ow.c.Scheduler, ctx, "wait for "+what, func() bool {
 		if found = ow.FindOwned(wanted); found == nil {

@@ -26,8 +26,8 @@ type ownerView struct {
 	generated bool
 }
 
-// enterOwnerView applies the entry of an owned object to its owner view, which is made if the game has a type for it. The order is:
-// required fields, OnGenerate, other fields (rule 156).
+// enterOwnerView applies the entry of an owned object to its owner view, which is made if the game has a type for it.
+// The order is: required fields, OnGenerate, other fields (rule 156).
 func (o *Object) enterOwnerView(e repository.Entry) {
 	if o.ownerView == nil {
 		o.ownerView = newOwnerView(o)

@@ -76,7 +76,9 @@ func newParrotTest(t *testing.T, edit ...func(*Config)) *parrotTest {
 	for _, e := range edit {
 		e(&cfg)
 	}
-	x.clientTest = clientTest{World: w, t: t, c: NewClient(cfg), class: r.Schema().Class("Parrot"), now: coretest.Second}
+	x.clientTest = clientTest{
+		World: w, t: t, c: NewClient(cfg), class: r.Schema().Class("Parrot"), now: coretest.Second,
+	}
 	t.Cleanup(x.c.Close)
 	x.c.Start(x.now)
 	sum := r.Schema().Fingerprint()

@@ -7,8 +7,8 @@ import (
 	"github.com/otpd/otpd/fields"
 )
 
-// The agent may send a patch in the place of a map or list. Its base is the last value of the field that came on the stream, whatever
-// the client has written since.
+// The agent may send a patch in the place of a map or list. Its base is the last value of the field that came on the
+// stream, whatever the client has written since.
 
 // keepBases keeps the values of an entry that can be the bases of patches.
 func keepBases(o *Object, entry fields.Map) {

@@ -231,7 +231,8 @@ func (c *Client) tellConnected(connected bool) {
 func (c *Client) end(err error) {
 	var eject *EjectError
 	first := !c.ready && c.sessions == 0
-	if c.failure != nil || c.Config.Login == nil || first || errors.As(err, &eject) && eject.Reason.Info().Advice == wire.AdviceStay {
+	if c.failure != nil || c.Config.Login == nil || first ||
+		errors.As(err, &eject) && eject.Reason.Info().Advice == wire.AdviceStay {
 		c.fail(err)
 		return
 	}

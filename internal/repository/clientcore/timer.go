@@ -24,7 +24,8 @@ func (c *Client) After(d time.Duration, fn func(ctx context.Context) error) *Tim
 	return c.startTimer(d, 0, fn)
 }
 
-// Every runs fn as a handler each d. Missed runs are not repeated, and a run is left out while the one before waits for its turn.
+// Every runs fn as a handler each d. Missed runs are not repeated, and a run is left out while the one before waits for
+// its turn.
 func (c *Client) Every(d time.Duration, fn func(ctx context.Context) error) *Timer {
 	return c.startTimer(d, max(d, time.Millisecond), fn)
 }
@@ -69,8 +70,9 @@ func (c *Client) StopTimer(t *Timer) {
 	}
 }
 
-// For ties the timer to an object, and returns the timer. It stops when the object leaves, before OnDisable or OnDelete, and
-// at once if the object is not here. Its runs are handlers of the object, which they need not find or name.
+// For ties the timer to an object, and returns the timer. It stops when the object leaves, before OnDisable or
+// OnDelete, and at once if the object is not here. Its runs are handlers of the object, which they need not find or
+// name.
 func (t *Timer) For(obj *do.Object) *Timer {
 	if t.c == nil || t.stopped {
 		return t

@@ -9,8 +9,8 @@ import (
 )
 
 // untracked finds the changes that a game makes to its own objects through a Go variable, without a handler finding or
-// naming the object. Only a comparison finds such a change. So owned objects are compared at the end of each task, after
-// each failed handler, and within a second after any other handler.
+// naming the object. Only a comparison finds such a change. So owned objects are compared at the end of each task,
+// after each failed handler, and within a second after any other handler.
 type untracked struct {
 	c     *Client
 	queue list.List // of *Object, in the order in which they are compared
@@ -39,7 +39,8 @@ func (u *untracked) remove(o *Object) {
 	}
 }
 
-// take moves the first object to the end and returns it. It drops an object that was given away, and returns nil for it.
+// take moves the first object to the end and returns it. It drops an object that was given away, and returns nil for
+// it.
 func (u *untracked) take() *Object {
 	o := u.queue.Front().Value.(*Object)
 	if !o.Related() {

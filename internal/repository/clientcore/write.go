@@ -41,8 +41,8 @@ func (c *Client) emit(ops []op) (sent []*write) {
 	return sent
 }
 
-// pairs reports whether the first two ops are a move and a set of one object that leave together. A set between two moves
-// belongs to the later one.
+// pairs reports whether the first two ops are a move and a set of one object that leave together. A set between two
+// moves belongs to the later one.
 func pairs(ops []op) bool {
 	if len(ops) < 2 || ops[0].object != ops[1].object {
 		return false
@@ -56,8 +56,8 @@ func pairs(ops []op) bool {
 	return false
 }
 
-// mergeSets joins sets of one object without another op of it in between. The last value of a state field wins; moleculars
-// are not joined. The joined set takes the place of the first, or that of the last if a move follows it.
+// mergeSets joins sets of one object without another op of it in between. The last value of a state field wins;
+// moleculars are not joined. The joined set takes the place of the first, or that of the last if a move follows it.
 func mergeSets(ops []op) []op {
 	if len(ops) < 2 {
 		return ops
@@ -87,7 +87,8 @@ func mergeSets(ops []op) []op {
 // joins reports whether the op is a set that can be joined with another one.
 func (p *op) joins() bool { return p.kind == opSet && !p.object.HasMolecular(p.fields) }
 
-// send sends the ops of one write. Their fields, and their object's location, have one more open write until it is settled.
+// send sends the ops of one write. Their fields, and their object's location, have one more open write until it is
+// settled.
 func (c *Client) send(ops []op) *write {
 	o := ops[0].object
 	var values fields.Map
@@ -157,8 +158,8 @@ func (c *Client) acknowledge(w *write, done *wire.ClientDone) {
 	c.settle(w, nil)
 }
 
-// applyToNextRecord applies an acknowledged op whose object has left and entered again, if the entry of the new record is
-// older than the write, and nothing newer has come since. v is the object's version after the write.
+// applyToNextRecord applies an acknowledged op whose object has left and entered again, if the entry of the new record
+// is older than the write, and nothing newer has come since. v is the object's version after the write.
 func (c *Client) applyToNextRecord(p *op, v do.Version) {
 	o := c.Objects[p.object.ID]
 	if o == nil || v.Compare(o.Filled) <= 0 || v.Compare(o.Version) < 0 {
@@ -189,8 +190,8 @@ func (o *Object) confirmFields(p *op, number uint64, done *wire.ClientDone) {
 	o.endWrites(p)
 }
 
-// refuse settles a write that was not applied. Fields without other open writes get the value that the refusal has, or the
-// confirmed one.
+// refuse settles a write that was not applied. Fields without other open writes get the value that the refusal has, or
+// the confirmed one.
 func (c *Client) refuse(w *write, err error, refusal *wire.ClientRefused) {
 	o := w.object()
 	for i := len(w.ops) - 1; i >= 0 && !o.Gone; i-- {

@@ -113,8 +113,8 @@ func (d *Scheduler) DeadlineOrNever(ctx context.Context) int64 {
 	return EndOfTime
 }
 
-// due returns the deadline of ctx by the repository's clock. A deadline made by context.WithTimeout is by the wall clock,
-// which may have been changed since. Its monotonic reading tells how far away it is.
+// due returns the deadline of ctx by the repository's clock. A deadline made by context.WithTimeout is by the wall
+// clock, which may have been changed since. Its monotonic reading tells how far away it is.
 func (d *Scheduler) due(ctx context.Context) (at int64, ok bool) {
 	var t time.Time
 	if h, own := ctx.(handlerContext); own {
@@ -145,8 +145,9 @@ type timeout struct {
 // maxTimeouts is how many of them a handler remembers.
 const maxTimeouts = 8
 
-// bound corrects the deadline at of a context that the handler has derived, for a Host, whose clock is not the wall clock. There package
-// context takes any timeout for earlier than the handler's own deadline, and the wall clock hardly moves between two waits.
+// bound corrects the deadline at of a context that the handler has derived, for a Host, whose clock is not the wall
+// clock. There package context takes any timeout for earlier than the handler's own deadline, and the wall clock hardly
+// moves between two waits.
 func (r *Routine) bound(ctx context.Context, wall time.Time, at int64) int64 {
 	if i := slices.IndexFunc(r.timeouts, func(t timeout) bool { return t.wall == wall }); i >= 0 {
 		return r.timeouts[i].at

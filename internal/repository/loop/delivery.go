@@ -6,8 +6,9 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// A game may repeat a call or write that failed, unless its error matches wire.CodeUnknown. So every error of one that may have
-// been carried out matches that code, besides its cause, and no error of one that never left this process does.
+// A game may repeat a call or write that failed, unless its error matches wire.CodeUnknown. So every error of one that
+// may have been carried out matches that code, besides its cause, and no error of one that never left this process
+// does.
 
 // Delivery says how far a call or write has got.
 type Delivery uint8

@@ -1,5 +1,5 @@
-// Package loop runs a game's handlers one at a time, and lets them wait. It knows no objects: the engines of an AI and of
-// a client each bring their own [Handler].
+// Package loop runs a game's handlers one at a time, and lets them wait. It knows no objects: the engines of an AI and
+// of a client each bring their own [Handler].
 //
 // A handler runs on a coroutine, so it can wait for a call or a timer while other handlers run. Only one coroutine or
 // the loop itself runs at a time, in an order that only the input decides. [Scheduler] and [Timers] read no clock, so a

@@ -187,7 +187,9 @@ func TestLoopThatIsHeldBackOnlyReceivesAndSends(t *testing.T) {
 func TestCallerIsNotToldOfSuccessIfTheLoopWasHaltedWhileItSent(t *testing.T) {
 	for range 20 { // DoWait chooses at random if it has both a result and the news of the halt
 		var l *loop.Loop
-		l = loop.New(coretest.Direct{}, new(loop.Scheduler), loop.Shell{Flush: func() { l.Halt() }, Host: waitingHost{run: func() { l.Poll() }}})
+		l = loop.New(coretest.Direct{}, new(loop.Scheduler), loop.Shell{
+			Flush: func() { l.Halt() }, Host: waitingHost{run: func() { l.Poll() }},
+		})
 		require.ErrorIs(t, l.DoWait(t.Context(), idleHandler), wire.CodeUnknown)
 	}
 }

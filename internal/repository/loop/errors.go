@@ -12,7 +12,7 @@ var (
 	ErrOffLoop = errors.New("not on the repository's loop")
 	// ErrOnLoop means that DoWait was called on the loop, where it would wait for itself (dev mode only).
 	ErrOnLoop = errors.New("on the loop, and in its handlers, DoWait would wait for itself: call the function directly")
-	// ErrUnanswered means that the deadline passed without an answer. The outcome of a call or set is then unknown, unless
-	// there was no connection to send it on.
+	// ErrUnanswered means that the deadline passed without an answer. The outcome of a call or set is then unknown,
+	// unless there was no connection to send it on.
 	ErrUnanswered = errors.New("no answer before the deadline")
 )

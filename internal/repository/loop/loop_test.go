@@ -39,7 +39,9 @@ func TestDoWaitReturnsWhenAllIsSent(t *testing.T) {
 
 func TestLoopIsBlockedOnlyDuringARound(t *testing.T) {
 	now := int64(1)
-	l := loop.New(coretest.Direct{}, new(loop.Scheduler), loop.Shell{Flush: func() {}, Now: func() int64 { return now }})
+	l := loop.New(coretest.Direct{}, new(loop.Scheduler), loop.Shell{
+		Flush: func() {}, Now: func() int64 { return now },
+	})
 	var during time.Duration
 	l.Post(func() {
 		now += int64(time.Minute)

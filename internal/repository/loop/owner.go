@@ -10,7 +10,8 @@ import (
 	"unsafe"
 )
 
-// owner knows, in dev mode, which goroutine is the repository's loop, so that touching objects on another one is an error.
+// owner knows, in dev mode, which goroutine is the repository's loop, so that touching objects on another one is an
+// error.
 type owner struct {
 	goroutine atomic.Uint64     // 0: there is none
 	onLoop    [64]atomic.Uint64 // places in the stacks of coroutines: see OnLoop
@@ -37,8 +38,9 @@ func (d *Scheduler) OnLoop() bool {
 	if !d.cfg.Dev || loop == 0 {
 		return false
 	}
-	// GoroutineID takes many microseconds, and handlers ask all the time. One that has asked from the same place in its stack is the
-	// same goroutine, unless its stack has moved since, and another one has got that memory and asks from the very same depth.
+	// GoroutineID takes many microseconds, and handlers ask all the time. One that has asked from the same place in its
+	// stack is the same goroutine, unless its stack has moved since, and another one has got that memory and asks from
+	// the very same depth.
 	var here byte
 	handler := d.running.Load()
 	place := uint64(uintptr(unsafe.Pointer(&here))) ^ handler<<47
@@ -76,7 +78,8 @@ func (d *Scheduler) handlerStack() []byte {
 // stackOf is the stack of a goroutine.
 func stackOf(id uint64) []byte {
 	var buf []byte
-	for size := 1 << 20; len(buf) == cap(buf) && size <= 64<<20; size *= 8 { // a busy process has thousands of goroutines
+	for size := 1 << 20; len(buf) == cap(buf) && size <= 64<<20; size *= 8 {
+		// a busy process has thousands of goroutines
 		buf = make([]byte, size)
 		buf = buf[:runtime.Stack(buf, true)]
 	}

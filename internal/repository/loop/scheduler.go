@@ -9,9 +9,9 @@ import (
 	"github.com/otpd/otpd/internal/sys/ordered"
 )
 
-// coroutine runs handlers, one after the other. It lets a handler wait in the middle: the handler's stack stays, and the
-// loop continues with others. Only one coroutine or the loop itself runs at a time (iter.Pull), so there is no concurrency,
-// and the loop decides the order.
+// coroutine runs handlers, one after the other. It lets a handler wait in the middle: the handler's stack stays, and
+// the loop continues with others. Only one coroutine or the loop itself runs at a time (iter.Pull), so there is no
+// concurrency, and the loop decides the order.
 type coroutine struct {
 	resume  func() // runs the coroutine until its handler returns or waits
 	stop    func()
@@ -29,7 +29,8 @@ type coroutine struct {
 	timeout   Timer   // of waiter
 }
 
-// maxIdle is how many idle coroutines are kept for reuse. Commits are answered in bursts of thousands, and a new coroutine has to grow its stack.
+// maxIdle is how many idle coroutines are kept for reuse. Commits are answered in bursts of thousands, and a new
+// coroutine has to grow its stack.
 const maxIdle = 4096
 
 // Config configures a Scheduler.
@@ -38,11 +39,13 @@ type Config struct {
 	Timeout time.Duration
 	// Dev makes OnLoop and CheckLoop work.
 	Dev bool
-	// Now is the loop's clock. With it, deadlines of contexts from elsewhere are converted. nil: they are used as they are.
+	// Now is the loop's clock. With it, deadlines of contexts from elsewhere are converted. nil: they are used as they
+	// are.
 	Now func() int64
 	// OnMachine converts a deadline by Now for libraries, which compare it with time.Now. nil: it is used as it is.
 	OnMachine func(deadline int64) time.Time
-	// Around wraps each stretch in which a handler runs, for example to time it. It must call resume once. It may be nil.
+	// Around wraps each stretch in which a handler runs, for example to time it. It must call resume once. It may be
+	// nil.
 	Around func(h Handler, resume func())
 }
 
@@ -68,7 +71,8 @@ type Scheduler struct {
 	cancelsChecked int64                // when checkCancelled last looked at them
 
 	// For Loop.Stuck. A piece of work is an input with all that it causes.
-	Following  bool        // handlers run for messages that the repository has sent to itself, which belong to the present piece
+	// handlers run for messages that the repository has sent to itself, which belong to the present piece
+	Following  bool
 	piece      uint64      // its number
 	spawned    uint64      // the last handler from before it
 	progressed atomic.Bool // set by the loop, cleared by Loop.Stuck
@@ -293,8 +297,8 @@ func (d *Scheduler) take() *coroutine {
 	return c
 }
 
-// suspend returns control to the loop until the coroutine is enqueued again. It returns false if the repository was closed
-// meanwhile.
+// suspend returns control to the loop until the coroutine is enqueued again. It returns false if the repository was
+// closed meanwhile.
 func (d *Scheduler) suspend(c *coroutine) bool {
 	if c.dead {
 		return false
@@ -318,8 +322,8 @@ func (d *Scheduler) Waits(is func(Handler) bool) bool {
 	return false
 }
 
-// Close ends all coroutines: the waits of their handlers fail. If a handler calls it, that handler's own coroutine ends when
-// it returns. The result is the queue of what has not run.
+// Close ends all coroutines: the waits of their handlers fail. If a handler calls it, that handler's own coroutine ends
+// when it returns. The result is the queue of what has not run.
 func (d *Scheduler) Close() (left []Runnable) {
 	d.Release()
 	left = d.ready

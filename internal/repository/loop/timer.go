@@ -47,7 +47,8 @@ func (t *Timers) Start(at int64, x *Timer) { t.list.Add(at, x) }
 // After calls fire once, d from now.
 func (t *Timers) After(d time.Duration, fire func()) *Timer { return t.Add(Later(t.now, d), 0, fire) }
 
-// EndOfTime is a year before unix nanoseconds overflow, in 2262. That leaves room for the margins that are added to deadlines.
+// EndOfTime is a year before unix nanoseconds overflow, in 2262. That leaves room for the margins that are added to
+// deadlines.
 const EndOfTime = math.MaxInt64 - int64(365*24*time.Hour)
 
 // Later returns the time d after now, but at most EndOfTime.

@@ -92,7 +92,9 @@ func (k *keepers) start(i int) {
 	a := &process{actor: actor{w: w, place: i, sight: newSight()}, instance: do.NewID(0, w.now/ms, w.rand.Uint64()), keeps: true}
 	a.process, a.openings.a, a.passed = a, a, map[string]int{}
 	a.name = w.name(a.instance, fmt.Sprint("keeper", i+1, "."))
-	a.ai = aicore.New(a.config(), aicore.AIConfig{Instance: a.instance, Restore: a.makeTills, Role: "keeper", Grace: -1})
+	a.ai = aicore.New(a.config(), aicore.AIConfig{
+		Instance: a.instance, Restore: a.makeTills, Role: "keeper", Grace: -1,
+	})
 	a.join()
 	k.list[i] = a
 	a.run(func() { a.ai.Start(w.now) })

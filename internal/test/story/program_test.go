@@ -74,7 +74,9 @@ func (w *world) startClient(name string) *program {
 	p.id = do.NewID(0, w.Now()/int64(time.Millisecond), w.random())
 	w.names.Printer.Names[p.id] = name + "'s session"
 	cfg := p.config()
-	p.client = clientcore.NewClient(clientcore.Config{Registry: cfg.Registry, Timeout: cfg.Timeout, Report: cfg.Report, Datagrams: true})
+	p.client = clientcore.NewClient(clientcore.Config{
+		Registry: cfg.Registry, Timeout: cfg.Timeout, Report: cfg.Report, Datagrams: true,
+	})
 	p.conn = w.Connect(name, p.id, p)
 	p.run(func() { p.client.Start(w.Now()) })
 	return p
