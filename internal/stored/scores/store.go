@@ -45,7 +45,9 @@ func (s *Store) each(ctx context.Context, n int, task func(ctx context.Context, 
 }
 
 func (s *Store) boardTable() table.Table[RankedBoard] { return table.Of[RankedBoard](s.Board, s.Ask) }
+
 func (s *Store) entryTable() table.Table[RankedEntry] { return table.Of[RankedEntry](s.Entry, s.Ask) }
+
 func (s *Store) changeTable() table.Table[RankedChange] {
 	return table.Of[RankedChange](s.Change, s.Ask)
 }

@@ -213,3 +213,19 @@ func TestStoredRowsAndRequests(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, string(want), db.log.String())
 }
+
+func TestAScoreRightAfterARemovalReplacesTheStoredEntry(t *testing.T) {
+	s, db := newStore(t)
+	for _, actions := range [][]scores.Action{{scores.Set}, {scores.Remove, scores.Set}} {
+		for _, action := range actions {
+			insert(s, db, scores.Change{Board: "day", Action: action, Entrant: do.NewID(3, 0, 1)})
+		}
+		_, err := s.Settle(t.Context(), "day")
+		require.NoError(t, err)
+	}
+
+	require.Len(t, db.rows, 2, "the board and the entry")
+	for _, row := range db.rows {
+		require.EqualValues(t, 2, row.Row, "the second write names the version of the first")
+	}
+}

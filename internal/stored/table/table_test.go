@@ -111,3 +111,13 @@ func TestStructsThatAreNoPlainRowsAreRefused(t *testing.T) {
 	require.Panics(t, func() { table.Decode[InMemory](nil) })
 	require.Panics(t, func() { table.Decode[Optional](nil) })
 }
+
+func TestExistsFindsARowOfAnyClass(t *testing.T) {
+	exists, err := answering(&wire.DBObject{Class: 7}, nil).Exists(t.Context(), do.ID{})
+	require.NoError(t, err)
+	require.True(t, exists)
+
+	exists, err = answering(nil, wire.CodeNoObject).Exists(t.Context(), do.ID{})
+	require.NoError(t, err)
+	require.False(t, exists)
+}
