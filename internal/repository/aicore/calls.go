@@ -137,6 +137,7 @@ func Observe(ctx context.Context, o Observer) {
 	}
 }
 
+// endObserver tells the observer of the present run, if there is one, that the run has ended.
 func (a *Handler) endObserver(err error) {
 	if o := a.observer; o != nil {
 		a.observer = nil

@@ -1,6 +1,6 @@
 // Package aicore is the engine of an AI process: the objects that it sees, owns or runs, the game's handlers, and what
-// it has asked the cluster. It is a pure core: no I/O, no clock, no randomness of its own. Package ai drives a [State]
-// in a process, and the simulation drives it without one:
+// it has asked the cluster. It is a pure core: a State does no I/O, and gets time and randomness from outside. Package
+// ai drives a [State] in a process, and the simulation drives it without one:
 //
 //	s.Start(now)
 //	s.Step(message, now)
@@ -14,12 +14,16 @@
 //
 // The engine has a core, parts around that core, and packages on top. Take the first of these that fits:
 //
-//  1. A feature that can be written with the API of package ai belongs on top of that, like ai/groups.
-//  2. A feature that keeps rows of its own, or has to follow the rows that handlers write, is a subpackage that
-//     implements [Feature], like scorekeeper. Package ai attaches it. It may use what this package exports.
-//  3. A feature that changes a rule of one of the parts below belongs in that part.
-//  4. Any other feature with state of its own is a new part.
-//  5. Only a new kind of effect, or a new cause of a retry, changes the core: see op.go and retry.go.
+//  1. A feature that has to see all AI processes or all objects, such as the choice of a pool's process, belongs in the
+//     state server. The AI only asks it.
+//  2. A feature that can be written with the API of package ai belongs on top of that, like ai/groups.
+//  3. A feature that keeps rows of its own is a subpackage that implements [Feature], like scorekeeper. Package ai
+//     attaches it, and it may use what this package exports. It hears of the rows that handlers write, but cannot
+//     change or refuse them. To be called at other points it needs an interface of its own, like [Courier].
+//  4. A feature that extends what the engine does already belongs with that: in the part that decides it, or else in
+//     the file that the list below names. The time of handlers, for example, is measured in health.go.
+//  5. Any other feature with state of its own is a new part.
+//  6. Only a new kind of effect, or a new cause of a retry, changes the core: see op.go and retry.go.
 //
 // # Parts
 //
@@ -28,28 +32,35 @@
 // methods of an Object or a Handler that it is given, but never reaches the State through one, and a test checks that.
 // What a part keeps for each object or handler is a struct in the part's file, which Object or Handler embeds.
 //
-// The core calls a part in four places: dispatch.go passes it its messages, stations.go lets it hold back, refuse or
-// count handlers, Handler.gatherAll lets it check what a run has done, and Object.Apply and Object.ReindexZone tell it
-// of new values and locations.
+// The core calls a part wherever the part has a say. These are the usual places:
 //
-//	part            decides                                 uses
-//	zones           which zones are awake or held           clusterLink role grids handlers parkedHandlers
-//	waking          whether a handler may wake a zone       zones parkedHandlers
-//	parkedHandlers  when one goes on that may not           zones waking turns
-//	playerInputs    when a player's next input is used      clusterLink handlers transits
-//	lane            which steps need no Write               clusterLink reloads writes loans
-//	loans           which steps bypass the State            clusterLink reloads role lane
-//	leaving         when OnBeforeLeave runs                 clusterLink role handlers zones waking transits sessions
-//	sessions        when a session's requests are done      clusterLink writes
-//	transits        which AI runs an object that has moved  clusterLink zoneView
-//	handBacks       what goes to the next AI                clusterLink role writes
-//	draining        when waiting handlers have finished     writes handBacks
-//	releases        when a pool's instance is given up      clusterLink draining transits lane loans
-//	grids           what the grid of a parent is
+//   - State.handle passes it its messages.
 //
-// The other structs that they name are simpler, or older. clusterLink is the way out to the cluster, handlers starts
-// handlers, and turns has their lines. The rest, such as writes, role and zoneView, still hold the whole State. Make a
-// part of such a struct when you rewrite it.
+//   - stations.go lets it hold back, refuse or count handlers.
+//
+//   - Handler.gatherAll lets it check what a transaction has done. Ticks and the steps of visits do not come by there:
+//     they leave by Handler.sendTick and Handler.sendUnstored. Object.takeChanges sees the changed fields of all.
+//
+//   - Object.Apply and Object.ReindexZone tell it of new values and locations.
+//
+//     part            decides                                 uses
+//     zones           which zones are awake or held           clusterLink role grids handlers parkedHandlers
+//     waking          whether a handler may wake a zone       zones parkedHandlers
+//     parkedHandlers  when one goes on that may not           zones waking turns
+//     playerInputs    when a player's next input is used      clusterLink handlers transits
+//     lane            which steps need no Write               clusterLink reloads writes loans
+//     loans           which steps bypass the State            clusterLink reloads role lane
+//     leaving         when OnBeforeLeave runs                 clusterLink role handlers zones waking transits sessions
+//     sessions        when a session's requests are done      clusterLink writes
+//     transits        which AI runs an object that has moved  clusterLink zoneView
+//     handBacks       what goes to the next AI                clusterLink role writes
+//     draining        when waiting handlers have finished     writes handBacks
+//     releases        when a pool's instance is given up      clusterLink draining transits lane loans
+//     grids           what the grid of a parent is
+//
+// Some of the structs in the last column are no parts in this sense. clusterLink is the way out to the cluster, and
+// turns has the lines of handlers. handlers holds the State, but only offers Spawn. The others, such as writes, role
+// and zoneView, hold the whole State and use it freely. Make a part of such a struct when you rewrite it.
 //
 // # Glossary
 //
@@ -75,6 +86,9 @@
 //	cause        in holders.go, on whose behalf a handler wakes zones. It has nothing to do with a retry's
 //	parked       said of a handler that needs a sleeping zone, and may not wake it
 //	stray        an untracked change: one of an object that no handler has found or named
+//	suspect      said of an object that may have a stray of a failed handler. In suspects.go and isolation.go,
+//	             said of a message or job that may have crashed a process
+//	doomed       said of a write that is likely to be refused, and of an object whose parent was deleted
 //	lane         the array with the unanswered sets of ticks and inputs
 //	loan         the right to send the steps of one field straight to the agents
 //	report       the set that tells the State the newest of those steps
@@ -240,7 +254,7 @@
 //	inherit.go       the open writes of the role's previous process
 //	trial.go         withholding what a game sends until it has started
 //	pool.go          a seat in a pool, and its load
-//	placing.go       choosing a process of a pool
+//	placing.go       asking which process of a pool gets an instance
 //	passing.go       gathering the instances that come from other seats
 //	suspects.go      the build, by which crashes are recorded
 //

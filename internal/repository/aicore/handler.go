@@ -142,7 +142,9 @@ func (a *Handler) Perform() {
 	a.finish(reply, a.outcome(err))
 }
 
-// start waits until the run can begin. If it reports false, the handler has ended instead, or waits for a later run.
+// start waits until the run can begin. It reports false if the game's code is not to be called, in one of these ways:
+// a tick is left out, drop ends the handler silently, reject answers a call that has expired, and abort ends the run
+// with an error, after which there may be another run.
 func (a *Handler) start() bool {
 	if a.retries.total == 0 {
 		a.arrival = a.routine.Number
@@ -162,7 +164,7 @@ func (a *Handler) start() bool {
 	}
 	a.leaveLine()
 
-	if a.expired() {
+	if a.expired() { // perhaps during startAfresh, which can wait
 		a.reject(&wire.Error{Code: wire.CodeTimeout})
 		return false
 	}
@@ -176,8 +178,8 @@ func (a *Handler) start() bool {
 		return false
 	}
 
-	a.awaitDoomed()
-	a.undoSuspects()
+	a.awaitDoomed()  // only OnDisable and OnDelete wait here, and nothing refuses those
+	a.undoSuspects() // the run must not take the leftovers of a failed handler for its own changes
 	return true
 }
 

@@ -261,7 +261,7 @@ type atStartKey struct{}
 // AtStart returns a parent for Do that sets Handler.AtStart.
 func AtStart() context.Context { return context.WithValue(context.Background(), atStartKey{}, true) }
 
-// handlers is the part by which other parts start handlers.
+// handlers lets parts start handlers without reaching the State.
 type handlers struct{ s *State }
 
 // Spawn queues a handler.
