@@ -36,8 +36,9 @@
 //
 // All game code runs on the repository's loop, one handler at a time: the On methods of behaviours, and functions given to Do and
 // DoWait. Objects are used nowhere else. A handler may wait, for a call or an interest, while others run. When a client's handler
-// returns nil, its changes are sent field by field. The State and the game's AI decide about each. A set is not echoed; if it is refused,
-// the field gets its present value again. A panic in a handler is not caught.
+// returns nil, its changes are sent object by object. The State and the game's AI accept or refuse those of one object
+// together. A set is not echoed; if it is refused, its fields get their present values again. A panic in a handler is
+// not caught.
 //
 // In a game engine, call Poll in each frame. Handlers start on the thread that polls, so they may draw. Dial, Poll and
 // Close may be called on different goroutines, one after the other. But a handler that has started on a locked thread

@@ -282,6 +282,7 @@ func open(
 		Version: cfg.Version, Meta: cfg.Meta, Datagrams: !cfg.NoDatagrams && (conn == nil || conn.Datagrams()),
 		CaughtUp: cfg.CaughtUp, Draining: cfg.Draining, Connected: cfg.Connected, Login: r.login(cfg.Login),
 		Returns:     dial != nil,
+		OneSession:  dial == nil && host == nil,
 		Small:       host == nil, // in otpdtest, a seeded link must lose the values that it always has
 		Maintenance: true,
 		Visit:       r.visit,

@@ -307,6 +307,7 @@ func (w *World) Kill(name string) {
 }
 
 // Disconnect cuts a client's connection. The client notices it, and its session ends. The name can be used again.
+// A client in this world never dials again, not even one with a Login.
 func (w *World) Disconnect(name string) {
 	w.t.Helper()
 	defer w.take()()

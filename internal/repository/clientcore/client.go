@@ -53,6 +53,10 @@ type Config struct {
 	// Login is a handler for the beginning of each session. With it, a session that is lost is followed by another one.
 	Login func(ctx context.Context) error
 
+	// OneSession says that no connection can follow the first, so that the end of the session is final even with a
+	// Login.
+	OneSession bool
+
 	// Maintenance asks the agent for wire.ReasonMaintenance. Without it, such a session ends with wire.ReasonKicked.
 	Maintenance bool
 	// Visit answers an invitation to another agent, and must not keep its ticket. nil: the client gets none.
@@ -169,10 +173,15 @@ func (c *Client) Quiet() bool {
 		!c.Scheduler.Waits(func(loop.Handler) bool { return true })
 }
 
-// Close ends all waits with ErrClosed, and their handlers with that. Handlers that have not begun do not run.
+// Close ends all waits with ErrClosed, and their handlers with that. Handlers that have not begun do not run, except
+// for those of an object's life, so that each OnGenerate has its OnDisable or OnDelete.
 func (c *Client) Close() {
 	for _, r := range c.Scheduler.Close() {
-		if h, _ := r.Start.Handler().(*handler); h != nil && h.after != nil {
+		switch h, _ := r.Start.Handler().(*handler); {
+		case h == nil:
+		case h.ofLife:
+			h.runAfterClose()
+		case h.after != nil:
 			h.after(loop.ErrClosed)
 		}
 	}
@@ -244,6 +253,9 @@ func (c *Client) Goodbye() {
 		}
 		c.link.send(&wire.ClientDisconnect{})
 		c.lastWords = c.awaitsAgent() && !c.link.away() && !c.link.doubtful
+	}
+	if c.lastWords && len(c.beforeLogin.held) == 0 {
+		c.leaveWritesToServer()
 	}
 	c.fail(loop.ErrClosed)
 }

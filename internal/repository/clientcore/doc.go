@@ -9,8 +9,9 @@
 // Handlers run on the scheduler of package loop. Package repository has what a client does like an AI, such as applying
 // a value to a Go object. Prediction and the timeline are subpackages: predict, playback and stage.
 //
-// A client's handler is no transaction. It runs once, and its changes leave one by one, when it returns or waits. The
-// server judges each by itself. A handler that fails is undone as far as it has not been sent.
+// A client's handler is no transaction. It runs once, and its changes leave when it returns or waits, as one set for
+// each object. The server judges each set, move and event by itself. A handler that fails is undone as far as it has
+// not been sent.
 //
 // # Files
 //

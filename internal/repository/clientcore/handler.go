@@ -32,6 +32,7 @@ type handler struct {
 	timer    *Timer      // the timer that has fired
 	after    func(error) // is told of its end; nil: an error is reported
 	deadline int64       // of OnDisable or OnDelete, unix nanoseconds; 0 for all other handlers
+	ofLife   bool        // it is OnGenerate, OnDisable or OnDelete
 	missed   bool        // it handles a value that was set earlier, when the client was not told
 	reusable bool        // its method takes no context, so the game cannot have kept a reference to it
 
@@ -187,6 +188,13 @@ func (h *handler) failed(err error) *repository.HandlerError {
 		e.Class, e.DO = h.object.Class.Name(), h.object.ID
 	}
 	return e
+}
+
+// runAfterClose runs a handler that was queued when another one closed the client. It cannot wait or send any more.
+func (h *handler) runAfterClose() {
+	if _, err := h.invoke(); err != nil {
+		h.ended(err)
+	}
 }
 
 // Abandon implements loop.Handler.

@@ -165,3 +165,147 @@ func TestListHasOnlyItsTypeAndFollowsTheView(t *testing.T) {
 	require.Equal(t, []*coretest.AvatarCL{first}, FindAll[coretest.AvatarCL](x.c))
 	require.Empty(t, FindAll[coretest.Auth](x.c), "an UberDOG is in no list")
 }
+
+func TestCloseInAHandlerEndsTheLifeOfEachObject(t *testing.T) {
+	x := newPetTest(t, nil)
+	x.enterPet(1, "Name", "Rex")
+	x.feed(&wire.ClientEnterOwner{
+		Alias: 1, DO: coretest.PetID(1), Class: x.class.Number(), Location: coretest.StreetAt,
+		Version: do.Version{Inc: 1, N: 1}, Fields: coretest.Values(t, x.class, "Name", "Rex"),
+	})
+	x.Heard()
+
+	x.do(func(context.Context) error {
+		x.c.Goodbye()
+		x.c.Close()
+		x.c.Close()
+		return nil
+	})
+	require.Equal(t, []string{"disown Rex", "disable Rex"}, x.Heard())
+}
+
+func TestGoodbyeDoesNotTakeBackWhatItHasSent(t *testing.T) {
+	x := newClientTest(t)
+	a := x.enterOwned(1)
+	x.Heard()
+
+	x.do(func(context.Context) error {
+		a.Mood = "tired"
+		x.c.Goodbye()
+		return nil
+	})
+	require.IsType(t, &wire.ClientSet{}, x.sent()[0])
+	require.True(t, x.c.LastWords())
+	require.Equal(t, "tired", a.Mood)
+	require.Equal(t, []string{"disable Ann"}, x.Heard())
+	require.Empty(t, x.Errs)
+}
+
+func TestGoodbyeWithoutAConnectionReportsWhatIsLost(t *testing.T) {
+	x := newClientTest(t)
+	a := x.enterOwned(1)
+	x.feed(&wire.ClientToken{Token: make([]byte, 16), Linger: 30_000})
+	x.c.Lost(errors.New("the network is down"), x.now)
+
+	x.do(func(context.Context) error {
+		a.Mood = "tired"
+		x.c.Goodbye()
+		return nil
+	})
+	require.Len(t, x.Errs, 1)
+	require.ErrorIs(t, x.Errs[0], loop.ErrClosed)
+}
+
+func TestClientWithOneSessionEndsInSpiteOfItsLogin(t *testing.T) {
+	x := newPetTest(t, func(c *Config) {
+		c.Login, c.OneSession = func(context.Context) error { return nil }, true
+	})
+	x.c.Lost(errors.New("the network is down"), x.now)
+	require.ErrorIs(t, x.c.Err(), wire.CodeLinkLost)
+}
+
+func TestOnlyItsLastHandlerMayChangeAnObjectThatHasLeft(t *testing.T) {
+	x := newPetTest(t, nil)
+	p := x.enterPet(1, "Name", "Rex")
+	p.onDisable = func(ctx context.Context) {
+		deadline, _ := ctx.Deadline()
+		require.Equal(t, x.now+int64(repository.LastTime), deadline.UnixNano())
+		p.Name = "Max"
+	}
+
+	err := x.do(func(ctx context.Context) error {
+		x.c.Find(p.ID())
+		return x.c.Sleep(ctx, time.Millisecond)
+	})
+	x.leave(1, wire.LeaveMoved)
+	require.Empty(t, x.Errs)
+
+	x.tick(milli)
+	require.ErrorIs(t, *err, repository.ErrNoObject)
+}
+
+func TestChangeOfAGoObjectThatHasComeBackFromTheCacheCountsForItsNextLife(t *testing.T) {
+	x := newPetTest(t, nil)
+	x.cache = true
+	p := x.enterPet(1, "Name", "Rex")
+
+	err := x.do(func(ctx context.Context) error {
+		x.c.Find(p.ID())
+		err := x.c.Sleep(ctx, time.Millisecond)
+		x.c.Find(p.ID()).(*PetCL).Name = "Max"
+		return err
+	})
+	x.leave(1, wire.LeaveMoved)
+	require.Same(t, p, x.enterPet(1, "Name", "Rex"))
+
+	x.tick(milli)
+	require.NoError(t, *err)
+	require.Equal(t, coretest.Values(t, x.class, "Name", "Max"), x.sent()[0].(*wire.ClientSet).Fields)
+}
+
+func TestOwnerViewGetsTheVersionOfAnAcknowledgement(t *testing.T) {
+	x := newPetTest(t, nil)
+	x.feed(&wire.ClientEnterOwner{
+		Alias: 1, DO: coretest.PetID(1), Class: x.class.Number(), Location: coretest.StreetAt,
+		Version: do.Version{Inc: 1, N: 1}, Fields: coretest.Values(t, x.class, "Name", "Rex"),
+	})
+	x.do(func(context.Context) error {
+		x.c.Find(coretest.PetID(1)).(*PetCL).Name = "Max"
+		return nil
+	})
+
+	version := do.Version{Inc: 1, N: 2}
+	x.feed(&wire.ClientDone{Context: x.sent()[0].(*wire.ClientSet).Context, Version: version})
+	require.Equal(t, version, x.c.FindOwner(coretest.PetID(1)).(*PetOV).Version())
+}
+
+func TestCloseAnswersACallWhoseSetIsOpen(t *testing.T) {
+	x := newClientTest(t)
+	x.enterOwned(1)
+	x.Duel = func(_ context.Context, a *coretest.Avatar, _ string) (coretest.Answer, error) {
+		a.Mood = "brave"
+		return coretest.Answer{}, nil
+	}
+	duel := x.class.FieldByName("Duel").Number
+	x.feed(&wire.ClientCalled{Call: 9, Alias: 1, Field: duel, Args: coretest.Encode(t, "Bob")})
+	require.Len(t, x.sent(), 1)
+
+	x.c.Close()
+	require.Equal(t, []wire.Frame{&wire.ClientAnswer{Call: 9, Code: wire.CodeUnknown}}, x.sent())
+}
+
+func TestChangeThroughAVariableAfterAWaitIsSentWithinASecond(t *testing.T) {
+	x := newPetTest(t, nil)
+	x.feed(&wire.ClientEnterOwner{
+		Alias: 1, DO: coretest.PetID(1), Class: x.class.Number(), Location: coretest.StreetAt,
+		Version: do.Version{Inc: 1, N: 1}, Fields: coretest.Values(t, x.class, "Name", "Rex"),
+	})
+	own := x.c.Find(coretest.PetID(1)).(*PetCL)
+	x.do(func(ctx context.Context) error { return x.c.Sleep(ctx, 2*time.Second) })
+	x.tick(coretest.Second)
+	x.tick(coretest.Second)
+
+	own.Name = "Max"
+	x.tick(coretest.Second)
+	require.Equal(t, coretest.Values(t, x.class, "Name", "Max"), x.sent()[0].(*wire.ClientSet).Fields)
+}

@@ -36,6 +36,7 @@ type PetCL struct {
 	w           *coretest.World
 	cache, late bool
 	visits      int // what only this Go object knows
+	onDisable   func(context.Context)
 }
 
 func (p *PetCL) Cacheable() bool  { return p.cache }
@@ -44,7 +45,12 @@ func (p *PetCL) OnGenerate() {
 	p.visits++
 	p.w.Note("generate %s %q visit %d", p.Name, p.Trick, p.visits)
 }
-func (p *PetCL) OnDisable()      { p.w.Note("disable %s", p.Name) }
+func (p *PetCL) OnDisable(ctx context.Context) {
+	p.w.Note("disable %s", p.Name)
+	if p.onDisable != nil {
+		p.onDisable(ctx)
+	}
+}
 func (p *PetCL) OnDelete()       { p.w.Note("delete %s", p.Name) }
 func (p *PetCL) OnTrick(string)  { p.w.Note("%s does %s", p.Name, p.Trick) }
 func (p *PetCL) OnBark(s string) { p.w.Note("%s barks %s", p.Name, s) }

@@ -154,7 +154,7 @@ func (o *Object) runLifeHandler(l repository.Life) {
 		return
 	}
 
-	h := &handler{what: l.String(), object: o, task: l.Task(o.Behaviour, o.Instance)}
+	h := &handler{what: l.String(), object: o, task: l.Task(o.Behaviour, o.Instance), ofLife: true}
 	if o.Gone {
 		h.deadline = o.c.Now() + int64(repository.LastTime)
 	}

@@ -119,7 +119,7 @@ func (v *ownerView) end(l repository.Life) {
 }
 
 func (v *ownerView) runLifeHandler(l repository.Life) {
-	v.o.c.spawn(&handler{what: l.String(), object: v.o, ownerView: v, task: l.Task(v.behaviour, v.inst)})
+	v.o.c.spawn(&handler{what: l.String(), object: v.o, ownerView: v, task: l.Task(v.behaviour, v.inst), ofLife: true})
 }
 
 // checkUnchanged is the error of a handler that set fields of an owner view, which are never sent.

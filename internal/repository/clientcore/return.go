@@ -231,7 +231,8 @@ func (c *Client) tellConnected(connected bool) {
 func (c *Client) end(err error) {
 	var eject *EjectError
 	first := !c.ready && c.sessions == 0
-	if c.failure != nil || c.Config.Login == nil || first ||
+	isLast := c.Config.Login == nil || c.Config.OneSession
+	if c.failure != nil || isLast || first ||
 		errors.As(err, &eject) && eject.Reason.Info().Advice == wire.AdviceStay {
 		c.fail(err)
 		return

@@ -294,6 +294,16 @@ func (c *Client) lose(err error, lost func(request any) bool) {
 	}
 }
 
+// leaveWritesToServer stops waiting for the answers to the writes that precede a goodbye. The server still handles
+// them, so they are neither taken back nor reported.
+func (c *Client) leaveWritesToServer() {
+	for _, w := range repository.RequestsOf[*write](&c.Requests) {
+		if w.done == nil {
+			c.settle(w, nil)
+		}
+	}
+}
+
 // noteQueuedSent notes that the requests which have waited for a connection have left.
 func (c *Client) noteQueuedSent() {
 	for _, request := range c.Requests.Open {
