@@ -119,3 +119,35 @@ func TestDeadlineIsByTheRepositorysClock(t *testing.T) {
 		})
 	}
 }
+
+// A handler that has slept cannot run again, and its timers still wait for the transaction that starts them.
+func TestTimerOfAHandlerThatHasWaitedBeginsWhenItsTransactionIsOver(t *testing.T) {
+	x := newAITest(t)
+	a := x.made("Flippy", Place{})
+	var fired []string
+	start := func(name string) {
+		x.a.After(0, func(context.Context) error {
+			fired = append(fired, name)
+			return nil
+		})
+	}
+	x.do(func(ctx context.Context) error {
+		require.NoError(t, x.a.Sleep(ctx, 0))
+		x.find(a).HP = 5
+		start("with the set")
+		require.NoError(t, x.a.Sleep(ctx, 0))
+
+		start("after the set")
+		return x.a.Sleep(ctx, time.Hour)
+	})
+
+	x.tick(1)
+	set := x.one()
+	x.tick(1)
+	require.Empty(t, fired)
+
+	x.accept(set)
+	x.tick(1)
+	x.tick(1)
+	require.Equal(t, []string{"with the set", "after the set"}, fired)
+}
