@@ -26,6 +26,8 @@ type op struct {
 	fields   fields.Map            // opSet, opEvent
 	old      []repository.OldValue // opSet: the values before, of stored fields
 	from, to do.Location           // opMove
+
+	needsAnswer bool // opSet: even latest values go on the stream, where the agent answers each set
 }
 
 // setOf makes the values of a set the saved ones of the record, and returns its op. The Go object has them already.

@@ -486,6 +486,7 @@ func (c *Client) receiveDeclare(alias uint32, id do.ID, class uint32) error {
 func (c *Client) receiveLeave(alias uint32, reason wire.LeaveReason, mark func(*Object)) {
 	if o := c.byAlias[alias]; o != nil {
 		mark(o)
+		o.touchMirror()
 		c.leave(o, reason)
 	}
 }

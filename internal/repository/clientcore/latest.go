@@ -36,7 +36,7 @@ const (
 
 // onlyLatest reports whether a write can travel as latest values: a single set of such fields.
 func onlyLatest(w *write) bool {
-	if len(w.ops) != 1 || w.ops[0].kind != opSet {
+	if len(w.ops) != 1 || w.ops[0].kind != opSet || w.ops[0].needsAnswer {
 		return false
 	}
 	p := &w.ops[0]

@@ -38,5 +38,9 @@ func (c *Client) gameSchema() *do.Schema {
 	return c.Config.Registry.Schema()
 }
 
+// ExpectSchema is called before the hello, with the cluster's schema as another session has received it, or nil. The
+// agent then sends its schema only if that has changed.
+func (c *Client) ExpectSchema(s *do.Schema) { c.cluster = s }
+
 // OpenedByLogin has an interest treated as one that Login itself has opened.
 func (c *Client) OpenedByLogin(h *Handle) { h.ofLogin = true }
