@@ -1,6 +1,10 @@
 package main
 
 import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
 	"syscall"
 	"testing"
 
@@ -21,6 +25,50 @@ func TestSessionMovesToAnotherDaemon(t *testing.T) {
 func TestPlayerGoesOnWithAnotherDaemon(t *testing.T) {
 	t.Parallel()
 	require.Equal(t, 2, goOnElsewhere(t, func(one, two *server) { end(two, one.addr) }))
+}
+
+// The REPL and a bot follow their sessions, and keep their heroes without another login.
+func TestReplAndBotFollowTheirSessions(t *testing.T) {
+	t.Parallel()
+	db := testpg.URL(t)
+	one := &inn{t: t, server: serveWith(t, db)}
+	one.host()
+	two := serveWith(t, db)
+
+	play := func(name string, command ...string) *process {
+		script := filepath.Join(t.TempDir(), "earn.otpd")
+		text := fmt.Sprintf(`timeout %v
+			call Auth.SignUp {"Name": %q, "Password": "correct horse"}
+			own Hero as me
+			call me.Earn 1
+			expect me.Mood "moved"
+			call me.Earn 1
+			expect me.Gold 2`, patience, name)
+		require.NoError(t, os.WriteFile(script, []byte(text), 0o600))
+		return start(t, nil, otpd(t), append(command, script, "--data="+two.data)...)
+	}
+	players := []*process{play("remy", "repl", "--file"), play("robo", "bots", "-n1")}
+
+	var heroes []string
+	one.until(func() bool {
+		found := start(t, nil, otpd(t), "object", "find", "Hero", "--data="+one.data)
+		found.wait()
+		heroes = regexp.MustCompile(`[0-9a-f-]{36}`).FindAllString(found.out.String(), -1)
+		return len(heroes) == len(players)
+	}, "both players have logged in")
+	operate := func(command string) {
+		script := filepath.Join(t.TempDir(), "ai.otpd")
+		text := fmt.Sprintf("timeout %v\n"+command+"\n"+command, patience, heroes[0], heroes[1])
+		require.NoError(t, os.WriteFile(script, []byte(text), 0o600))
+		start(t, nil, otpd(t), "repl", "--ai", "--data="+one.data, "--file="+script).succeeds()
+	}
+	operate("expect %s.Gold 1")
+
+	end(two, "")
+	operate(`set %s.Mood "moved"`)
+	for _, p := range players {
+		p.succeeds()
+	}
 }
 
 // end drains a daemon, whose players are sent to an address.

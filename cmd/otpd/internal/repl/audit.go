@@ -2,9 +2,8 @@ package repl
 
 import (
 	"context"
-	"encoding/hex"
+	"errors"
 
-	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/wire"
 )
@@ -12,33 +11,29 @@ import (
 // Auditor adds a change to the audit log before it is made. end completes the entry.
 type Auditor func(ctx context.Context, change api.ReplChange) (end func(api.Outcome), err error)
 
-// audit tells the Auditor of a frame that an AI is about to send, if that changes something.
-func (s *session) audit(ctx context.Context, encoded []byte) (end func(api.Outcome), err error) {
-	if p, isAI := s.carrier.(*process); isAI && s.auditor != nil {
-		if change := p.changeOf(encoded); change.Verb != "" {
-			return s.auditor(ctx, change)
-		}
+// askAudited is ask for a request that changes something. The Auditor is told first, if the session is an AI's.
+func (s *session) askAudited(ctx context.Context, change api.ReplChange, start func(request)) ([]byte, error) {
+	if s.auditor == nil || !s.isAI() {
+		return s.ask(ctx, start)
 	}
-	return func(api.Outcome) {}, nil
+
+	end, err := s.auditor(ctx, change)
+	if err != nil {
+		return nil, err
+	}
+	result, err := s.ask(ctx, start)
+	end(outcomeOf(err))
+	return result, err
 }
 
-// changeOf describes a frame. The result has no verb if the frame changes nothing.
-func (p *process) changeOf(encoded []byte) (change api.ReplChange) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-
-	frame, _, _ := wire.NextFrame(encoded) // send reports the error
-	switch f := frame.(type) {
-	case *wire.ClientSet:
-		change = api.ReplChange{Verb: "set", Fields: hex.EncodeToString(f.Fields)}
-		change.Object, _ = p.target(f.Ref)
-	case *wire.ClientCall:
-		args := fields.MapOf(fields.Pair{Number: f.Field, Value: f.Args})
-		change = api.ReplChange{Verb: "call", Fields: hex.EncodeToString(args)}
-		change.Object, _ = p.target(f.Ref)
-	case *wire.ClientMove:
-		change = api.ReplChange{Verb: "move", Location: f.Location.String()}
-		change.Object, _ = p.target(f.Ref)
+// outcomeOf says what the error of a request means for its change.
+func outcomeOf(err error) api.Outcome {
+	r, refused := errors.AsType[*refusal](err)
+	switch {
+	case err == nil:
+		return api.OutcomeDone
+	case refused && r.Code != wire.CodeUnknown && r.Code != wire.CodeLinkLost && r.Code != wire.CodeGone:
+		return api.OutcomeRefused
 	}
-	return change
+	return api.OutcomeUnknown
 }

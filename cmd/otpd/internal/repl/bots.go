@@ -16,6 +16,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/examples/tavern"
 	"github.com/otpd/otpd/internal/daemon/printable"
 	"github.com/otpd/otpd/internal/operator/api"
@@ -52,10 +53,12 @@ func Bots(ctx context.Context, cfg BotsConfig) error {
 	if err != nil {
 		return err
 	}
-	// With a token, the server keeps for a bot what it keeps for a client that may reconnect.
-	b := &bots{dialer: dialer{Server: cfg.Server, reads: wire.ReadsToken}, script: sc, out: cfg.Out, lines: map[int]*timing{}, failures: map[string]bool{}}
-	if p, _, err := b.dial(ctx); err == nil { // it has fetched the schema for all
-		p.close()
+	b := &bots{
+		dialer: dialer{Server: cfg.Server}, script: sc, out: cfg.Out,
+		lines: map[int]*timing{}, failures: map[string]bool{},
+	}
+	if _, s, err := b.dial(ctx, func(string) {}); err == nil { // it has fetched the schema for all
+		s.close()
 	} else if !cfg.Again {
 		return err
 	}
@@ -102,24 +105,27 @@ type bots struct {
 	made                   int             // inputs
 	sessions, lost, onQUIC int
 	played                 time.Duration // by all sessions
+	bytesIn, bytesOut      uint64        // of their frames
 }
 
 // maxKinds is how many different failures are printed.
 const maxKinds = 20
 
 func (b *bots) play(ctx context.Context, n int) (err error) {
-	p, classes, err := b.dial(ctx)
+	p, s, err := b.dial(ctx, func(string) {})
 	if err != nil {
 		return err
 	}
-	s := newSession(p, classes, func(string) {})
 	defer func(began time.Time) {
-		if s.close(); !errors.Is(err, errEnded) && s.unanswered() {
-			err = fmt.Errorf("%w: the server has stopped confirming its inputs", errEnded)
+		if !errors.Is(err, errEnded) {
+			err = cmp.Or(s.withView(p.checkAlive), err)
 		}
-		b.ended(s, time.Since(began), err)
+		s.close()
+		b.ended(p, time.Since(began), err)
 	}(time.Now())
-	s.number, s.confirmed = n, b.inputs.Add
+
+	s.number = n
+	p.run(func() { p.confirmed = b.inputs.Add })
 	return b.script.run(ctx, b.script.steps, func(st *step) error {
 		for {
 			began := time.Now()
@@ -184,11 +190,14 @@ func (b *bots) count(st *step, took time.Duration, err error) {
 	}
 }
 
-func (b *bots) ended(s *session, played time.Duration, err error) {
+// ended adds a player, whose session is closed, to the summary.
+func (b *bots) ended(p *player, played time.Duration, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.sessions, b.made, b.played = b.sessions+1, b.made+s.made, b.played+played
-	if s.datagrams {
+	b.sessions, b.made, b.played = b.sessions+1, b.made+p.made, b.played+played
+	b.bytesIn += p.core.Traffic().BytesIn
+	b.bytesOut += p.core.Traffic().BytesOut
+	if p.repo.Carrier() == client.QUIC {
 		b.onQUIC++
 	}
 	if errors.Is(err, errEnded) {
@@ -212,7 +221,8 @@ func (b *bots) summary(took time.Duration, server string) {
 		fmt.Fprintf(w, "inputs\t%d of %d confirmed, p50 %.1f ms, p99 %.1f ms\n", b.inputs.Count(), b.made, milliseconds(&b.inputs, 0.5), milliseconds(&b.inputs, 0.99))
 	}
 	kB := 1000 * max(b.played, time.Millisecond).Seconds()
-	fmt.Fprintf(w, "traffic\t%.1f kB/s to each player, %.1f kB/s from each\n", float64(b.in.Load())/kB, float64(b.dialer.out.Load())/kB)
+	in, out := float64(b.bytesIn)/kB, float64(b.bytesOut)/kB
+	fmt.Fprintf(w, "traffic\t%.1f kB/s to each player, %.1f kB/s from each\n", in, out)
 	program, kernel := cputime.Parts()
 	fmt.Fprintf(w, "bots\t%.2f cores\nserver\t%s\n", (program+kernel).Seconds()/took.Seconds(), server)
 	_ = w.Flush() // nobody may be reading

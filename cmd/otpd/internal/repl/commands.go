@@ -1,8 +1,8 @@
 package repl
 
 import (
-	"cmp"
 	"context"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -18,6 +18,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/operator/api"
+	"github.com/otpd/otpd/wire"
 )
 
 type command struct {
@@ -79,9 +81,9 @@ func (s *session) target(ctx context.Context, verb, path string) (*object, *do.F
 	if err != nil {
 		return nil, nil, err
 	}
-	f, err := findField(o.class, fieldName)
+	f, err := findField(o.Class, fieldName)
 	if err == nil && commandFor(f) != verb {
-		err = fmt.Errorf("use %s for %s.%s", commandFor(f), o.class, f.Name)
+		err = fmt.Errorf("use %s for %s.%s", commandFor(f), o.Class, f.Name)
 	}
 	return o, f, err
 }
@@ -108,18 +110,24 @@ func (s *session) write(ctx context.Context, verb, args string) error {
 			return err
 		}
 	}
-	result, err := s.ask(ctx, o.id+"."+f.Name, value)
-	switch {
-	case err != nil:
-	case verb == "call":
-		s.result = result
-		s.print(string(result))
-	case verb == "set":
-		s.mu.Lock()
-		o.written[f.Name], err = json.Marshal(value)
-		s.mu.Unlock()
+	encoded, err := wire.ParseFieldJSON(f, value)
+	if err != nil {
+		return &refusal{wire.CodeMalformed, err.Error()}
 	}
-	return err
+
+	set := fields.MapOf(fields.Pair{Number: f.Number, Value: encoded})
+	change := api.ReplChange{Verb: "set", Object: o.ID, Fields: hex.EncodeToString(set)}
+	if verb == "call" {
+		change.Verb = "call"
+	}
+	result, err := s.askAudited(ctx, change, func(r request) { s.peer.write(r, o, f, encoded) })
+	if err != nil || verb != "call" {
+		return err
+	}
+
+	s.result = wire.AppendValueJSON(nil, f.Reply, result)
+	s.print(string(s.result))
+	return nil
 }
 
 var naming = regexp.MustCompile(`^(\S+)\s+as\s+([A-Za-z_]\w*)$`)
@@ -132,16 +140,17 @@ func (s *session) name(ctx context.Context, owned bool, args string) error {
 	if m[2] == "n" || m[2] == "result" {
 		return fmt.Errorf("$%s has a meaning of its own: choose another name", m[2])
 	}
-	if _, err := findClass(s.schema, m[1]); err != nil {
+	class, err := findClass(s.schema, m[1])
+	if err != nil {
 		return err
 	}
 	return s.await(ctx, func() error {
-		all := slices.DeleteFunc(s.inView(m[1]), func(o *object) bool { return o.owned != owned })
+		all := slices.DeleteFunc(s.inView(class), func(o *object) bool { return o.known.owned != owned })
 		switch {
 		case len(all) > 0 && owned:
-			s.names[m[2]] = all[len(all)-1].id
+			s.names[m[2]] = all[len(all)-1].ID
 		case len(all) > 0:
-			s.names[m[2]] = all[rand.IntN(len(all))].id
+			s.names[m[2]] = all[rand.IntN(len(all))].ID
 		case owned:
 			return fmt.Errorf("you own no %s", m[1])
 		default:
@@ -152,18 +161,16 @@ func (s *session) name(ctx context.Context, owned bool, args string) error {
 }
 
 // place parses PARENT ZONE...
-func (s *session) place(args string) (parent string, zones []uint32, err error) {
+func (s *session) place(args string) (parent do.ID, zones []do.Zone, err error) {
 	name, rest := cutWord(args)
 	for word := range strings.FieldsSeq(rest) {
 		z, err := strconv.ParseUint(word, 10, 32)
 		if err != nil {
-			return "", nil, fmt.Errorf("%q is not a zone number", word)
+			return do.ID{}, nil, fmt.Errorf("%q is not a zone number", word)
 		}
-		zones = append(zones, uint32(z))
+		zones = append(zones, do.Zone(z))
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	parent, err = s.idOf(name)
+	s.peer.run(func() { parent, err = s.idOf(name) })
 	return parent, zones, err
 }
 
@@ -172,10 +179,12 @@ func (s *session) open(ctx context.Context, args string) error {
 	if err != nil {
 		return err
 	}
-	if len(zones) == 0 && !s.isAI {
+	if len(zones) == 0 && !s.isAI() {
 		return errors.New("a player has to name the zones")
 	}
-	return s.interest(ctx, "AddInterest", map[string]any{"parent": parent, "zones": zones})
+
+	_, err = s.ask(ctx, func(r request) { s.peer.open(r, parent, zones) })
+	return err
 }
 
 func (s *session) follow(ctx context.Context, args string) error {
@@ -183,26 +192,26 @@ func (s *session) follow(ctx context.Context, args string) error {
 	if err != nil {
 		return err
 	}
-	return s.interest(ctx, "Follow", map[string]any{"do": o.id})
-}
-
-func (s *session) interest(ctx context.Context, method string, body map[string]any) error {
-	body["handle"] = s.handles + 1
-	_, err := s.ask(ctx, method, body)
-	if err == nil {
-		s.handles++
+	p, isPlayer := s.peer.(*player)
+	if !isPlayer {
+		return errOnlyPlayers
 	}
+
+	_, err = s.ask(ctx, func(r request) { p.follow(r, o) })
 	return err
 }
 
 func (s *session) closeInterest(ctx context.Context, _ string) error {
-	if s.handles == 0 {
-		return errors.New("no interest is open")
-	}
-	_, err := s.ask(ctx, "RemoveInterest", map[string]any{"handle": s.handles})
-	if err == nil {
-		s.handles--
-	}
+	_, err := s.ask(ctx, func(r request) {
+		switch p, isPlayer := s.peer.(*player); {
+		case !s.peer.hasInterest():
+			r.finish(errors.New("no interest is open"))
+		case !isPlayer:
+			r.finish(errOnlyPlayers)
+		default:
+			p.closeInterest(r)
+		}
+	})
 	return err
 }
 
@@ -219,47 +228,50 @@ func (s *session) move(ctx context.Context, args string) error {
 	if err != nil {
 		return err
 	}
-	to := fmt.Sprintf("%s/%d", parent, zones[0])
-	if _, err = s.ask(ctx, "Move", map[string]any{"do": o.id, "location": to}); err == nil {
-		s.mu.Lock()
-		o.location = to
-		s.mu.Unlock()
+	if parent.IsZero() || parent == o.ID {
+		return &refusal{wire.CodeMalformed, "the parent has to be another object"}
 	}
+
+	to := do.Location{Parent: parent, Zone: zones[0]}
+	change := api.ReplChange{Verb: "move", Object: o.ID, Location: to.String()}
+	_, err = s.askAudited(ctx, change, func(r request) { s.peer.move(r, o, to) })
 	return err
 }
 
-func (s *session) list(_ context.Context, class string) error {
-	if _, err := findClass(s.schema, class); err != nil && class != "" {
+func (s *session) list(_ context.Context, name string) error {
+	class, err := findClass(s.schema, name)
+	if err != nil && name != "" {
 		return err
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	all := s.inView(class)
-	for _, o := range all {
-		s.print(s.describe(o))
-	}
-	switch {
-	case len(all) > 0:
-	case s.handles > 0:
-		s.print("nothing is in view")
-	case s.isAI:
-		s.print("nothing is in view: no interest is open. Try open #1, with the id of your world")
-	default:
-		s.print("nothing is in view: no interest is open. Log in, then use follow or open")
-	}
+
+	s.peer.run(func() {
+		all := s.inView(class)
+		for _, o := range all {
+			s.print(s.describe(o))
+		}
+		switch {
+		case len(all) > 0:
+		case s.peer.hasInterest():
+			s.print("nothing is in view")
+		case s.isAI():
+			s.print("nothing is in view: no interest is open. Try open #1, with the id of your world")
+		default:
+			s.print("nothing is in view: no interest is open. Log in, then use follow or open")
+		}
+	})
 	return nil
 }
 
-// describe returns an object's line in a list. Its caller holds mu.
+// describe returns an object's line in a list. It uses the view.
 func (s *session) describe(o *object) string {
-	text := o.class.Name() + " " + o.id
-	if o.location != "" {
-		text += " at " + o.location
+	text := o.Class.Name() + " " + o.ID.String()
+	if !o.At.IsZero() {
+		text += " at " + o.At.String()
 	}
-	if name := s.nameOf(o); name != o.id && s.uberdogs[o.id] == nil {
+	if name := s.nameOf(o); name != o.ID.String() && !o.UberDOG {
 		text += " as " + name
 	}
-	if o.owned {
+	if o.known.owned {
 		text += " (yours)"
 	}
 	return text
@@ -271,22 +283,24 @@ func (s *session) get(ctx context.Context, path string) error {
 	if err != nil {
 		return err
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if one {
-		value, err := s.read(path)
-		if err == nil {
-			s.print(string(value))
+
+	return s.withView(func() error {
+		if one {
+			value, err := s.read(path)
+			if err == nil {
+				s.print(string(value))
+			}
+			return err
 		}
-		return err
-	}
-	s.print(s.describe(o))
-	for _, f := range o.class.Fields() {
-		if value := o.value(f); value != nil {
-			s.print(fmt.Sprintf("  %s %s", f.Name, value))
+
+		s.print(s.describe(o))
+		for _, f := range o.Class.Stored() {
+			if value := o.value(f); value != nil {
+				s.print(fmt.Sprintf("  %s %s", f.Name, wire.AppendFieldJSON(nil, f, value)))
+			}
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
 // refetchEvery is how often an AI asks for a value that it expects.
@@ -309,16 +323,14 @@ func (s *session) expect(ctx context.Context, args string) error {
 		}
 		return err
 	}
-	if !s.isAI {
+	if !s.isAI() {
 		return s.await(ctx, check)
 	}
 	for end := time.Now().Add(s.timeout); ; {
 		if _, err := s.fetch(ctx, name); err != nil {
 			return err
 		}
-		s.mu.Lock()
-		err := check()
-		s.mu.Unlock()
+		err := s.withView(check)
 		if err == nil || time.Now().After(end) {
 			return err
 		}
@@ -351,27 +363,24 @@ func exact(value any) any {
 	return value
 }
 
-func (s *session) setWatch(_ context.Context, what string) (err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	switch what {
-	case "":
-		s.watch = "*"
-	case "off":
-		s.watch = ""
-	default:
-		s.watch, err = s.idOf(what)
-	}
-	return err
+func (s *session) setWatch(_ context.Context, what string) error {
+	return s.withView(func() (err error) {
+		s.watchAll = what == ""
+		s.watched = do.ID{}
+		if what != "" && what != "off" {
+			s.watched, err = s.idOf(what)
+		}
+		return err
+	})
 }
 
 func (s *session) classes(_ context.Context, name string) error {
 	if name == "" {
 		for _, c := range s.schema.Classes() {
 			line := c.Name()
-			for id, o := range s.uberdogs {
-				if o.class == c {
-					line += " (UberDOG " + id + ")"
+			for _, u := range s.schema.UberDOGs() {
+				if u.Class == c.Name() {
+					line += " (UberDOG " + u.ID.String() + ")"
 				}
 			}
 			s.print(line)
@@ -402,61 +411,70 @@ func (s *session) setTimeout(_ context.Context, args string) error {
 }
 
 // idOf returns the id of a name that the script gave, of an id with or without quotes, of an UberDOG's class, or of a class of which
-// one object is in view. Its caller holds mu.
-func (s *session) idOf(name string) (string, error) {
+// one object is in view. It uses the view.
+func (s *session) idOf(name string) (do.ID, error) {
 	if id, ok := s.names[name]; ok {
 		return id, nil
 	}
 	for _, prefix := range []string{"", "#"} { // 7 is #7, as in the other commands of otpd
 		if id, err := do.ParseID(prefix + strings.Trim(name, `"`)); err == nil {
-			return id.String(), nil
-		}
-	}
-	for id, o := range s.uberdogs {
-		if o.class.Name() == name {
 			return id, nil
 		}
 	}
-	if s.schema.Class(name) == nil {
-		return "", fmt.Errorf("%q is neither a name given by own or find, nor an id, nor a class", name)
+	for id, o := range s.uberdogs {
+		if o.Class.Name() == name {
+			return id, nil
+		}
 	}
-	all := s.inView(name)
+
+	class := s.schema.Class(name)
+	if class == nil {
+		return do.ID{}, fmt.Errorf("%q is neither a name given by own or find, nor an id, nor a class", name)
+	}
+	all := s.inView(class)
 	if len(all) != 1 {
-		return "", fmt.Errorf("%d objects of class %s are in view: use find %[2]s as NAME, or an id from list", len(all), name)
+		const advice = "use find %[2]s as NAME, or an id from list"
+		return do.ID{}, fmt.Errorf("%d objects of class %s are in view: "+advice, len(all), name)
 	}
-	return all[0].id, nil
+	return all[0].ID, nil
 }
 
-// object returns an object in view, or an UberDOG. Its caller holds mu.
+// object returns an object in view, or an UberDOG. It uses the view.
 func (s *session) object(name string) (*object, error) {
 	id, err := s.idOf(name)
 	if err != nil {
 		return nil, err
 	}
-	if o := cmp.Or(s.uberdogs[id], s.objects[id]); o != nil {
+	if o := s.find(id); o != nil {
 		return o, nil
 	}
 	return nil, fmt.Errorf("%s is not in view", name)
 }
 
 // fetch returns an object. An AI first asks for its present values, since it may read any object and hears only of broadcast fields.
-func (s *session) fetch(ctx context.Context, name string) (*object, error) {
-	s.mu.Lock()
-	id, err := s.idOf(name)
-	s.mu.Unlock()
-	if err == nil && s.isAI && s.uberdogs[id] == nil {
-		_, err = s.ask(ctx, "AddInterest", map[string]any{"handle": lookUp, "parent": id})
-	}
+func (s *session) fetch(ctx context.Context, name string) (o *object, err error) {
+	var id do.ID
+	s.peer.run(func() {
+		id, err = s.idOf(name)
+		o = s.find(id)
+	})
 	if err != nil {
 		return nil, err
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.introduce(s.objects[id])
-	return s.object(id)
+
+	if p, isAI := s.peer.(*process); isAI && (o == nil || !o.UberDOG) {
+		if _, err := s.ask(ctx, func(r request) { p.lookUp(r, id) }); err != nil {
+			return nil, err
+		}
+		p.run(func() { o = s.find(id) })
+	}
+	if o == nil {
+		return nil, fmt.Errorf("%s is not in view", id)
+	}
+	return o, nil
 }
 
-// read returns the value of OBJECT.FIELD, or of a member of it. Its caller holds mu.
+// read returns the value of OBJECT.FIELD, or of a member of it. It uses the view.
 func (s *session) read(path string) (json.RawMessage, error) {
 	name, rest, _ := strings.Cut(path, ".")
 	fieldName, members, _ := strings.Cut(rest, ".")
@@ -464,12 +482,12 @@ func (s *session) read(path string) (json.RawMessage, error) {
 	if err != nil {
 		return nil, err
 	}
-	f, err := findField(o.class, fieldName)
+	f, err := findField(o.Class, fieldName)
 	if err != nil {
 		return nil, err
 	}
 	if value := o.value(f); value != nil {
-		return member(value, members)
+		return member(wire.AppendFieldJSON(nil, f, value), members)
 	}
 	return nil, fmt.Errorf("%s.%s: %w", name, f.Name, errUnset)
 }

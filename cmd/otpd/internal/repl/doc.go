@@ -1,5 +1,7 @@
 // Package repl is otpd repl and otpd bots: a small language for playing in any world, without its Go types.
+// docs/games/repl.md has the language.
 //
-// A session exchanges frames of the client protocol with an agent (player.go), or as an AI with the bus (process.go). Its commands are
-// JSON, which wire.JSON translates. Values stay encoded until a command reads them (session.go). docs/games/repl.md has the language.
+// A session runs commands (commands.go), and reaches the world through its peer. A player's peer is the Go client,
+// with a Mirror in the place of Go types (player.go, inputs.go). An AI's peer is a member of the bus (process.go).
+// Either one keeps the session's view up to date (view.go).
 package repl

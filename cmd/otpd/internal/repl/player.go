@@ -1,35 +1,27 @@
 package repl
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
+	"log/slog"
 	"net/http"
-	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
+	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/internal/daemon"
-	"github.com/otpd/otpd/internal/sys/sleep"
+	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/clientcore"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/transport"
 	"github.com/otpd/otpd/wire"
 )
-
-// carrier exchanges the frames of the client protocol.
-type carrier interface {
-	send(frame []byte) error                                 // for any goroutine
-	listen(ctx context.Context, take func(wire.Frame)) error // until the connection or ctx ends
-	close()
-}
 
 // Server says where players connect.
 type Server struct {
@@ -42,10 +34,8 @@ type Server struct {
 // dialer connects players, who share its sockets and its schema.
 type dialer struct {
 	Server
-	reads   wire.Reads // besides what every session reads
-	quic    transport.Dialer
+	sockets client.Dialer
 	schema  atomic.Pointer[do.Schema] // the newest that the server has sent
-	in, out atomic.Int64              // bytes of frames
 
 	askOnce sync.Once
 	info    daemon.ClientInfo // Set by askOnce.
@@ -71,266 +61,307 @@ func (d *dialer) noRelocate() bool {
 	return d.info.NoRelocate
 }
 
-// player is a client's connection.
-type player struct {
-	*dialer
-	conn      transport.Conn
-	stream    *transport.Reader
-	unread    []byte        // whole frames
-	received  atomic.Uint64 // frames on the stream, which heartbeats acknowledge
-	beat      time.Duration // between two heartbeats; 0: not welcomed yet
-	roundTrip time.Duration // of the hello
-	writing   sync.Mutex
-}
+// dial returns a player whom the server has welcomed, and the session for its commands.
+func (d *dialer) dial(ctx context.Context, print func(line string)) (*player, *session, error) {
+	p := &player{dialer: d, view: newView(print), connected: true, stopped: make(chan struct{})}
+	p.steering = map[*clientcore.Object]*steering{}
 
-// dial returns a player whom the server has welcomed, and the schema of that session.
-func (d *dialer) dial(ctx context.Context) (_ *player, s *do.Schema, err error) {
-	ctx, cancel := context.WithTimeout(ctx, defaultTimeout)
-	defer cancel()
-	p := &player{dialer: d}
-	for again := true; again; again = errors.Is(err, transport.ErrRefused) && sleep.For(ctx, 200*time.Millisecond) {
-		switch cfg := (transport.DialConfig{TLS: d.TLS}); d.Carrier {
-		case "quic":
-			p.conn, err = d.quic.Dial(ctx, d.Addr, cfg)
-		case "websocket":
-			p.conn, err = transport.DialTLS(ctx, d.Addr, cfg)
-		default:
-			p.conn, err = transport.DialAny(ctx, &d.quic, d.Addr, cfg)
-		}
+	// Without a Login the client resumes its session, but never starts another one.
+	cfg := client.Config{
+		Registry: do.NewRegistry(), Version: d.Version, Meta: "otpd repl", Dialer: &d.sockets,
+		Log: slog.New(slog.DiscardHandler),
+		Connected: func(_ context.Context, connected bool) error {
+			p.connected = connected
+			return nil
+		},
 	}
-	if err != nil {
+	if carrier := client.Carrier(d.Carrier); carrier == client.QUIC || carrier == client.WebSocket {
+		cfg.Carrier = carrier
+	}
+
+	ctx, cancel := context.WithTimeout(clientcore.WithUntyped(ctx, p), defaultTimeout)
+	defer cancel()
+	repo, err := client.Dial(ctx, d.Addr, cfg)
+	eject, ejected := errors.AsType[*client.EjectError](err)
+	switch {
+	case ejected && eject.Reason == wire.ReasonNotReady:
+		return nil, nil, fmt.Errorf("%s has no classes yet: start the game", d.Addr)
+	case ejected:
+		return nil, nil, endedBy(err)
+	case err != nil:
 		return nil, nil, err
 	}
-	p.stream = transport.NewReader(p.conn, wire.MaxFrame)
-	defer context.AfterFunc(ctx, func() { _ = p.conn.Close(0, "no welcome in time") })()
-	if s, err = p.greet(); err != nil {
-		_ = p.conn.Close(0, transport.Goodbye) // it may have ended already
+
+	p.repo = repo
+	p.noRelocate = d.noRelocate()
+	schema := p.core.Schema()
+	d.schema.Store(schema)
+	for _, u := range schema.UberDOGs() {
+		record, err := p.core.ReachUberDOG(u.ID)
+		if err != nil {
+			repo.Close()
+			return nil, nil, err
+		}
+		p.view.uberdogs[u.ID] = &object{Record: &record.Record, complete: true}
 	}
-	return p, s, err
+	return p, newSession(p, p.view, schema), nil
 }
 
-// greet says hello, and again with the server's schema if that is news.
-func (p *player) greet() (*do.Schema, error) {
-	reads := p.reads | wire.ReadsAll | wire.ReadsPatches | wire.ReadsLatestBatch | wire.ReadsLonger
-	reads |= wire.ReadsMaintenance
-	for s, early := p.schema.Load(), false; ; early = true {
-		var sum [32]byte
-		if s != nil {
-			sum = s.Fingerprint()
+// player is the peer of a player's session: the Go client, with the view in the place of a game's Go types.
+type player struct {
+	// Set by dial, then read-only.
+	dialer  *dialer
+	repo    *client.Repository
+	core    *clientcore.Client
+	loop    *loop.Loop
+	stopped chan struct{} // closed when the client's loop has returned
+
+	noRelocate bool // the agent ejects a player who moves an object
+
+	// Owned by the client's loop.
+	view      *view
+	connected bool                 // false while a game would show "reconnecting"
+	interests []*clientcore.Handle // that the script has opened, the newest last
+	inputs
+}
+
+// Attach implements clientcore.Untyped.
+func (p *player) Attach(c *clientcore.Client, l *loop.Loop) {
+	p.core = c
+	p.loop = l
+
+	c.Config.Mirror = p
+	c.Config.Report = nil // commands get their own errors
+	c.ExpectSchema(p.dialer.schema.Load())
+}
+
+// Secure implements clientcore.Untyped.
+func (p *player) Secure(address string) (string, *tls.Config) { return address, p.dialer.TLS }
+
+// Touch implements clientcore.Mirror.
+func (p *player) Touch(record *clientcore.Object) {
+	now := relation{seen: record.Visible, owned: record.Owned, declared: record.Declared}
+	o := p.view.objects[record.ID]
+	if record.Gone || (o == nil && now == relation{}) {
+		return
+	}
+	if o == nil {
+		o = p.view.add(&record.Record)
+	}
+
+	o.Record = &record.Record // a declared object gets a new record when it leaves the view
+	if o.known.owned && !now.owned {
+		p.abandonInputs(record)
+	}
+	p.view.setRelation(o, now)
+	p.view.wake()
+}
+
+// Hear implements clientcore.Mirror.
+func (p *player) Hear(record *clientcore.Object, turn repository.Turn, f *do.Field, value []byte) {
+	if turn == repository.Changed && record.Owned && f.Keywords.Has(fields.Predicted) {
+		p.confirmInputsSoon(record)
+	}
+	if turn == repository.Changed && !p.view.watchesAny() {
+		return // spares a bot the look-up for each position
+	}
+
+	o := p.view.find(record.ID)
+	if o == nil || p.core.Err() != nil { // the view of a session that has ended stays as it was
+		return
+	}
+	switch turn {
+	case repository.Entered:
+		o.complete = true
+	case repository.Left, repository.Deleted:
+		o.complete = false
+		p.abandonInputs(record)
+		p.view.setRelation(o, relation{declared: record.Declared})
+	case repository.Moved:
+		p.view.showPlace(o, "location", o.At)
+	case repository.Happened:
+		p.view.showValue(o, f, value)
+	case repository.Changed:
+		if o.complete {
+			p.view.showValue(o, f, value)
 		}
-		hello := &wire.ClientHello{Version: p.Version, Schema: sum[:], Meta: "otpd repl", Early: early, Enters: true, Reads: reads}
-		began := time.Now()
-		_ = p.send(wire.AppendFrame(nil, hello)) // next learns why
-		f, err := p.next()
-		switch f := f.(type) {
-		case *wire.ClientSchema:
-			if s, err = do.ParseSchema(f.Text); err == nil {
-				p.schema.Store(s)
-				continue
-			}
-		case *wire.ClientWelcome:
-			p.beat, p.roundTrip = min(2*time.Second, cmp.Or(time.Duration(f.Heartbeat)*time.Millisecond, time.Hour)/3), time.Since(began)
-			return s, nil
-		}
-		return nil, cmp.Or(err, fmt.Errorf("%s has answered the hello with a %T", p.Addr, f))
+	default: // Answer hears of calls
 	}
 }
 
-func (p *player) ejected(reason wire.Reason, text string) error {
-	if reason == wire.ReasonNotReady && p.beat == 0 {
-		return fmt.Errorf("%s has no classes yet: start the game", p.Addr)
-	}
-	return fmt.Errorf("%w: %s (reason %d)", errEnded, text, reason)
+// Answer implements clientcore.Mirror.
+func (p *player) Answer(_ *clientcore.Object, call *clientcore.Incoming, _ []byte) {
+	p.core.AnswerCall(call, wire.CallReply{Code: wire.CodeHandler, Text: "a script answers no calls"})
 }
 
-// next returns the next frame of the stream.
-func (p *player) next() (_ wire.Frame, err error) {
-	if len(p.unread) == 0 {
-		p.unread, err = p.stream.Next()
-		if closed, ok := errors.AsType[*transport.ClosedError](err); ok && closed.Remote && closed.Reason != 0 {
-			return nil, p.ejected(closed.Reason, closed.Text) // the close has overtaken the Eject
-		} else if err != nil {
-			return nil, err
-		}
-		p.in.Add(int64(len(p.unread)))
-	}
-	f, n, err := wire.NextFrame(p.unread)
-	if eject, ok := f.(*wire.ClientEject); ok {
-		return nil, p.ejected(eject.Reason, eject.Text)
-	}
-	p.unread = p.unread[n:]
-	p.received.Add(1)
-	return f, err
-}
-
-func (p *player) listen(ctx context.Context, take func(wire.Frame)) error {
-	var work sync.WaitGroup
-	defer work.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	work.Go(func() {
-		for sleep.For(ctx, p.beat) {
-			_ = p.send(wire.AppendFrame(nil, &wire.ClientHeartbeat{Frames: p.received.Load()})) // next learns why
-		}
+func (p *player) run(f func()) {
+	ran := make(chan struct{})
+	posted := p.loop.Post(func() {
+		defer close(ran)
+		f()
 	})
-	work.Go(func() { // ends at once on a WebSocket
-		for b, err := p.conn.ReceiveDatagram(ctx); err == nil; b, err = p.conn.ReceiveDatagram(ctx) {
-			p.in.Add(int64(len(b)))
-			for f, n, err := wire.NextFrame(b); err == nil; f, n, err = wire.NextFrame(b) {
-				take(f)
-				b = b[n:]
-			}
-		}
-	})
-	f, err := p.next()
-	for ; err == nil; f, err = p.next() {
-		take(f)
+	if posted {
+		<-ran
+		return
 	}
-	return err
+
+	<-p.stopped
+	f()
 }
 
-func (p *player) send(frame []byte) error {
-	defer time.AfterFunc(defaultTimeout, func() { _ = p.conn.Close(0, "the server does not read") }).Stop()
-	p.writing.Lock()
-	defer p.writing.Unlock()
-	p.out.Add(int64(len(frame)))
-	_, err := p.conn.Write(frame)
-	return err
+func (p *player) wait() error {
+	defer close(p.stopped)
+	_ = p.repo.Run(context.Background()) // the core keeps the error, and also has one after a goodbye
+	return endedBy(p.core.Err())
 }
 
-func (p *player) close() {
-	_ = p.send(wire.AppendFrame(nil, &wire.ClientDisconnect{})) // the session may be over
-	_ = p.conn.Close(0, transport.Goodbye)
-}
+func (p *player) close() { p.loop.Post(p.core.Goodbye) }
 
-// These are the times of client.Predictor and its repository.
-const (
-	repeatAfter = 200 * time.Millisecond // without an answer to the newest inputs, they are sent again on the stream
-	inputSlack  = 200 * time.Millisecond // inputs that wait for longer than this and a round trip slow the next ones down by a tenth
-)
-
-// inputs are those for one object that the AI has not used yet. The session's mu guards them.
-type inputs struct {
-	first    uint32      // the number of the oldest
-	unused   [][]byte    // encoded
-	made     []time.Time // of each
-	serial   uint16      // of the newest frame
-	answered uint16      // the serial of the last answer
-}
-
-// confirm drops the inputs up to a number, and tells how long each has waited.
-func (in *inputs) confirm(used uint32, waited func(time.Duration)) {
-	if n := int(int32(used-in.first)) + 1; n > 0 {
-		n = min(n, len(in.unused))
-		for _, made := range in.made[:n] {
-			waited(time.Since(made))
-		}
-		in.first, in.unused, in.made = used+1, in.unused[n:], in.made[n:]
-	}
-}
-
-// value encodes the inputs as the value of their field.
-func (in *inputs) value() []byte {
-	head := fields.AppendArrayHeader(fields.AppendUint(fields.AppendArrayHeader(nil, 2), uint64(in.first)), len(in.unused))
-	return append(head, bytes.Join(in.unused, nil)...)
-}
-
-// used returns the number of the last input that the AI has used.
-func (o *object) used() uint32 {
-	_, f := o.class.Inputs()
-	_, rest, _ := fields.ReadArrayHeader(o.values[f.Number]) // without a value none was used
-	for range slices.IndexFunc(f.Type.Members(), func(m fields.Member) bool { return m.Name == "Input" }) {
-		n, _ := fields.Skip(rest)
-		rest = rest[n:]
-	}
-	used, _, _ := fields.ReadUint(rest)
-	return uint32(used)
-}
-
-// input sends one input for each step of a duration, as a client does while a key is held. It returns when the last one was sent.
-func (s *session) input(ctx context.Context, args string) error {
-	path, rest := cutWord(args)
-	at := strings.LastIndexAny(rest, " \t")
-	if at < 0 {
-		return errUsage
-	}
-	d, err := parseDuration(rest[at+1:])
-	if err != nil {
-		return err
-	}
-	value, err := parseValue(rest[:at])
-	if err != nil {
-		return err
-	}
-	o, f, err := s.target(ctx, "input", path)
-	if err != nil {
-		return err
-	}
-	p, ok := s.carrier.(*player)
-	if !ok {
-		return errors.New("only a player can do that")
-	}
-	one, err := wire.ParseFieldJSON(f, map[string]any{"First": json.Number("0"), "Inputs": []any{value}})
-	if err != nil {
-		return &refusal{wire.CodeMalformed, err.Error()}
-	}
-	one = one[3:] // after the struct's header, First, and the list's header
-	period, next := time.Duration(float64(time.Second)/f.Rate), time.Now()
-	for i := range max(1, int(d/period)) {
-		s.mu.Lock()
-		in := s.inputs[o.id]
-		if in == nil {
-			in = &inputs{first: o.used() + 1}
-			s.inputs[o.id] = in
-		}
-		if len(in.unused) < int(math.Ceil(f.Rate)) {
-			in.unused, in.made = append(in.unused, one), append(in.made, time.Now())
-			s.made++
-		}
-		if in.serial++; time.Duration(len(in.unused)-1)*period > p.roundTrip+inputSlack {
-			next = next.Add(period / 9)
-		}
-		s.mu.Unlock()
-		if i > 0 {
-			s.sendInputs(p, o.id, in.serial, s.datagrams) // only this goroutine changes the serial
-		} else if err := s.setInputs(ctx, o, f, in); err != nil {
-			return err
-		}
-		next = next.Add(period)
-		if err := s.sleep(ctx, time.Until(next)); err != nil {
-			return err
-		}
+// checkAlive returns an error that wraps errEnded if the server seems to be dead, which the client itself would
+// conclude only after half a minute. It is called within run.
+func (p *player) checkAlive() error {
+	switch {
+	case p.core.Away() && !p.connected: // a session that is just moving counts as connected
+		return fmt.Errorf("%w: the connection was lost, and has not been resumed", errEnded)
+	case p.core.SilentSince() != 0:
+		return fmt.Errorf("%w: the server does not answer", errEnded)
+	case p.hasOverdueInput():
+		return fmt.Errorf("%w: the server has stopped confirming its inputs", errEnded)
 	}
 	return nil
 }
 
-// setInputs sends all unused inputs as a set, whose answer tells the script of a refusal. Refused inputs are not sent again.
-func (s *session) setInputs(ctx context.Context, o *object, f *do.Field, in *inputs) error {
-	s.mu.Lock()
-	value := json.RawMessage(wire.AppendFieldJSON(nil, f, in.value()))
-	s.mu.Unlock()
-	_, err := s.ask(ctx, o.id+"."+f.Name, value)
-	if err != nil {
-		s.change(func() { delete(s.inputs, o.id) })
+// endedBy returns the error for a session that the client has lost with err.
+func endedBy(err error) error {
+	if eject, ok := errors.AsType[*client.EjectError](err); ok {
+		return fmt.Errorf("%w: %s (reason %d)", errEnded, eject.Text, eject.Reason)
+	}
+	return fmt.Errorf("%w: the connection was lost (%w)", errEnded, err)
+}
+
+// explain translates the error of a request to the client into that of a command.
+func (p *player) explain(err error) error {
+	if err != nil && p.core.Err() != nil {
+		return endedBy(p.core.Err())
+	}
+	if refused, ok := errors.AsType[*wire.Error](err); ok {
+		return &refusal{refused.Code, refused.Text}
 	}
 	return err
 }
 
-// sendInputs sends all unused inputs of an object, unless it has left, or the frame with that serial has an answer or a successor.
-func (s *session) sendInputs(p *player, id string, serial uint16, datagram bool) {
-	s.mu.Lock()
-	o, in := s.objects[id], s.inputs[id]
-	if o == nil || in == nil || serial != in.serial || serial == in.answered {
-		s.mu.Unlock()
+// handle answers a request by a handler of the client, which may wait.
+func (p *player) handle(r request, task func(ctx context.Context) ([]byte, error)) {
+	var result []byte
+	p.core.Do(r.ctx, func(ctx context.Context) (err error) {
+		result, err = task(ctx)
+		return err
+	}, func(err error) { r.answer(result, p.explain(err)) })
+}
+
+// recordOf returns the client's record of an object, which may have left since the command has looked it up.
+func (p *player) recordOf(o *object) (*clientcore.Object, error) {
+	if record := p.core.Objects[o.ID]; record != nil {
+		return record, nil
+	}
+	return nil, p.explain(fmt.Errorf("%s is not in view", o.ID))
+}
+
+func (p *player) write(r request, o *object, f *do.Field, value []byte) {
+	record, err := p.recordOf(o)
+	if err != nil {
+		r.finish(err)
 		return
 	}
-	f, _ := o.class.Inputs()
-	frame := wire.AppendFrame(nil, &wire.ClientSetLatest{Ref: wire.AliasRef(o.alias), Serial: in.serial, Field: f.Number, Value: in.value()})
-	s.mu.Unlock()
-	if datagram && p.conn.SendDatagram(frame) == nil {
-		time.AfterFunc(repeatAfter, func() { s.sendInputs(p, id, serial, false) })
-		p.out.Add(int64(len(frame)))
-	} else {
-		_ = p.send(frame) // the receiver learns why
+	record.Allow(f.Number) // the agent decides, since only the agent knows what the game has granted
+
+	if f.Kind == do.FieldCall {
+		p.handle(r, func(ctx context.Context) ([]byte, error) { return p.core.CallObject(ctx, record, f, value) })
+		return
 	}
+
+	set := fields.MapOf(fields.Pair{Number: f.Number, Value: value})
+	from, to := record.At, p.cellAfter(record, set)
+	record.SendAnswered(set, to, func(err error) {
+		if err == nil && to != from {
+			p.view.showPlace(o, "location", to)
+		}
+		r.finish(p.explain(err))
+	})
+}
+
+// cellAfter returns where an object is after a set: a position on a grid takes an owned object to its cell.
+func (p *player) cellAfter(record *clientcore.Object, set fields.Map) do.Location {
+	at := record.At
+	x, y, walks := fieldset.PositionIn(record.Class, set)
+	grid, _ := p.core.GridOf(at.Parent)
+	if !walks || !record.Owned || !grid.Contains(at.Zone) {
+		return at
+	}
+
+	zone, inside := grid.Next(at.Zone, x, y)
+	if !inside || zone == at.Zone || p.noRelocate { // the agent refuses a position outside of the grid
+		return at
+	}
+	return do.Location{Parent: at.Parent, Zone: zone}
+}
+
+func (p *player) move(r request, o *object, to do.Location) {
+	record, err := p.recordOf(o)
+	if err != nil {
+		r.finish(err)
+		return
+	}
+	record.SendAnswered(nil, to, func(err error) { r.finish(p.explain(err)) })
+}
+
+func (p *player) open(r request, parent do.ID, zones []do.Zone) {
+	p.addInterest(r, func() (*clientcore.Handle, error) { return p.core.AddInterest(parent, zones...) })
+}
+
+// follow opens an interest that follows an owned object.
+func (p *player) follow(r request, o *object) {
+	p.addInterest(r, func() (*clientcore.Handle, error) {
+		record, err := p.recordOf(o)
+		if err != nil {
+			return nil, err
+		}
+		return p.core.FollowRecord(record, 0)
+	})
+}
+
+// addInterest opens an interest and waits for its objects. An interest that fails is closed again.
+func (p *player) addInterest(r request, open func() (*clientcore.Handle, error)) {
+	p.handle(r, func(ctx context.Context) ([]byte, error) {
+		h, err := open()
+		if err != nil {
+			return nil, err
+		}
+
+		if err := h.Wait(ctx); err != nil {
+			_ = h.Remove() // the agent may have closed it
+			return nil, err
+		}
+		p.interests = append(p.interests, h)
+		return nil, nil
+	})
+}
+
+func (p *player) hasInterest() bool { return len(p.interests) > 0 }
+
+// closeInterest closes the newest interest of the script, which must have one.
+func (p *player) closeInterest(r request) {
+	last := len(p.interests) - 1
+	h := p.interests[last]
+	p.interests = p.interests[:last]
+
+	p.handle(r, func(ctx context.Context) ([]byte, error) {
+		if h.Closed() { // with its parent, for example
+			return nil, nil
+		}
+		if err := h.Remove(); err != nil {
+			return nil, err
+		}
+		return nil, h.Wait(ctx)
+	})
 }

@@ -1,6 +1,7 @@
 package repl
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -13,36 +14,44 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/operator/api"
+	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/sys/textfile"
 	"github.com/otpd/otpd/internal/sys/userfile"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
 )
 
-// process is a member of the bus that behaves like an agent without rules: its one client may open, set and call everything.
+// process is the peer of an AI's session: a member of the bus that may open, set and call everything.
 type process struct {
-	node *messagedirector.Node
-	bus  *messagedirector.Participant
-	self do.Channel
-	now  func() time.Time
+	// Set by join, then read-only.
+	node   *messagedirector.Node
+	bus    *messagedirector.Participant
+	self   do.Channel
+	now    func() time.Time
+	schema *do.Schema
+	alive  context.Context // ends at close
+	stop   context.CancelFunc
 
 	hasLedger bool // so all daemons can read the cause of a change
 
 	mu sync.Mutex
 	// Guarded by mu.
-	aliases map[do.ID]uint32
-	ids     []do.ID             // by alias, from 1
-	asked   map[uint32]*opening // by context
+	view        *view
+	lastContext uint32
+	changes     map[uint32]request  // sets, calls and moves without an answer, by context
+	asked       map[uint32]*opening // by context
+	interested  bool                // the script has opened an interest
 
 	in, batch []wire.Message // Owned by the receiver.
-	frames    []wire.Frame   // Owned by the receiver. For the session.
 }
 
 // opening is a request for objects that has not been answered in full.
 type opening struct {
-	handle    uint16
+	request
 	parent    do.ID
 	zones     []do.Zone
 	listed    bool // the parent has named all
@@ -50,35 +59,42 @@ type opening struct {
 }
 
 // join joins the bus at a join URL, or at file: and the path of one.
-func join(ctx context.Context, url string) (_ carrier, _ *do.Schema, err error) {
+func join(ctx context.Context, url string, print func(line string)) (*session, error) {
 	ctx, cancel := context.WithTimeout(ctx, defaultTimeout)
 	defer cancel()
 	if path, ok := strings.CutPrefix(url, "file:"); ok {
 		text, err := textfile.Read(path, userfile.Join)
 		if err != nil {
-			return nil, nil, fmt.Errorf("join URL: %w", err)
+			return nil, fmt.Errorf("join URL: %w", err)
 		}
 		url = strings.TrimSpace(string(text))
 	}
 	director, err := messagedirector.New(messagedirector.Config{Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	p := &process{
 		self: do.AI(api.ReplID(rand.Uint64())), now: director.Now,
-		aliases: map[do.ID]uint32{}, asked: map[uint32]*opening{},
+		view: newView(print), changes: map[uint32]request{}, asked: map[uint32]*opening{},
 	}
 	if p.node, err = director.Connect(ctx, url, messagedirector.NodeConfig{Name: "otpd repl"}); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	p.bus = director.Join("repl")
-	s, err := p.readSchema(ctx)
+	p.alive, p.stop = context.WithCancel(context.Background())
+	p.schema, err = p.readSchema(ctx)
 	if err != nil {
 		p.close()
-		return nil, nil, fmt.Errorf("read the schema: %w", err)
+		return nil, fmt.Errorf("read the schema: %w", err)
 	}
-	p.hasLedger = persist.HasLedger(s)
-	return p, s, nil
+
+	p.hasLedger = persist.HasLedger(p.schema)
+	for _, u := range p.schema.UberDOGs() {
+		record := repository.NewRecord(u.ID, p.schema.Class(u.Class))
+		record.UberDOG = true
+		p.view.uberdogs[u.ID] = &object{Record: &record}
+	}
+	return newSession(p, p.view, p.schema), nil
 }
 
 func (p *process) readSchema(ctx context.Context) (*do.Schema, error) {
@@ -125,54 +141,103 @@ func (p *process) close() {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
 	_ = p.node.Close(ctx) // the others notice it anyway
+	p.stop()
 }
 
-// lookUp is the handle of an interest in no zone, which fetches its parent itself.
-const lookUp = 0
-
-func (p *process) send(encoded []byte) error {
+func (p *process) run(f func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	frame, _, err := wire.NextFrame(encoded)
-	if err != nil {
-		return err
-	}
-	switch f := frame.(type) {
-	case *wire.ClientSet:
-		if id, ok := f.Ref.UberDOG(); ok {
-			p.route(do.UberDOG(id), &wire.SendFields{Context: f.Context, DO: id, Fields: f.Fields})
-			break
-		}
-		id, to := p.target(f.Ref)
-		p.route(to, &wire.SetFields{Context: f.Context, DO: id, Fields: f.Fields})
-	case *wire.ClientCall:
-		id, to := p.target(f.Ref)
-		p.route(to, &wire.Call{Context: f.Call, Caller: p.self, DO: id, Field: f.Field, Args: f.Args, Deadline: p.now().Add(time.Minute).UnixNano()})
-	case *wire.ClientMove:
-		id, to := p.target(f.Ref)
-		p.route(to, &wire.SetLocation{Context: f.Context, DO: id, Location: f.Location})
-	case *wire.ClientAddInterest:
-		p.asked[f.Context] = &opening{handle: f.Handle, parent: f.Parent, zones: f.Zones}
-		switch {
-		case f.Handle == lookUp:
-			p.route(do.ObjectChannel(f.Parent), &wire.GetAll{Context: f.Context, DO: f.Parent})
-		case len(f.Zones) == 0:
-			p.route(do.ObjectChannel(f.Parent), &wire.GetActiveZones{Context: f.Context, DO: f.Parent})
-		default:
-			p.subscribe(f.Context)
-		}
-	default:
-		return errors.New("only a player can do that")
-	}
-	return nil
+	f()
 }
 
-func (p *process) target(ref wire.Ref) (do.ID, do.Channel) {
-	if id, ok := ref.UberDOG(); ok {
-		return id, do.UberDOG(id)
+func (p *process) write(r request, o *object, f *do.Field, value []byte) {
+	set := fields.MapOf(fields.Pair{Number: f.Number, Value: value})
+	context := p.addChange(r, func() {
+		_ = o.EachValueOf(set, func(f *do.Field, value []byte) { o.Values[f.Slot] = value }) // the value was checked
+	})
+
+	switch {
+	case f.Kind == do.FieldCall:
+		p.route(channelOf(o), &wire.Call{
+			Context: context, Caller: p.self, DO: o.ID, Field: f.Number, Args: value,
+			Deadline: p.now().Add(time.Minute).UnixNano(),
+		})
+	case o.UberDOG:
+		p.route(channelOf(o), &wire.SendFields{Context: context, DO: o.ID, Fields: set})
+	default:
+		p.route(channelOf(o), &wire.SetFields{Context: context, DO: o.ID, Fields: set})
 	}
-	alias, _ := ref.Alias()
-	return p.ids[alias-1], do.ObjectChannel(p.ids[alias-1])
+}
+
+func (p *process) move(r request, o *object, to do.Location) {
+	context := p.addChange(r, func() { o.At = to })
+	p.route(channelOf(o), &wire.SetLocation{Context: context, DO: o.ID, Location: to})
+}
+
+func channelOf(o *object) do.Channel {
+	if o.UberDOG {
+		return do.UberDOG(o.ID)
+	}
+	return do.ObjectChannel(o.ID)
+}
+
+// addChange returns the context for a set, call or move. If that succeeds, apply makes the same change in the view,
+// since nobody is sent their own changes.
+func (p *process) addChange(r request, apply func()) uint32 {
+	p.lastContext++
+	p.changes[p.lastContext] = request{ctx: r.ctx, answer: func(result []byte, err error) {
+		if err == nil {
+			apply()
+		}
+		r.answer(result, err)
+	}}
+	return p.lastContext
+}
+
+// answerChange passes the answer to a set, call or move on to its command.
+func (p *process) answerChange(context uint32, result []byte, code wire.Code, text string) {
+	if r, open := p.changes[context]; open {
+		delete(p.changes, context)
+		r.answer(bytes.Clone(result), refusalOf(code, text))
+	}
+}
+
+// refusalOf returns nil for wire.CodeOK.
+func refusalOf(code wire.Code, text string) error {
+	if code == wire.CodeOK {
+		return nil
+	}
+	return &refusal{code, text}
+}
+
+// open opens the given zones of a parent, or all zones that have objects if none is given.
+func (p *process) open(r request, parent do.ID, zones []do.Zone) {
+	noted := request{ctx: r.ctx, answer: func(_ []byte, err error) {
+		p.interested = p.interested || err == nil
+		r.finish(err)
+	}}
+
+	context := p.addOpening(&opening{request: noted, parent: parent, zones: zones})
+	if len(zones) == 0 {
+		p.route(do.ObjectChannel(parent), &wire.GetActiveZones{Context: context, DO: parent})
+	} else {
+		p.subscribe(context)
+	}
+}
+
+func (p *process) hasInterest() bool { return p.interested }
+
+// lookUp takes an object into the view, with its present values.
+func (p *process) lookUp(r request, id do.ID) {
+	context := p.addOpening(&opening{request: r})
+	p.route(do.ObjectChannel(id), &wire.GetAll{Context: context, DO: id})
+}
+
+// addOpening returns the context for a request for objects.
+func (p *process) addOpening(o *opening) uint32 {
+	p.lastContext++
+	p.asked[p.lastContext] = o
+	return p.lastContext
 }
 
 // subscribe begins an opening. The parent is asked once the subscription holds, so that no object is missed.
@@ -185,25 +250,26 @@ func (p *process) subscribe(context uint32) {
 	p.route(do.Control(do.RoleDirector), &wire.AddChannels{Context: context, Channels: channels})
 }
 
-func (p *process) listen(ctx context.Context, take func(wire.Frame)) error {
+// wait is the receiver.
+func (p *process) wait() error {
 	for {
-		m, err := p.next(ctx)
+		m, err := p.next(p.alive)
 		if err != nil {
-			return err
+			return fmt.Errorf("%w: the connection was lost (%w)", errEnded, err)
 		}
-		p.mu.Lock()
-		p.step(m.Body)
-		p.mu.Unlock()
-		for _, f := range p.frames {
-			take(f)
+
+		p.run(func() {
+			err = p.step(m.Body)
+			p.view.wake()
+		})
+		if err != nil {
+			return fmt.Errorf("%w: %w", errEnded, err)
 		}
-		p.frames = nil
 	}
 }
 
-func (p *process) tell(f wire.Frame) { p.frames = append(p.frames, f) }
-
-func (p *process) step(body wire.Body) {
+// step handles a message of the bus. An error ends the session.
+func (p *process) step(body wire.Body) error {
 	switch b := body.(type) {
 	case *wire.GetActiveZonesResp:
 		if o := p.asked[b.Context]; o != nil {
@@ -227,22 +293,20 @@ func (p *process) step(body wire.Body) {
 	case *wire.EnterLocation:
 		p.enter(b.Entry)
 	case *wire.Update:
-		p.tell(&wire.ClientUpdates{Alias: p.aliases[b.DO], Fields: b.Fields})
+		return p.update(b.DO, b.Fields)
 	case *wire.ChangingLocation:
-		p.tell(&wire.ClientLeave{Alias: p.aliases[b.DO], Reason: wire.LeaveMoved})
+		p.leave(b.DO)
 	case *wire.Deleted:
-		p.tell(&wire.ClientLeave{Alias: p.aliases[b.DO], Reason: wire.LeaveDeleted})
+		p.leave(b.DO)
 	case *wire.Done:
-		p.tell(&wire.ClientDone{Context: b.Context})
+		p.answerChange(b.Context, nil, wire.CodeOK, "")
 	case *wire.CallReply:
-		p.tell(&wire.ClientReply{Call: b.Context, Code: b.Code, Text: cmp.Or(b.Details(), b.Text), Result: b.Result})
+		p.answerChange(b.Context, b.Result, b.Code, cmp.Or(b.Details(), b.Text))
 	case *wire.Failed:
-		if p.asked[b.Context] != nil {
-			p.opened(b.Context, b.Code, b.Text)
-		} else if b.Context != 0 {
-			p.tell(&wire.ClientReply{Call: b.Context, Code: b.Code, Text: b.Text})
-		}
+		p.opened(b.Context, b.Code, b.Text)
+		p.answerChange(b.Context, nil, b.Code, b.Text)
 	}
+	return nil
 }
 
 func (p *process) entries(context uint32, entries []wire.Entry, elsewhere int, last bool) {
@@ -259,14 +323,67 @@ func (p *process) entries(context uint32, entries []wire.Entry, elsewhere int, l
 func (p *process) opened(context uint32, code wire.Code, text string) {
 	if o := p.asked[context]; o != nil {
 		delete(p.asked, context)
-		p.tell(&wire.ClientInterestDone{Context: context, Handle: o.handle, Code: code, Text: text})
+		o.finish(refusalOf(code, text))
 	}
 }
 
+// enter takes an object into the view, or replaces its values. It ignores a class that is newer than the session.
 func (p *process) enter(e wire.Entry) {
-	if p.aliases[e.DO] == 0 {
-		p.ids = append(p.ids, e.DO)
-		p.aliases[e.DO] = uint32(len(p.ids))
+	class := p.schema.ByNumber(e.Class)
+	if class == nil {
+		return
 	}
-	p.tell(&wire.ClientEnter{Alias: p.aliases[e.DO], DO: e.DO, Class: e.Class, Location: e.Location, Fields: e.Fields})
+	o := p.view.objects[e.DO]
+	if o == nil {
+		o = p.view.add(new(repository.NewRecord(e.DO, class)))
+	}
+
+	o.At = e.Location
+	clear(o.Values)
+	_ = o.EachValueOf(e.Fields, func(f *do.Field, value []byte) { // an entry has no molecular that could be malformed
+		o.Values[f.Slot] = bytes.Clone(value)
+	})
+	p.view.setRelation(o, relation{seen: true})
+}
+
+func (p *process) leave(id do.ID) {
+	if o := p.view.objects[id]; o != nil {
+		p.view.setRelation(o, relation{})
+	}
+}
+
+// update takes in the values, patches and events that were sent for an object.
+func (p *process) update(id do.ID, sent fields.Map) error {
+	o := p.view.objects[id]
+	if o == nil {
+		return nil
+	}
+
+	for f, value := range fieldset.Entries(o.Class, sent) {
+		switch {
+		case f == nil: // it is newer than the session
+		case f.Kind == do.FieldMolecular:
+			_ = f.Split(value, func(part *do.Field, v []byte) { p.store(o, part, v) }) // the state server checks it
+		case f.Stored() && f.Patchable() && f.Type.IsPatch(value):
+			whole, err := f.Type.Patch(o.Values[f.Slot], value)
+			if err != nil {
+				return fmt.Errorf("a patch of %s: %w", f, err)
+			}
+			p.store(o, f, whole)
+		default:
+			p.store(o, f, value)
+		}
+	}
+	return nil
+}
+
+// store takes in one value or event.
+func (p *process) store(o *object, f *do.Field, value []byte) {
+	if f.Stored() {
+		if bytes.Equal(o.Values[f.Slot], value) {
+			return
+		}
+		o.Values[f.Slot] = bytes.Clone(value)
+	}
+	p.view.showValue(o, f, value)
 }

@@ -16,7 +16,6 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon/printable"
 	"github.com/otpd/otpd/internal/sys/sleep"
 	"github.com/otpd/otpd/internal/sys/userfile"
@@ -41,19 +40,17 @@ func Run(ctx context.Context, cfg Config) (err error) {
 			return err
 		}
 	}
-	var c carrier
-	var classes *do.Schema
+	out := &output{w: cfg.Out}
+	var s *session
 	if cfg.Join != "" {
-		c, classes, err = join(ctx, cfg.Join)
+		s, err = join(ctx, cfg.Join, out.print)
 	} else { // a WebSocket keeps all values in order, so a script can read what a call has changed
 		cfg.Carrier = cmp.Or(cfg.Carrier, "websocket")
-		c, classes, err = (&dialer{Server: cfg.Server}).dial(ctx)
+		_, s, err = (&dialer{Server: cfg.Server}).dial(ctx, out.print)
 	}
 	if err != nil {
 		return err
 	}
-	out := &output{w: cfg.Out}
-	s := newSession(c, classes, out.print)
 	s.auditor = cfg.Auditor
 	defer s.close()
 	switch in, isFile := cfg.In.(*os.File); {
@@ -219,23 +216,29 @@ func (s *session) choices(before []string, word string) (all []string) {
 	if strings.Contains(usage, "CLASS") {
 		return classNames(s.schema)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.peer.run(func() { all = s.objectChoices(before[0], word) })
+	return all
+}
+
+// objectChoices returns the objects, or the fields of the object in word, that can follow a verb. It uses the view.
+func (s *session) objectChoices(verb, word string) (all []string) {
 	if name, _, ok := strings.Cut(word, "."); ok {
 		if o, err := s.object(name); err == nil {
-			for _, f := range fieldNames(o.class, before[0]) {
+			for _, f := range fieldNames(o.Class, verb) {
 				all = append(all, name+"."+f)
 			}
 		}
 		return all
 	}
 	all = slices.Collect(maps.Keys(s.names))
-	for _, o := range s.aliases {
-		if all = append(all, o.class.Name()); word != "" {
-			all = append(all, o.id)
+	for _, o := range slices.AppendSeq(s.inView(nil), maps.Values(s.uberdogs)) {
+		all = append(all, o.Class.Name())
+		if word != "" {
+			all = append(all, o.ID.String())
 		}
 	}
-	for i := 0; strings.HasPrefix(usage, "OBJECT.") && i < len(all); i++ {
+	needsField := strings.HasPrefix(commands()[verb].usage, "OBJECT.")
+	for i := 0; needsField && i < len(all); i++ {
 		all[i] += "."
 	}
 	return all

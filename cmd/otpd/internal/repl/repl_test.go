@@ -56,6 +56,8 @@ type (
 		Ask    do.Call[string, bool]     `do:"ownrecv"`
 		Quiz   do.Call[struct{}, string] `do:"ownsend"`
 		Spot   Spot                      `do:"ram,broadcast,ownsend,position"`
+		Jump   do.Call[int32, bool]      `do:"ownsend"`
+		Look   int32                     `do:"ram,broadcast,ownsend,latest"`
 	}
 	Entered struct {
 		ID    do.ID
@@ -70,11 +72,17 @@ type (
 		Gate
 		repo    *ai.Repository
 		entered atomic.Int32
+		last    atomic.Pointer[do.ID] // the runner of the newest login
 		limited bool
 	}
 )
 
 func (r *RunnerAI) OnStick(in Stick) { r.Body.X += int32(in.X) }
+
+func (r *RunnerAI) OnJump(_ context.Context, n int32) (bool, error) {
+	r.Body.X += n
+	return true, nil
+}
 
 func (r *RunnerAI) OnPay(_ context.Context, n int64) (int64, error) {
 	if n == 404 {
@@ -124,6 +132,7 @@ func (g *GateUD) OnEnter(ctx context.Context, name string) (Entered, error) {
 		return Entered{}, err
 	}
 	g.entered.Add(1)
+	g.last.Store(new(r.ID()))
 	return Entered{r.ID(), []string{name}}, g.repo.Session(who).AddObject(ctx, r.ID())
 }
 
@@ -182,6 +191,14 @@ func (w *world) run(cfg Config, text string) (string, error) {
 	return out.String(), err
 }
 
+// dial returns a player's session, which ends with the test.
+func dial(t *testing.T, at Server, print func(line string)) *session {
+	_, s, err := (&dialer{Server: at}).dial(t.Context(), print)
+	require.NoError(t, err)
+	t.Cleanup(s.close)
+	return s
+}
+
 const login = "call Gate.Enter \"ann\"\nown Runner as me\n"
 
 func TestPlayer(t *testing.T) {
@@ -232,6 +249,23 @@ func testPlayer(t *testing.T, carrier string) {
 	} {
 		require.Contains(t, strings.ReplaceAll(out, "bigint", "int"), want)
 	}
+}
+
+func TestAScriptReadsTheLatestValueThatACallHasChanged(t *testing.T) {
+	script := "timeout 1m\n" + login + "follow me\nrepeat 4\ncall me.Jump 2\nget me.Body.X\nend"
+	out, err := newWorld(t).run(Config{}, script)
+	require.NoError(t, err, out)
+	require.Contains(t, out, "true\n2\ntrue\n4\ntrue\n6\ntrue\n8\n")
+}
+
+func TestWatchShowsWhatEntersAndLeaves(t *testing.T) {
+	script := "timeout 1m\n" + login + "watch\nopen #2 1\nset me.Look 3\nget me.Look\nclose\nlist Runner"
+	out, err := newWorld(t).run(Config{}, script)
+	require.NoError(t, err, out)
+
+	lines := strings.Split(strings.TrimSpace(out), "\n")
+	require.Equal(t, []string{"enter Runner #3 #2/1", "3", "leave Runner #3"}, lines[1:len(lines)-1])
+	require.Regexp(t, `^Runner \S+ at #2/1 as me \(yours\)$`, lines[len(lines)-1])
 }
 
 func TestWatchShowsOnlyChanges(t *testing.T) {
@@ -324,11 +358,8 @@ func TestOthersMoveAndLeave(t *testing.T) {
 	for _, who := range []string{"mover", "names", "looks"} {
 		at := w.server()
 		at.Carrier = "websocket"
-		c, classes, err := (&dialer{Server: at}).dial(t.Context())
-		require.NoError(t, err)
 		lines := make(chan string, 100)
-		printed[who], sessions[who] = lines, newSession(c, classes, func(line string) { lines <- line })
-		defer sessions[who].close()
+		printed[who], sessions[who] = lines, dial(t, at, func(line string) { lines <- line })
 	}
 	do("mover", "timeout 1m\n"+login+"move me #2 7")
 	do("names", "timeout 1m\n"+login+"open #2 7 8\nfind Runner as other\nget other.Name\nwatch")
@@ -350,11 +381,7 @@ func TestCommandsFromAPipe(t *testing.T) {
 }
 
 func TestCompletion(t *testing.T) {
-	w := newWorld(t)
-	c, classes, err := (&dialer{Server: w.server()}).dial(t.Context())
-	require.NoError(t, err)
-	s := newSession(c, classes, func(string) {})
-	defer s.close()
+	s := dial(t, newWorld(t).server(), func(string) {})
 	require.NoError(t, s.lines(t.Context(), strings.NewReader(login)))
 	for line, want := range map[string]string{
 		"ca": "call ", "cl": "cl", "call G": "call Gate.", "call Gate.": "call Gate.Enter ", "try call m": "try call me.",
@@ -367,16 +394,13 @@ func TestCompletion(t *testing.T) {
 
 func TestCtrlCKeepsTheSession(t *testing.T) {
 	w := newWorld(t)
-	c, classes, err := (&dialer{Server: w.server()}).dial(t.Context())
-	require.NoError(t, err)
 	in, typed := io.Pipe()
 	defer typed.Close()
 	screen, err := os.Create(w.file(""))
 	require.NoError(t, err)
 	defer screen.Close()
 	out := &output{w: screen}
-	s := newSession(c, classes, out.print)
-	defer s.close()
+	s := dial(t, w.server(), out.print)
 	done := make(chan error, 1)
 	go func() { done <- s.prompt(t.Context(), in, out, func() (int, int, error) { return 80, 24, nil }) }()
 	press := func(keys string) { _, _ = io.WriteString(typed, keys) }
@@ -429,7 +453,8 @@ func FuzzScript(f *testing.F) {
 	classes := schemaOf(f)
 	f.Add("repeat 2\n try set me.X $rand(1,2) $int(-1,1) $result.0 $me.X $$\nend\n# c")
 	f.Fuzz(func(t *testing.T, text string) {
-		s := &session{schema: classes, result: []byte(`[{"A":1}]`), names: map[string]string{"me": "#5"}}
+		s := &session{schema: classes, result: []byte(`[{"A":1}]`), view: newView(nil), peer: &process{}}
+		s.names["me"] = do.WellKnown(5)
 		_, _ = s.expand(text)
 		_, _ = s.complete(text)
 		if _, err := parseScript("f", text); err != nil {

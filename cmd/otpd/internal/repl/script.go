@@ -163,10 +163,8 @@ func (s *session) expand(text string) (_ string, err error) {
 	return text, err
 }
 
-func (s *session) value(match, name, path string) (string, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	switch id := s.names[name]; {
+func (s *session) value(match, name, path string) (text string, err error) {
+	switch {
 	case match == "$$":
 		return "$", nil
 	case name == "n":
@@ -174,13 +172,23 @@ func (s *session) value(match, name, path string) (string, error) {
 	case name == "result":
 		value, err := member(s.result, path)
 		return string(value), err
-	case id == "":
+	case name == "": // a random number
 		return match, nil
-	case path == "":
-		return strconv.Quote(id), nil
 	}
-	value, err := s.read(name + path)
-	return string(value), err
+
+	s.peer.run(func() {
+		switch id, named := s.names[name]; {
+		case !named:
+			text = match
+		case path == "":
+			text = strconv.Quote(id.String())
+		default:
+			var value []byte
+			value, err = s.read(name + path)
+			text = string(value)
+		}
+	})
+	return text, err
 }
 
 func random(whole bool, from, to string) (string, error) {
