@@ -268,6 +268,19 @@ func TestWatchShowsWhatEntersAndLeaves(t *testing.T) {
 	require.Regexp(t, `^Runner \S+ at #2/1 as me \(yours\)$`, lines[len(lines)-1])
 }
 
+func TestEachInterestIsClosedOnce(t *testing.T) {
+	_, err := newWorld(t).run(Config{}, login+"open #2 1\nopen #2 2\nclose\nget #3\nclose\nclose")
+	require.ErrorContains(t, err, "s.otpd:8: close: no interest is open")
+}
+
+func TestAnAIReadsWhatItHasSet(t *testing.T) {
+	w := newWorld(t)
+	script := "open #2\nfind Runner as statue\nset statue.Gold 4\ncall statue.Pay $statue.Gold"
+	out, err := w.run(Config{Join: "file:" + w.file(w.JoinURL())}, script)
+	require.NoError(t, err)
+	require.Equal(t, "0\n", out)
+}
+
 func TestWatchShowsOnlyChanges(t *testing.T) {
 	out, err := newWorld(t).run(Config{}, "timeout 1m\n"+login+"follow me\nwatch me\nmove me #2 5\ncall me.Pay 1\nmove me #2 1\ncall me.Pay 1\nfind Runner as statue")
 	require.NoError(t, err, out)
