@@ -258,10 +258,10 @@ func (ts *transits) of(o *Object) *transit {
 }
 
 // hideFromTick reports whether the object is in transit, and the running handler is a tick, which cannot wait.
-func (ts *transits) hideFromTick(o *Object) bool {
-	if len(ts.byParent) == 0 {
-		return false
-	}
+func (ts *transits) hideFromTick(o *Object) bool { return len(ts.byParent) > 0 && ts.meetsTick(o) }
+
+// meetsTick is the rare part of hideFromTick, which is inlined without it.
+func (ts *transits) meetsTick(o *Object) bool {
 	a := ts.running()
 	return a != nil && a.tick != nil && ts.of(o) != nil
 }
