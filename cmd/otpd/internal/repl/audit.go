@@ -32,7 +32,8 @@ func outcomeOf(err error) api.Outcome {
 	switch {
 	case err == nil:
 		return api.OutcomeDone
-	case refused && r.Code != wire.CodeUnknown && r.Code != wire.CodeLinkLost && r.Code != wire.CodeGone:
+	// The handler of a call may have saved changes before its object was gone.
+	case refused && !r.Code.OutcomeUnknown() && r.Code != wire.CodeGone:
 		return api.OutcomeRefused
 	}
 	return api.OutcomeUnknown
