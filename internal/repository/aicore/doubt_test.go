@@ -182,8 +182,10 @@ func TestHandlersOfAnObjectInDoubtAreBounded(t *testing.T) {
 		x.step(x.call(a, 2+i, "tea"))
 	}
 	bundle := x.one().(*wire.Bundle)
-	require.Equal(t, wire.CallReply{Context: MaxDoubtful + 1, DO: a.ID(), Field: late.Field, Code: wire.CodeOverload,
-		Text: "too many handlers wait for an object in doubt: the limit is 256"}, bundle.Ops[0].Reply)
+	require.Equal(t, wire.CallReply{
+		Context: MaxDoubtful + 1, DO: a.ID(), Field: late.Field, Code: wire.CodeOverload,
+		Text: "too many handlers wait for an object in doubt: the limit is 256",
+	}, bundle.Ops[0].Reply)
 	x.Errs = nil
 	x.step(&wire.Update{DO: a.ID(), Version: do.Version{Inc: 1, N: 2}, Fields: coretest.Values(t, x.class, "Say", "lost")})
 	require.Len(t, x.Errs, 1)

@@ -31,8 +31,10 @@ func TestCallersAreToldTheGamesErrorsButNotOurs(t *testing.T) {
 		{errors.New("nothing to do: the shop is closed"), wire.CodeHandler, "nothing to do: the shop is closed", false},
 		{fmt.Errorf("ai: %w", errors.New("no path")), wire.CodeHandler, "ai: no path", false},
 		{fmt.Errorf("buy: %w", wire.CodeAway.Err("back at noon")), wire.CodeAway, "back at noon", false},
-		{fmt.Errorf("repository: call Bank.Pay: %w", wire.CodeDenied.Err("too poor")), wire.CodeDenied, "too poor",
-			false},
+		{
+			fmt.Errorf("repository: call Bank.Pay: %w", wire.CodeDenied.Err("too poor")), wire.CodeDenied, "too poor",
+			false,
+		},
 		{refusal(wire.CodeUnique, "Hero.Name"), wire.CodeUnique, "Hero.Name", false},
 		{refusal(wire.CodeAway, "dial tcp 192.0.2.1:5432"), wire.CodeAway, "", true},
 		{save, wire.CodeHandler, "internal error", true},

@@ -45,6 +45,7 @@ func (p *PetCL) OnGenerate() {
 	p.visits++
 	p.w.Note("generate %s %q visit %d", p.Name, p.Trick, p.visits)
 }
+
 func (p *PetCL) OnDisable(ctx context.Context) {
 	p.w.Note("disable %s", p.Name)
 	if p.onDisable != nil {

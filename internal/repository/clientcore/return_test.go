@@ -114,8 +114,10 @@ func TestLoginWaitsForTheRoot(t *testing.T) {
 	answer := wire.CodeNoParent.Err("")
 	x.c.Config.Login = func(context.Context) error { runs++; return answer }
 	x.newSession()
-	for i, err := range []error{wire.CodeClosed.Err("the parent was deleted"), wire.CodeNoObject.Err(""),
-		loop.ErrClosed, nil} {
+	for i, err := range []error{
+		wire.CodeClosed.Err("the parent was deleted"), wire.CodeNoObject.Err(""),
+		loop.ErrClosed, nil,
+	} {
 		answer = err
 		x.tick(coretest.Second / 2)
 		require.NoError(t, x.c.Err())
