@@ -207,7 +207,7 @@ func (l *lane) keepOld(old []repository.OldValue) []repository.OldValue {
 
 	from := len(l.olds)
 	for _, x := range old {
-		l.olds = append(l.olds, repository.OldValue{x.Field, l.keep(x.Value)})
+		l.olds = append(l.olds, repository.OldValue{Field: x.Field, Value: l.keep(x.Value)})
 	}
 	return l.olds[from:]
 }

@@ -132,7 +132,7 @@ func (o *Object) takeChanges(spare []Op) ([]Op, error) {
 		p := Op{Kind: OpUnset, Object: o, Numbers: removed}
 		for _, n := range removed {
 			if f := o.Class.Field(n); f != nil && f.Slot >= 0 {
-				p.Old = append(p.Old, repository.OldValue{f, bytes.Clone(o.Values[f.Slot])})
+				p.Old = append(p.Old, repository.OldValue{Field: f, Value: bytes.Clone(o.Values[f.Slot])})
 				o.noteReveal(f, f.Default)
 				o.valueChanged(f)
 				o.Values[f.Slot] = nil
@@ -201,7 +201,7 @@ func (o *Object) splitOrdinary(m fields.Map) bool {
 			s.ordinary = s.ordinary[:0]
 			return false
 		}
-		s.ordinary = append(s.ordinary, repository.FieldValue{f, value})
+		s.ordinary = append(s.ordinary, repository.FieldValue{Field: f, Value: value})
 	}
 	return true
 }

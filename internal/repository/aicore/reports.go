@@ -131,7 +131,8 @@ func (ls *loans) report(o *Object) {
 
 	l := o.loan
 	p := &ls.op
-	*p = Op{Kind: OpSet, Object: o, Fields: l.owed, Old: append(p.Old[:0], repository.OldValue{l.field, l.replaced})}
+	old := append(p.Old[:0], repository.OldValue{Field: l.field, Value: l.replaced})
+	*p = Op{Kind: OpSet, Object: o, Fields: l.owed, Old: old}
 	l.owed = l.owed[:0]
 	l.pace.reportedAt = ls.Now()
 	ls.due.Remove(l)
