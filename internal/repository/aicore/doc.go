@@ -35,28 +35,27 @@
 // The core calls a part wherever the part has a say. These are the usual places:
 //
 //   - State.handle passes it its messages.
-//
 //   - stations.go lets it hold back, refuse or count handlers.
-//
 //   - Handler.gatherAll lets it check what a transaction has done. Ticks and the steps of visits do not come by there:
 //     they leave by Handler.sendTick and Handler.sendUnstored. Object.takeChanges sees the changed fields of all.
-//
 //   - Object.Apply and Object.ReindexZone tell it of new values and locations.
 //
-//     part            decides                                 uses
-//     zones           which zones are awake or held           clusterLink role grids handlers parkedHandlers
-//     waking          whether a handler may wake a zone       zones parkedHandlers
-//     parkedHandlers  when one goes on that may not           zones waking turns
-//     playerInputs    when a player's next input is used      clusterLink handlers transits
-//     lane            which steps need no Write               clusterLink reloads writes loans
-//     loans           which steps bypass the State            clusterLink reloads role lane
-//     leaving         when OnBeforeLeave runs                 clusterLink role handlers zones waking transits sessions
-//     sessions        when a session's requests are done      clusterLink writes
-//     transits        which AI runs an object that has moved  clusterLink zoneView
-//     handBacks       what goes to the next AI                clusterLink role writes
-//     draining        when waiting handlers have finished     writes handBacks
-//     releases        when a pool's instance is given up      clusterLink draining transits lane loans
-//     grids           what the grid of a parent is
+// These are the parts:
+//
+//	part            decides                                 uses
+//	zones           which zones are awake or held           clusterLink role grids handlers parkedHandlers
+//	waking          whether a handler may wake a zone       zones parkedHandlers
+//	parkedHandlers  when one goes on that may not           zones waking turns
+//	playerInputs    when a player's next input is used      clusterLink handlers transits
+//	lane            which steps need no Write               clusterLink reloads writes loans
+//	loans           which steps bypass the State            clusterLink reloads role lane
+//	leaving         when OnBeforeLeave runs                 clusterLink role handlers zones waking transits sessions
+//	sessions        when a session's requests are done      clusterLink writes
+//	transits        which AI runs an object that has moved  clusterLink zoneView
+//	handBacks       what goes to the next AI                clusterLink role writes
+//	draining        when waiting handlers have finished     writes handBacks
+//	releases        when a pool's instance is given up      clusterLink draining transits lane loans
+//	grids           what the grid of a parent is
 //
 // Some of the structs in the last column are no parts in this sense. clusterLink is the way out to the cluster, and
 // turns has the lines of handlers. handlers holds the State, but only offers Spawn. The others, such as writes, role
