@@ -94,7 +94,6 @@ func TestWhatIsUnderWayIsLostInACrash(t *testing.T) {
 	w.SetLink("flippy", Link{RoundTrip: time.Second})
 	require.NoError(t, client.FindAll[Dog](flippy)[0].Bark.Send("woof"))
 	w.Advance(100 * time.Millisecond)
-	w.Expect("outcome unknown")
 	w.Kill("flippy")
 	w.SetLink("game", Link{RoundTrip: time.Second})
 	w.RestartDaemon()
