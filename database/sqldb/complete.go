@@ -30,8 +30,8 @@ const (
 	chorePause = 200 * time.Millisecond
 )
 
-// Complete implements database.Completer. It fills columns in short transactions, and on PostgreSQL creates and drops indexes
-// concurrently. If another process is building an index, it waits for that.
+// Complete implements database.Completer. It fills columns in short transactions, and on PostgreSQL drops indexes
+// and creates those of large tables concurrently. If another process is building an index, it waits for that.
 func (b *Backend) Complete(ctx context.Context) error {
 	if _, examined := b.engine.(undoing); examined {
 		return nil
@@ -88,8 +88,9 @@ func (b *Backend) building(ctx context.Context) (bool, error) {
 }
 
 func (b *Backend) doChores(ctx context.Context, chores []chore) (err error) {
-	server, concurrently := b.engine.(*postgres)
+	server, isPostgres := b.engine.(*postgres)
 	for _, c := range chores {
+		concurrently := isPostgres && (c.large || c.create == nil) // a plain DROP INDEX would wait for a backup
 		text := c.text(concurrently)
 		switch {
 		case c.fill != nil:
@@ -97,7 +98,11 @@ func (b *Backend) doChores(ctx context.Context, chores []chore) (err error) {
 		case concurrently:
 			err = server.alone(ctx, text)
 		default:
-			err = b.change(ctx, running(ctx, statement{sql: text}))
+			// setSchema also creates a small table's missing index. The lock keeps the index from appearing
+			// between its plan and its CREATE INDEX.
+			err = b.change(ctx, func(tx transaction) error {
+				return execute(ctx, tx, append(b.d.lockSchema(), statement{sql: text})...)
+			})
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", text, err)

@@ -12,6 +12,8 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/decl"
+	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/internal/rig/tier"
 	"github.com/otpd/otpd/wire"
 )
@@ -144,4 +146,45 @@ func TestBuildOfAnIndexHoldsUpNoWriteAndSurvivesFailure(t *testing.T) {
 	require.NoError(t, b.Complete(t.Context()))
 	require.Empty(t, toDo(t, b, s))
 	require.Zero(t, count(t, address, invalid))
+}
+
+// After an upgrade, the daemon completes the tables while an AI offers a newer schema. Both miss the same index.
+func TestNewSchemaMeetsTheBuildOfAnIndex(t *testing.T) {
+	address := newPostgres(t)
+	b := opened(t, address)
+	schema := func(chest ...string) *do.Schema {
+		classes := []decl.Class{declaredClass(t, "Chest", chest...), declaredClass(t, "Hero", "Gold db,index int32")}
+		s, err := evolve.NewSchema(classes, nil)
+		require.NoError(t, err)
+		return s
+	}
+	_, err := b.SetSchema(t.Context(), 0, schema("Gold db int32"))
+	require.NoError(t, err)
+	raw(t, address, `DROP INDEX "otpd_index_Hero_Gold"`)
+
+	waiting := func(n int) func() bool {
+		const query = `SELECT count(*) FROM pg_stat_activity
+			WHERE wait_event_type = 'Lock' AND datname = current_database()`
+		return func() bool { return count(t, address, query) == n }
+	}
+
+	// A lock on another table stops the new schema after it has planned the index.
+	tx, conn := begin(t, address)
+	defer conn.Close(t.Context())
+	_, err = tx.Exec(t.Context(), `LOCK TABLE "Chest" IN ACCESS SHARE MODE`)
+	require.NoError(t, err)
+
+	s, ended := schema("Gold db int32", "Gems db int32"), make(chan error, 2)
+	go func() {
+		_, err := b.BeginSchema(t.Context(), 1, s)
+		ended <- err
+	}()
+	require.Eventually(t, waiting(1), time.Minute, 5*time.Millisecond)
+	go func() { ended <- b.Complete(t.Context()) }()
+	require.Eventually(t, func() bool { return waiting(2)() || len(ended) > 0 }, time.Minute, 5*time.Millisecond)
+	require.NoError(t, tx.Commit(t.Context()))
+
+	require.NoError(t, <-ended)
+	require.NoError(t, <-ended)
+	require.Empty(t, toDo(t, b, s))
 }

@@ -62,6 +62,14 @@ func opened(t *testing.T, address string) *Backend {
 // declared is a schema of one class, with members such as "HP db,index int16(0..100)".
 func declared(t testing.TB, class string, members ...string) *do.Schema {
 	t.Helper()
+	s, err := evolve.NewSchema([]decl.Class{declaredClass(t, class, members...)}, nil)
+	require.NoError(t, err)
+	return s
+}
+
+// declaredClass is declared for a schema of several classes.
+func declaredClass(t testing.TB, class string, members ...string) decl.Class {
+	t.Helper()
 	d := decl.Class{Name: class}
 	for _, m := range members {
 		word := strings.SplitN(m, " ", 3)
@@ -72,9 +80,7 @@ func declared(t testing.TB, class string, members ...string) *do.Schema {
 		d.Fields = append(d.Fields,
 			decl.Field{Name: word[0], Kind: do.FieldState, Keywords: keywords, Type: typ})
 	}
-	s, err := evolve.NewSchema([]decl.Class{d}, nil)
-	require.NoError(t, err)
-	return s
+	return d
 }
 
 // done runs operations that have to succeed.
