@@ -54,6 +54,7 @@ ai/matchmaking      :                                   # one pure function
 tracing             : ai internal/repository/aicore internal/rules/... wire do # OpenTelemetry, for otpd and the games that import it
 client              : internal/repository/... internal/transport internal/class/... internal/sys/... wire do fields # a game client carries no bus and no server
 uberdog/...         : ai internal/operator/... internal/repository internal/repository/aicore internal/stored/... internal/class/... internal/sys/... wire do fields # global objects, served by an AI process
+calendar            :                                   # dates, for a game's classes and its server
 tiles               :                                   # geometry, for a game's server and its Go clients
 tiles/tiled         : internal/tiledmap tiles           # what games need of a map
 migrate             : internal/stored/... do            # a game's steps: links no database
@@ -65,8 +66,8 @@ otpdtest            : ai client clientagent database stateserver internal/rig/..
 clients/...         :                                   # carry files
 
 # The programs.
-examples/...        : link server do migrate tiles/... ai ai/boards ai/jobs ai/groups client clients/typescript uberdog/...  # a game needs only what games import
-cmd/otpd/internal/scaffold/templates/... : do ai ai/boards ai/matchmaking server tiles/... uberdog/... # a game needs only what games import
+examples/...        : link server calendar do migrate tiles/... ai ai/boards ai/jobs ai/groups client clients/typescript uberdog/...  # a game needs only what games import
+cmd/otpd/internal/scaffold/templates/... : calendar do ai ai/boards ai/matchmaking server tiles/... uberdog/... # a game needs only what games import
 cmd/...             : *                                 # the commands
 bench/...           : *                                 # the comparison with Colyseus
 `
