@@ -17,8 +17,13 @@ import (
 //
 //	func (t *TownAI) OnDraw() error { return t.Draw.Set(t.repo.Now().Add(24 * time.Hour)) }
 //
-// Its methods are part of the running handler's transaction, and do not wait. The zero time means now. An alarm is
-// unset when its On method begins. It ends with its object, unless it has a method such as OnDrawGone(sender do.ID).
+// The On method may take the time for which the alarm was set, in UTC, after its context if it has one. Counting from
+// that time makes up for each run that a downtime has missed:
+//
+//	func (t *TownAI) OnDraw(due time.Time) error { return t.Draw.Set(sundays.Next(due)) }
+//
+// An alarm's methods are part of the running handler's transaction, and do not wait. The zero time means now. An alarm
+// is unset when its On method begins. It ends with its object, unless it has a method such as OnDrawGone(sender do.ID).
 // See https://github.com/otpd/otpd/blob/main/docs/games/messages.md#alarms.
 type Alarm struct{ messageHandle }
 

@@ -1,7 +1,9 @@
 package do_test
 
 import (
+	"context"
 	"testing"
+	"time"
 
 	. "github.com/otpd/otpd/do"
 
@@ -115,11 +117,30 @@ func TestMessageWithAnArgumentNeedsItsGoneMethod(t *testing.T) {
 	require.NoError(t, r.Class(sleeper{}), "a program that only sends needs no method")
 }
 
+type (
+	punctualAI struct{ sleeper }
+	queryingAI struct{ sleeper }
+	swappedAI  struct{ sleeper }
+	lateGoneAI struct{ sleeper }
+)
+
+func (*punctualAI) OnWake(time.Time)                        {}
+func (*queryingAI) OnWake(context.Context, time.Time) error { return nil }
+func (*swappedAI) OnWake(time.Time, context.Context)        {}
+func (*lateGoneAI) OnWakeGone(ID, time.Time)                {}
+
+func TestMethodOfAnAlarmMayTakeItsTime(t *testing.T) {
+	require.NoError(t, NewRegistry().Behave(func() *punctualAI { return new(punctualAI) }))
+	require.NoError(t, NewRegistry().Behave(func() *queryingAI { return new(queryingAI) }))
+	require.ErrorContains(t, NewRegistry().Behave(func() *swappedAI { return nil }), "[due time.Time]")
+	require.ErrorContains(t, NewRegistry().Behave(func() *lateGoneAI { return nil }), "[context.Context,] do.ID)")
+}
+
 func TestMethodsOfAlarmsAndOfMissingTargets(t *testing.T) {
 	require.NoError(t, NewRegistry().Behave(func() *sleeperAI { return new(sleeperAI) }))
 
 	err := NewRegistry().Behave(func() *argumentAI { return nil })
-	require.ErrorContains(t, err, "want func([context.Context]) [error]")
+	require.ErrorContains(t, err, "want func([context.Context,] [due time.Time]) [error]")
 	err = NewRegistry().Behave(func() *senderlessAI { return nil })
 	require.ErrorContains(t, err, "want func([context.Context,] int64, do.ID) [error]")
 

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/otpd/otpd/internal/messagekind"
 )
@@ -64,8 +65,8 @@ func (b *matcher) messageNamed(name string) *messagekind.Kind {
 	return nil
 }
 
-// messageMethod checks the signature func([ctx,] argument, sender) [error]. An alarm has no argument, and only the
-// method for a target that is gone takes the sender.
+// messageMethod checks the signature func([ctx,] argument, sender) [error]. Only the method for a target that is gone
+// takes the sender. An alarm has no argument, but its On method may take the time for which it was due.
 func (b *matcher) messageMethod(
 	method reflect.Method, kind *messagekind.Kind, takesSender bool,
 ) (messagekind.Method, error) {
@@ -87,21 +88,34 @@ func (b *matcher) messageMethod(
 	if m.Reads {
 		params = params[1:]
 	}
-	fails := method.Type.NumOut() == 1 && method.Type.Out(0) == errorType
-	if method.Type.IsVariadic() || !slices.Equal(params, want) || (method.Type.NumOut() > 0 && !fails) {
-		return m, fmt.Errorf("%w: it is %s, want %s", ErrSchema, signature(method.Type), wantedOfMessage(want))
+	mayTakeDue := kind.Alarm && !takesSender
+	takesDue := mayTakeDue && len(params) > 0
+	if takesDue {
+		want = append(want, reflect.TypeFor[time.Time]())
 	}
 
-	m.Call = func(ctx context.Context, target any, arg reflect.Value, sender [16]byte) (err error) {
+	fails := method.Type.NumOut() == 1 && method.Type.Out(0) == errorType
+	if method.Type.IsVariadic() || !slices.Equal(params, want) || (method.Type.NumOut() > 0 && !fails) {
+		shape := wantedOfMessage(want)
+		if mayTakeDue {
+			shape = "func([context.Context,] [due time.Time]) [error]"
+		}
+		return m, fmt.Errorf("%w: it is %s, want %s", ErrSchema, signature(method.Type), shape)
+	}
+
+	m.Call = func(ctx context.Context, target any, d messagekind.Delivery) (err error) {
 		args := []reflect.Value{reflect.ValueOf(target)}
 		if m.Reads {
 			args = append(args, reflect.ValueOf(ctx))
 		}
 		if !kind.Alarm {
-			args = append(args, arg.Elem())
+			args = append(args, d.Arg.Elem())
+		}
+		if takesDue {
+			args = append(args, reflect.ValueOf(d.Due))
 		}
 		if takesSender {
-			args = append(args, reflect.ValueOf(ID(sender)))
+			args = append(args, reflect.ValueOf(ID(d.Sender)))
 		}
 
 		results := method.Func.Call(args)
@@ -115,10 +129,6 @@ func (b *matcher) messageMethod(
 
 // wantedOfMessage returns the signature of a message's method with some parameters.
 func wantedOfMessage(params []reflect.Type) string {
-	if len(params) == 0 {
-		return wanted(nil, nil, false)
-	}
-
 	var names []string
 	for _, t := range params {
 		names = append(names, t.String())

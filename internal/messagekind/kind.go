@@ -58,8 +58,15 @@ type Method struct {
 	// Reads says that the method takes a context, with which it can query the database.
 	Reads bool
 
-	// Call calls the method of a Go object. arg is a pointer to a value of Kind.Arg.
-	Call func(ctx context.Context, target any, arg reflect.Value, sender [16]byte) error
+	// Call calls the method of a Go object.
+	Call func(ctx context.Context, target any, d Delivery) error
+}
+
+// Delivery is what a method can be told of its message.
+type Delivery struct {
+	Arg    reflect.Value // a pointer to a value of Kind.Arg
+	Due    time.Time     // for which it was sent or set, however late it is delivered
+	Sender [16]byte
 }
 
 // Set is what a behaviour has to do with messages.

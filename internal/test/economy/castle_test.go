@@ -22,9 +22,10 @@ import (
 // Castle is a target whose methods are the functions of a test.
 type Castle struct {
 	do.Object `do:"manualrow"`
-	Log       []string `do:"required,db"`
-	Work      do.ID    `do:"required,db"`
-	Stones    int32    `do:"required,db,max=100"`
+	Log       []string    `do:"required,db"`
+	Work      do.ID       `do:"required,db"`
+	Stones    int32       `do:"required,db,max=100"`
+	Horns     []time.Time `do:"required,db"` // for which Horn was due
 
 	Order do.Message[string]
 	Bell  do.Alarm `do:"was=Gong"`
@@ -56,8 +57,12 @@ func (c *CastleAI) OnOrder(order string) error {
 	return c.obey(order)
 }
 
+func (c *CastleAI) OnHorn(due time.Time) error {
+	c.Horns = append(c.Horns, due)
+	return c.OnOrder("horn")
+}
+
 func (c *CastleAI) OnBell() error                   { return c.OnOrder("bell") }
-func (c *CastleAI) OnHorn() error                   { return c.OnOrder("horn") }
 func (c *CastleAI) OnHornGone(do.ID)                {}
 func (c *CastleAI) OnOrderGone(string, do.ID) error { return c.obey("gone") }
 

@@ -214,5 +214,5 @@ func call(ctx context.Context, method *messagekind.Method, target *binding.Insta
 	case err != nil:
 		return fmt.Errorf("its argument does not fit %s: %w", method.Arg, err)
 	}
-	return method.Call(ctx, target.Target(), arg, m.Sender)
+	return method.Call(ctx, target.Target(), messagekind.Delivery{Arg: arg, Due: m.Due, Sender: m.Sender})
 }
