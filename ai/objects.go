@@ -164,6 +164,36 @@ func Load[T any](ctx context.Context, r *Repository, id do.ID) (Row[T], error) {
 	return rowOf[T](r, o)
 }
 
+// LoadAll is [Load] for many ids, which it asks for at once, 1,000 at a time. The rows are in the order of the ids. An
+// id that has no row is left out, and one that is repeated counts once, so go by Row.ID and not by the index. Any other
+// error, such as a row of another class, fails the whole call.
+//
+// The rows are no snapshot: a transaction may be committed between two of them.
+func LoadAll[T any](ctx context.Context, r *Repository, ids ...do.ID) ([]Row[T], error) {
+	defer r.core.BeginReading()()
+
+	var distinct []do.ID
+	seen := map[do.ID]bool{{}: true}
+	for _, id := range ids {
+		if !seen[id] {
+			seen[id] = true
+			distinct = append(distinct, id)
+		}
+	}
+
+	stored, err := r.core.LoadRows(ctx, "load rows", distinct)
+	if err != nil {
+		return nil, err
+	}
+	rows := make([]Row[T], len(stored))
+	for i, o := range stored {
+		if rows[i], err = rowOf[T](r, o); err != nil {
+			return nil, err
+		}
+	}
+	return rows, nil
+}
+
 func rowOf[T any](r *Repository, o *wire.DBObject) (Row[T], error) {
 	row := Row[T]{ID: o.DO, Version: o.Row, Object: do.New[T]()}
 	in, err := binding.Bind(row.Object)

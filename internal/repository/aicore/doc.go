@@ -130,6 +130,7 @@
 //	transact.go      Transact, which changes rows in the database directly
 //	conditions.go    what such a transaction expects of its rows
 //	footprint.go     waiting until rows are stored
+//	loadrows.go      reading many rows at once
 //	unstored.go      persistent objects whose rows are still being written
 //	lasthandler.go   what may still change on an object that is gone
 //	last.go          writing the changes of objects that are gone

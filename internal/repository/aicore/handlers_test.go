@@ -176,9 +176,9 @@ func TestRequestsToSeveralChannelsLeaveAtOnceAndShareADeadline(t *testing.T) {
 	x := newAITest(t)
 	to := []do.Channel{do.Account(coretest.PetID(1)), do.Account(coretest.PetID(2)), do.Account(coretest.PetID(3)), do.Account(coretest.PetID(4))}
 	var contexts []uint32
-	var errs []error
+	var answers []QueryAnswer
 	ask := func(ctx context.Context) (err error) {
-		errs, err = x.a.SendQueries(ctx, "ask", to, func(_ do.Channel, c uint32) { contexts = append(contexts, c) })
+		answers, err = x.a.SendQueries(ctx, "ask", to, func(_ int, c uint32) { contexts = append(contexts, c) })
 		return err
 	}
 	require.ErrorIs(t, ask(t.Context()), loop.ErrNoHandler)
@@ -190,10 +190,10 @@ func TestRequestsToSeveralChannelsLeaveAtOnceAndShareADeadline(t *testing.T) {
 	x.step(&wire.Failed{Context: contexts[1], Code: wire.CodeNoObject}, &wire.Done{Context: contexts[0]})
 	x.tick(10 * coretest.Second)
 	require.NoError(t, *result)
-	require.NoError(t, errs[0])
-	require.ErrorIs(t, errs[1], wire.CodeNoObject)
-	require.ErrorIs(t, errs[2], loop.ErrUnanswered)
-	require.ErrorIs(t, errs[3], loop.ErrUnanswered)
+	require.NoError(t, answers[0].Err)
+	require.ErrorIs(t, answers[1].Err, wire.CodeNoObject)
+	require.ErrorIs(t, answers[2].Err, loop.ErrUnanswered)
+	require.ErrorIs(t, answers[3].Err, loop.ErrUnanswered)
 }
 
 func TestBacklogIsShedOnlyAfterACallHasExpiredInIt(t *testing.T) {

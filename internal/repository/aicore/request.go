@@ -32,12 +32,17 @@ func (s *State) Request(
 ) (wire.Body, error) {
 	for limit := s.Scheduler.Deadline(ctx); ; {
 		b, err := s.requestOnce(ctx, what, to, body)
-		var refused *wire.Error
-		moves := errors.As(err, &refused) && refused.Code == wire.CodeAway && refused.Text == wire.NoDatabaseRole
-		if !moves || s.Now() >= limit || s.Sleep(ctx, databaseAgain) != nil {
+		if !s.awaitsDatabaseRole(ctx, err, limit) {
 			return b, err
 		}
 	}
+}
+
+// awaitsDatabaseRole reports whether a request has failed because that role moves, and has then paused for a retry.
+func (s *State) awaitsDatabaseRole(ctx context.Context, err error, limit int64) bool {
+	var refused *wire.Error
+	moves := errors.As(err, &refused) && refused.Code == wire.CodeAway && refused.Text == wire.NoDatabaseRole
+	return moves && s.Now() < limit && s.Sleep(ctx, databaseAgain) == nil
 }
 
 func (s *State) requestOnce(
@@ -107,14 +112,14 @@ func (s *State) Offline(ctx context.Context, accounts []do.ID) (offline []do.ID,
 	for i, id := range accounts {
 		to[i] = do.Account(id)
 	}
-	errs, err := s.SendQueries(ctx, "who is offline", to, func(to do.Channel, c uint32) {
-		s.send(to, &wire.GetNetworkAddress{Context: c})
+	answers, err := s.SendQueries(ctx, "who is offline", to, func(i int, c uint32) {
+		s.send(to[i], &wire.GetNetworkAddress{Context: c})
 	})
-	for i, refused := range errs {
-		if errors.Is(refused, wire.CodeGone) {
+	for i, answer := range answers {
+		if errors.Is(answer.Err, wire.CodeGone) {
 			offline = append(offline, accounts[i])
-		} else if refused != nil {
-			return nil, fmt.Errorf("repository: is %s online: %w", to[i], refused)
+		} else if answer.Err != nil {
+			return nil, fmt.Errorf("repository: is %s online: %w", to[i], answer.Err)
 		}
 	}
 	return offline, err

@@ -96,6 +96,7 @@ type State struct {
 	followUps   followUps
 	lastWrites  lastWrites
 	unstored    unstored
+	rowLoads    rowLoads
 	substitutes substitutes
 
 	// Work that leaves or arrives.

@@ -133,18 +133,26 @@ func (u unstored) note(s *State, w *Write) {
 
 // AwaitRows is AwaitRowWrites, and also waits until the database has the persistent objects that this process has
 // created or deleted.
-func (s *State) AwaitRows(ctx context.Context, what string, r Reading) (err error) {
-	h, noHandler := s.CurrentHandler()
-	if err = s.AwaitRowWrites(ctx, what, r); err != nil || noHandler != nil ||
-		r.Class != nil && !r.Class.Traits().Persistent {
+func (s *State) AwaitRows(ctx context.Context, what string, r Reading) error {
+	if err := s.AwaitRowWrites(ctx, what, r); err != nil || r.Class != nil && !r.Class.Traits().Persistent {
 		return err
 	}
+	return s.awaitStored(ctx, what, r.ID, r.Class != nil)
+}
+
+// awaitStored is the second half of AwaitRows, for one persistent object or for all.
+func (s *State) awaitStored(ctx context.Context, what string, id do.ID, all bool) (err error) {
+	h, noHandler := s.CurrentHandler()
+	if noHandler != nil { // the request says that it cannot wait
+		return nil
+	}
+
 	for _, shard := range slices.Sorted(maps.Keys(s.unstored)) {
-		u, ask := s.unstored[shard], wire.AwaitRows{DO: r.ID}
-		if u.stored == u.made || r.Class == nil && s.Shards.Of(r.ID) != s.Shards.Of(u.via) {
+		u, ask := s.unstored[shard], wire.AwaitRows{DO: id}
+		if u.stored == u.made || !all && s.Shards.Of(id) != s.Shards.Of(u.via) {
 			continue
 		}
-		if r.Class != nil {
+		if all {
 			ask.DO, ask.All = u.via, true
 		}
 		made := u.made

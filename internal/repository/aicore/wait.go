@@ -178,10 +178,16 @@ func (s *State) exchange(ctx context.Context, r request) (any, error) {
 	return answer, err
 }
 
-// SendQueries is SendRequest for queries to several sessions, which are asked at once. It returns the error of each.
+// QueryAnswer is what one request of SendQueries has got.
+type QueryAnswer struct {
+	Body any
+	Err  error
+}
+
+// SendQueries is SendRequest for several queries, which leave at once. ask sends the one to to[i].
 func (s *State) SendQueries(
-	ctx context.Context, what string, to []do.Channel, ask func(to do.Channel, context uint32),
-) ([]error, error) {
+	ctx context.Context, what string, to []do.Channel, ask func(i int, context uint32),
+) ([]QueryAnswer, error) {
 	a, err := s.CurrentHandler()
 	if err != nil {
 		return nil, fmt.Errorf("repository: %s: %w", what, err)
@@ -194,20 +200,21 @@ func (s *State) SendQueries(
 	for i, c := range to {
 		waiters[i] = loop.Waiter{What: what, Context: ctx, Delivery: s.Delivery(c)}
 		contexts[i] = s.Requests.Add(&Asker{&waiters[i], c})
-		ask(c, contexts[i])
+		ask(i, contexts[i])
 	}
-	errs, deadline := make([]error, len(to)), s.Scheduler.Deadline(ctx)
+	answers, deadline := make([]QueryAnswer, len(to)), s.Scheduler.Deadline(ctx)
 	var failed error // of a wait that has ended without an answer; the others would end in the same way
 	for i := range waiters {
-		if errs[i] = failed; failed == nil {
-			_, errs[i] = s.Scheduler.Await(&waiters[i], deadline)
+		answer := &answers[i]
+		if answer.Err = failed; failed == nil {
+			answer.Body, answer.Err = s.Scheduler.Await(&waiters[i], deadline)
 		}
-		if errors.Is(errs[i], loop.ErrUnanswered) {
-			failed = errs[i]
+		if errors.Is(answer.Err, loop.ErrUnanswered) {
+			failed = answer.Err
 		}
 		s.Requests.Remove(contexts[i])
 	}
-	return errs, nil
+	return answers, nil
 }
 
 // RunAll runs each task as a handler of its own, waits for all of them, and returns the first error. It is a save
