@@ -316,6 +316,10 @@ var _ = func(ctx context.Context, repo *ai.Repository, me *Trader, show func(any
 	show(count, err)
 	place, err := ai.Rank[Trader](ctx, repo, richest, me.ID(), poor)
 	show(place, err)
+
+	ids := []do.ID{me.ID()}
+	friends, err := ai.LoadAll[Trader](ctx, repo, ids...)
+	show(friends, err)
 }
 
 // docs/operations
