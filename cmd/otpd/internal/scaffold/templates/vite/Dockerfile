@@ -15,7 +15,7 @@ COPY . .
 COPY --from=web /src/page page
 # The caches outlast a build, so the next one compiles only what has changed.
 RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache/go-build \
-    CGO_ENABLED=0 go build -o /server .
+    CGO_ENABLED=0 go build -tags timetzdata -o /server .
 
 FROM alpine:3.24
 # For backups of PostgreSQL 13 to 18. A game on SQLite does not need this line.
