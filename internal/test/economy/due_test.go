@@ -8,8 +8,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/calendar"
+	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/stored/messagerow"
+	"github.com/otpd/otpd/otpdtest"
 )
 
 func TestAlarmIsToldTheTimeThatWasSet(t *testing.T) {
@@ -51,6 +54,20 @@ func TestAlarmKeepsItsTimeThroughFailuresAndRetries(t *testing.T) {
 	})
 }
 
+func TestAlarmKeepsItsTimeWhileItWaitsForItsRoot(t *testing.T) {
+	w := newCastleWorld(t, false)
+	w.castle = do.WellKnown(77)
+	due := w.in(time.Second).Truncate(time.Microsecond).UTC()
+	w.tell(func(_ context.Context, c *Castle) error { return c.Horn.Set(due) })
+	w.Advance(time.Minute)
+	require.True(t, w.messages()[0].Parked)
+
+	root := &CastleAI{}
+	w.Do(w.east, func(ctx context.Context) error { return w.east.CreateWait(ctx, root, ai.Place{ID: w.castle}) })
+	w.Advance(5 * time.Second)
+	require.Equal(t, []time.Time{due}, root.Horns)
+}
+
 func TestAlarmCatchesUpFromItsTimeAndSkipsFromNow(t *testing.T) {
 	everyCastle(t, func(t *testing.T, w *castleWorld) {
 		daily := calendar.Daily("02:30", calendar.MustZone("Europe/Berlin"))
@@ -69,5 +86,27 @@ func TestAlarmCatchesUpFromItsTimeAndSkipsFromNow(t *testing.T) {
 		require.Equal(t, missed, w.row().Horns)
 		ring(func(c *CastleAI) time.Time { return c.repo.Now() })
 		require.Equal(t, append(missed, missed[0]), w.row().Horns)
+	})
+}
+
+// Pilgrim has a player's day.
+type Pilgrim struct {
+	do.Object
+	Day calendar.Day `do:"required,db"`
+}
+
+func TestDayIsStoredAsItIs(t *testing.T) {
+	everyDatabase(t, func(t *testing.T, db otpdtest.Option) {
+		w := newWorld(t, func(_ *Game, r *do.Registry) error { return r.Class(Pilgrim{}) }, db)
+		var day calendar.Day
+		for range 2 {
+			var id do.ID
+			w.Do(w.east, func(context.Context) (err error) {
+				id, err = ai.Insert(w.east, &Pilgrim{Day: day})
+				return err
+			})
+			require.Equal(t, day, stored[Pilgrim](w, w.east, id).Day)
+			day.Turn(w.Now(), calendar.PlayerZone("Asia/Tokyo"))
+		}
 	})
 }
