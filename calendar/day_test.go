@@ -77,6 +77,13 @@ func TestDayOfAPlayer(t *testing.T) {
 	}
 }
 
+func TestDayBeginsOnceIfTheClocksGoBackAcrossMidnight(t *testing.T) {
+	var day calendar.Day
+	now, zone := at(t, "2006-10-28 23:30 -0330"), calendar.MustZone("America/St_Johns")
+	require.True(t, day.Turn(now, zone))
+	require.False(t, day.Turn(now, zone))
+}
+
 func TestDaySaysWhenItEnds(t *testing.T) {
 	var day calendar.Day
 	day.Turn(at(t, "2027-03-27 00:30 +0100"), berlin)
