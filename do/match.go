@@ -101,6 +101,9 @@ func (b *matcher) match(method reflect.Method) error {
 		if ok, err := b.matchGone(method, name); ok {
 			return err
 		}
+		if ok, err := b.matchAccountHook(method, name); ok {
+			return err
+		}
 		if name == "BeforeLeave" {
 			return b.matchLeaveHook(method)
 		}

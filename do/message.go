@@ -190,9 +190,9 @@ func messageRowDecl() decl.Class {
 }
 
 // checkMessageRowName refuses a game's class with the name of the class of stored messages, if the game has messages.
-func (r *Registry) checkMessageRowName(p *plan) error {
+func (r *Registry) checkMessageRowName(p *plan, hookMarks []string) error {
 	named := r.types[messagekind.RowClass] != nil || p.types[messagekind.RowClass] != nil
-	if named && (r.hasMessages || len(p.Messages) > 0) {
+	if named && (r.hasMessages || len(p.Messages) > 0 || len(hookMarks) > 0) {
 		return fmt.Errorf("do: class %s: %w: otpd needs that name for messages: rename the class",
 			messagekind.RowClass, ErrSchema)
 	}

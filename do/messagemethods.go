@@ -76,7 +76,8 @@ func (b *matcher) messageMethod(
 	}
 
 	var want []reflect.Type
-	if !kind.Alarm {
+	takesArg := kind.HasArgument() || (!kind.Alarm && !kind.Hook)
+	if takesArg {
 		want = append(want, kind.Arg)
 	}
 	if takesSender {
@@ -108,7 +109,7 @@ func (b *matcher) messageMethod(
 		if m.Reads {
 			args = append(args, reflect.ValueOf(ctx))
 		}
-		if !kind.Alarm {
+		if takesArg {
 			args = append(args, d.Arg.Elem())
 		}
 		if takesDue {
@@ -129,6 +130,10 @@ func (b *matcher) messageMethod(
 
 // wantedOfMessage returns the signature of a message's method with some parameters.
 func wantedOfMessage(params []reflect.Type) string {
+	if len(params) == 0 {
+		return wanted(nil, nil, false)
+	}
+
 	var names []string
 	for _, t := range params {
 		names = append(names, t.String())

@@ -25,7 +25,8 @@ type Registry struct {
 	// draft grows with each registration, and finds its errors. It is never handed out, since a Schema is immutable.
 	draft *Schema
 
-	hasMessages bool // a class declares a Message
+	hasMessages bool     // a class declares a Message, or a behaviour has a hook of accounts
+	hookMarks   []string // see messagekind.HookMark
 }
 
 // NewRegistry returns an empty Registry.
@@ -41,7 +42,7 @@ func NewRegistry() *Registry {
 func (r *Registry) build() *Schema {
 	decls := r.decls
 	if r.hasMessages {
-		decls = append(slices.Clip(decls), messageRowDecl())
+		decls = slices.Concat(decls, []decl.Class{messageRowDecl()}, r.hookMarkDecls())
 	}
 
 	s, err := newSchema(decls, r.draft.uberdogs, r.step)
@@ -98,9 +99,6 @@ func (r *Registry) class(rt reflect.Type, bindings ...Binding) error {
 	if p.types[p.class.name] != rt {
 		return fmt.Errorf("do: class %s: %w: it declares nothing: embed do.Object first if it is a class, and use Behave if it is a behaviour of %s", rt.Name(), ErrSchema, p.class)
 	}
-	if err := r.checkMessageRowName(p); err != nil {
-		return err
-	}
 	var decls []decl.Class
 	var added []*bridge.Behaviour
 	for _, d := range p.decls {
@@ -126,11 +124,16 @@ func (r *Registry) class(rt reflect.Type, bindings ...Binding) error {
 		}
 		added = append(added, b)
 	}
+	marks := hookMarksOf(added...)
+	if err := r.checkMessageRowName(p, marks); err != nil {
+		return err
+	}
 	if err := r.draft.extend(decls, bindings); err != nil {
 		return err
 	}
 	r.decls, r.schema = append(r.decls, decls...), sync.OnceValue(r.build)
 	r.hasMessages = r.hasMessages || len(p.Messages) > 0
+	r.addHookMarks(marks)
 	for _, b := range added {
 		name := b.Plan.Class.(*Class).name
 		r.types[name] = b.Plan.Type
@@ -150,6 +153,8 @@ func (r *Registry) class(rt reflect.Type, bindings ...Binding) error {
 //	OnGenerate, OnDisable, OnDelete   func([ctx]) [error]
 //	OnRunHere                         func([ctx]) [error]: of AIs; this process runs the object from now on
 //	OnBeforeLeave                     func([ctx,] to do.Location) [error]: of AIs; see docs/games/leaving.md
+//	OnBeforeErase                     func([ctx]) [error]: of AIs; the object is about to be deleted with its account
+//	OnAccountRenamed                  func([ctx,] name string) [error]: of AIs; see docs/games/accounts.md for both
 //	OnOwnerAway, OnOwnerBack          func([ctx]) [error]: of AIs; the owner's client lost its connection, or came back
 //	OnZoneGenerate, OnZoneWake,       func([ctx,] zone do.Zone) [error]: of the AI of a paged parent
 //	OnZoneSleep
@@ -215,6 +220,10 @@ func (r *Registry) BehaveAs(side Side, newBehaviour any) error {
 			return err
 		}
 	}
+	marks := hookMarksOf(b)
+	if err := r.checkMessageRowName(p, marks); err != nil {
+		return err
+	}
 	if r.types[p.class.name] == nil {
 		if err := r.class(p.types[p.class.name]); err != nil {
 			return err
@@ -222,6 +231,7 @@ func (r *Registry) BehaveAs(side Side, newBehaviour any) error {
 	} else if r.types[p.class.name] != p.types[p.class.name] {
 		return fmt.Errorf("do: behaviour %s: %w: %v and %v have the same name", rt.Name(), ErrSchema, r.types[p.class.name], p.types[p.class.name])
 	}
+	r.addHookMarks(marks)
 	r.shared.Behaviours[key] = b
 	r.shared.ByType[rt] = b
 	return nil

@@ -26,6 +26,7 @@ type Kind struct {
 	Was      string // the earlier name of the member, or ""
 	Secret   bool
 	Alarm    bool // then Arg is an empty struct
+	Hook     bool // no class declares it: see BeforeErase
 	Arg      reflect.Type
 }
 
@@ -73,7 +74,7 @@ type Delivery struct {
 type Set struct {
 	Kinds   []*Kind  // of its class, including those of base classes
 	Methods []Method // its On methods
-	Gone    []Method // its methods for a target that is gone
+	Gone    []Method // its methods for a target that is gone. Those of hooks do nothing, and have no Call
 }
 
 // AlarmChange is a method of do.Alarm.
