@@ -167,7 +167,9 @@ func (w *world) messages() (all []messagerow.Row) {
 	}
 
 	for _, row := range w.rows(class) {
-		all = append(all, messagerow.Read(&wire.DBObject{DO: row.ID, Row: row.Version, Fields: row.Fields}))
+		if m := messagerow.Read(&wire.DBObject{DO: row.ID, Row: row.Version, Fields: row.Fields}); !m.IsNote() {
+			all = append(all, m)
+		}
 	}
 	slices.SortStableFunc(all, func(a, b messagerow.Row) int { return a.Due.Compare(b.Due) })
 	return all

@@ -85,6 +85,12 @@ func (s *State) Works() bool {
 // SendNow puts a message into the output, whatever becomes of the running handler.
 func (l *clusterLink) SendNow(to do.Channel, b wire.Body) { l.send(to, b) }
 
+// AnnounceMessages tells all couriers, this process's included, of messages that a request has stored.
+func (s *State) AnnounceMessages(notice *wire.MessagesDue) {
+	s.courier.ReceiveNotices(do.Channel{}, notice)
+	s.SendNow(wire.CouriersChannel(), notice)
+}
+
 // CopyLink returns the link through which a Go object of AttachCopy reaches its object.
 func (s *State) CopyLink() binding.Link { return remote{s} }
 

@@ -52,6 +52,14 @@ func Key(name string) string {
 	return "=" + Digest(look)
 }
 
+// DisplayName returns the name of an account as its owner wrote it, from its columns Name and Outside.
+func DisplayName(key, label string) string {
+	if label == "" || strings.HasPrefix(key, "~") {
+		return key
+	}
+	return label
+}
+
 // Digest is 110 bits of a hash: enough to be unique, and short enough for the column.
 func Digest(text string) string {
 	sum := sha256.Sum256([]byte(text))

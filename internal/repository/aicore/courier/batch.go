@@ -166,6 +166,9 @@ func (b *batch) runMethods(
 func (b *batch) runMethod(ctx context.Context, target, row *binding.Instance) error {
 	m, method := &b.page[b.done], b.methods[b.done]
 	b.actFor(b.done)
+	if method.Hook && (b.gone || hasChangedHands(target, m)) {
+		return nil
+	}
 
 	run := aicore.MessageRun{Row: row, Gone: b.gone, MayRead: method.Reads}
 	err := b.handler.RunMessage(&run, func() error { return call(ctx, method, target, m) })

@@ -23,6 +23,7 @@
 //	batch.go     runs the methods of some messages in one transaction
 //	row.go       does that on a target that is not in memory
 //	gone.go      does that without a target, or removes a message that carries nothing
+//	hooks.go     leaves out the hook of an account if its target was sold
 //	failed.go    records and counts the messages that could not be delivered
 //	suspects.go  runs messages alone that may have crashed a process, and parks those that have
 //	advice.go    warns in dev mode of a message for which no process has a method
