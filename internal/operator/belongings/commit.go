@@ -10,6 +10,7 @@ import (
 	"github.com/otpd/otpd/internal/class/decl"
 	"github.com/otpd/otpd/internal/class/fieldset"
 	"github.com/otpd/otpd/internal/class/persist"
+	"github.com/otpd/otpd/internal/stored/messagerow"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -86,7 +87,10 @@ func (w *World) inMemory(r *Row) (*Row, error) {
 
 // Commit makes some changes in one transaction. They are in the order of their steps: an object gets its place before
 // others move into it, and is emptied before it is removed.
-func (w *World) Commit(changes []Change) error {
+func (w *World) Commit(changes []Change) error { return w.commit(changes, nil) }
+
+// commit is Commit for a transaction that also sends some hooks.
+func (w *World) commit(changes []Change, hooks []messagerow.Row) error {
 	changes = slices.DeleteFunc(slices.Clone(changes), Change.isEmpty)
 	if len(changes) == 0 {
 		return nil
@@ -104,7 +108,7 @@ func (w *World) Commit(changes []Change) error {
 		return err
 	}
 
-	if err := w.send(&b); err != nil {
+	if err := w.sendWithHooks(&b, hooks); err != nil {
 		return err
 	}
 

@@ -8,6 +8,7 @@
 //   - A restore keeps the ids. So it never makes a second copy of an object, and repeating it changes nothing.
 //   - Messages to these objects are exported and deleted with them, and never restored.
 //   - So are their scores on leaderboards.
+//   - Their hooks are messages, too. A deletion waits for OnBeforeErase, and keeps notes so that it sends each once.
 //   - Receipts of payments are only exported.
 //   - A restore is one bundle: steps for the objects in memory, and writes with versions for the other rows.
 //   - The things on a map are restored in the same way, by zone or id. Many of them take several bundles.

@@ -22,6 +22,8 @@ type World struct {
 	// Now returns the world's time, and Sleep waits. A backup has neither.
 	Now   func() time.Time
 	Sleep func(d time.Duration) error
+	// Notify tells the game's couriers of the hooks that were just stored. A backup lacks it, too.
+	Notify func(notice *wire.MessagesDue)
 }
 
 // pageRows is how many rows are read at once.

@@ -164,12 +164,15 @@ func (w *World) doomedMessages(targets []do.ID, isDoomed func(target do.ID) (boo
 // DropMessages removes some messages in one transaction. A delivery removes its message, too, so only one of the two
 // succeeds. The error is stale if a message is gone, or has another version than its Row, unless that is 0.
 func (w *World) DropMessages(messages ...messagerow.Row) error {
+	return w.send(&wire.Bundle{DO: messages[0].ID, Rows: w.removalsOf(messages)})
+}
+
+func (w *World) removalsOf(messages []messagerow.Row) (writes []wire.DBWrite) {
 	class := messagerow.ClassIn(w.Schema).Number()
-	b := wire.Bundle{DO: messages[0].ID}
 	for _, m := range messages {
-		b.Rows = append(b.Rows, wire.DBWrite{Kind: wire.DBWriteDelete, DO: m.ID, Class: class, Row: m.Version})
+		writes = append(writes, wire.DBWrite{Kind: wire.DBWriteDelete, DO: m.ID, Class: class, Row: m.Version})
 	}
-	return w.send(&b)
+	return writes
 }
 
 // planMessages compares the messages of the source with the present ones. It follows the reading of all rows. So a

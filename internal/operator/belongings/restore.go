@@ -31,6 +31,8 @@ type Plan struct {
 
 	Messages []api.RestoredMessage
 	Batch    int // for things: how many of Changes go into one transaction
+
+	hooks []messagerow.Row // that are sent with the changes
 }
 
 // Item is what a restore does to one object. If it leaves the object alone, Old and New are the same, and may be nil.
@@ -96,6 +98,7 @@ func (w *World) PlanRestore(source *Source, present *Set, options api.RestoreOpt
 		return nil, err
 	}
 
+	p.planRenameHooks()
 	p.checkSize()
 	return &p.Plan, nil
 }
