@@ -117,7 +117,8 @@ type Auth struct {
 	// Belongings returns the stored objects that DeleteAccount would delete with the account of that id.
 	Belongings do.Call[do.ID, []do.ID] `do:"ai"`
 	// DeleteAccount ends the sessions of the account with that id, and deletes its belongings and then the account. If it fails halfway,
-	// the account is banned, and the call can be repeated.
+	// the account is banned, and the call can be repeated. NotReady says that an OnBeforeErase has not run yet: the
+	// deletion then goes on by itself, within an hour.
 	DeleteAccount do.Call[do.ID, Identity] `do:"ai,timeout=1m"`
 }
 

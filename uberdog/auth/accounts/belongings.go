@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/operator/belongings"
@@ -79,12 +80,20 @@ func (u *AuthUD) Export(ctx context.Context, account do.ID) (_ []byte, err error
 	return json.Marshal(export)
 }
 
-func (u *AuthUD) world(ctx context.Context) *belongings.World {
+func (u *AuthUD) world(ctx context.Context) *belongings.World { return worldOf(ctx, u.repo) }
+
+// worldOf returns the world for the running handler. Its schema also has the classes that other programs have added
+// since this process has joined.
+func worldOf(ctx context.Context, r *ai.Repository) *belongings.World {
 	ask := func(to do.Channel, build func(uint32) wire.Body) (wire.Body, error) {
-		return u.repo.Request(ctx, to, build)
+		return r.Request(ctx, to, build)
 	}
-	sleep := func(d time.Duration) error { return u.sleep(ctx, d) }
-	return &belongings.World{Schema: u.repo.Schema(), Ask: ask, Now: u.now, Sleep: sleep}
+	sleep := func(d time.Duration) error { return r.Sleep(ctx, d) }
+
+	core := aicore.Of(r)
+	return &belongings.World{
+		Schema: core.NewestSchema(), Ask: ask, Now: r.Now, Sleep: sleep, Notify: core.AnnounceMessages,
+	}
 }
 
 // property is what belongs to an account.

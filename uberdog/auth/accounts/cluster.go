@@ -9,7 +9,11 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/class/binding"
+	"github.com/otpd/otpd/internal/operator/belongings"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/internal/stored/accountrow"
+	"github.com/otpd/otpd/internal/stored/messagerow"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
 )
@@ -75,11 +79,41 @@ func objectOf(a *account) *auth.Account {
 }
 
 func (s *accountRows) put(ctx context.Context, a *account) error {
+	if w := worldOf(ctx, s.r); a.renamed && messagerow.AccountRenamed.IsIn(w.Schema) {
+		return s.putRenamed(ctx, w, a)
+	}
+
 	row, err := ai.Store(ctx, s.r, a.id, objectOf(a), a.row)
 	if err == nil {
 		a.row = row
 	}
 	return err
+}
+
+// putRenamed is put for an account that has signed up. The same transaction sends the name to its objects.
+func (s *accountRows) putRenamed(ctx context.Context, w *belongings.World, a *account) error {
+	if err := aicore.Of(s.r).FlushRows(ctx, false); err != nil { // an object may just have been created
+		return err
+	}
+
+	in, err := binding.Bind(objectOf(a))
+	if err != nil {
+		return err
+	}
+	class := w.Schema.Class(in.Object().Class().Name())
+	in.SetClass(class)
+	var values fields.MapBuilder
+	if err := in.Entry(&values); err != nil {
+		return err
+	}
+
+	write := wire.DBWrite{Kind: wire.DBWriteSet, DO: a.id, Class: class.Number(), Row: a.row, Fields: values.Map()}
+	if err := w.CommitRename(write, a.displayName()); err != nil {
+		return err
+	}
+	a.row++
+	a.renamed = false
+	return nil
 }
 
 // clusterSessions are the client sessions of the cluster.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/class/persist"
@@ -12,14 +13,26 @@ import (
 	"github.com/otpd/otpd/internal/stored/accountrow"
 )
 
-func (u *AuthUD) deleteAccount(ctx context.Context, a *account) error {
+// deleteAccount locks an account and erases it. patience is how long it waits for hooks that make no progress.
+func (u *AuthUD) deleteAccount(ctx context.Context, a *account, patience time.Duration) error {
 	known, err := u.newestBelongings(ctx, a)
 	if err != nil { // before anything changes
 		return err
 	}
+	if !a.isBeingDeleted() { // an earlier deletion may have been called off, and its hooks have to run again
+		if err := u.endDeletion(ctx, a.id); err != nil {
+			return err
+		}
+	}
 	if err := u.impose(ctx, a, accountrow.Ban{Reason: accountrow.BeingDeleted}, false); err != nil {
 		return err
 	}
+	return u.eraseAccount(ctx, a, known, patience)
+}
+
+// eraseAccount deletes a locked account. known is a recent list of its belongings.
+func (u *AuthUD) eraseAccount(ctx context.Context, a *account, known *property, patience time.Duration) error {
+	defer u.resumer.leaveAlone(a.id)()
 
 	// A login that is under way in this process may still create objects.
 	if err := u.locks.lock(ctx, a.id); err != nil {
@@ -30,6 +43,10 @@ func (u *AuthUD) deleteAccount(ctx context.Context, a *account) error {
 		return err
 	}
 
+	known, err := u.runHooksFirst(ctx, a, known, patience)
+	if err != nil {
+		return err
+	}
 	u.endObjects(ctx, known.listed)
 
 	// The ledger goes first: erasing it can take minutes, during which a list of the belongings would get stale.
@@ -39,7 +56,7 @@ func (u *AuthUD) deleteAccount(ctx context.Context, a *account) error {
 	if err := u.world(ctx).RefuseLateScores(a.id, known.Rows); err != nil {
 		return err
 	}
-	if err := u.deleteBelongings(ctx, a); err != nil {
+	if err := u.deleteBelongings(ctx, a, patience); err != nil {
 		return err
 	}
 	if err := u.eraseSanctions(ctx, a); err != nil {
@@ -48,7 +65,15 @@ func (u *AuthUD) deleteAccount(ctx context.Context, a *account) error {
 	if err := u.repo.DeleteDisk(ctx, a.id); err != nil {
 		return err
 	}
-	return u.world(ctx).EraseScores(a.id, nil) // those that have come while it still had its row
+	if err := u.world(ctx).EraseScores(a.id, nil); err != nil { // those that have come while it still had its row
+		return err
+	}
+	if err := u.endDeletion(ctx, a.id); err != nil {
+		return err
+	}
+
+	u.log.Info("accounts: deleted", "do", a.id)
+	return nil
 }
 
 // newestBelongings also finds the rows that were not written yet.
@@ -60,13 +85,13 @@ func (u *AuthUD) newestBelongings(ctx context.Context, a *account) (*property, e
 }
 
 // deleteBelongings makes the list again until it has nothing new, since the OnDelete of an object may store another.
-func (u *AuthUD) deleteBelongings(ctx context.Context, a *account) error {
+func (u *AuthUD) deleteBelongings(ctx context.Context, a *account, patience time.Duration) error {
 	w := u.world(ctx)
 	deleted := map[do.ID]bool{}
 	var traced []*belongings.Row
 
 	for {
-		owned, err := u.newestBelongings(ctx, a)
+		owned, err := u.belongingsAfterHooks(ctx, a, patience)
 		if err != nil {
 			return err
 		}

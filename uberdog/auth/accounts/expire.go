@@ -2,6 +2,7 @@ package accounts
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/otpd/otpd/ai"
@@ -109,8 +110,9 @@ func (u *AuthUD) expireGuest(ctx context.Context, a *account) error {
 		return err
 	}
 
-	_, err = u.OnDeleteAccount(ctx, a.id)
-	if isMissing(err) { // another process was faster
+	// The next guest does not wait for the hooks of this one.
+	err = u.deleteAccount(ctx, a, 0)
+	if isMissing(err) || errors.Is(err, errHooksPending) { // another process was faster, or the resumer goes on
 		return nil
 	}
 	return err

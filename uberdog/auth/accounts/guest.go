@@ -233,6 +233,7 @@ func (s *service) signUpGuest(ctx context.Context, a *account, c auth.Credential
 			}
 		}
 		a.name, a.label, a.hash = named.name, named.label, named.hash
+		a.renamed = true
 		return nil
 	})
 	switch {

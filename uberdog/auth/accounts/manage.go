@@ -95,6 +95,16 @@ func (s *service) OnBan(ctx context.Context, b auth.BanRequest) (auth.Identity, 
 		ban.Until = s.now().Add(b.For).Add(time.Second - 1).Truncate(time.Second)
 	}
 
+	if a.isBeingDeleted() { // another reason would call the deletion off
+		goesOn, err := s.deletionGoesOn(ctx, a.id)
+		if err != nil {
+			return auth.Identity{}, fmt.Errorf("accounts: ban %s: %w", a.id, err)
+		}
+		if goesOn {
+			return s.banStays(a, by, "the account is being deleted: to call that off, call Unban first")
+		}
+	}
+
 	mayShorten := s.caller(ctx).Channel.ID.Partition() == accountrow.OperatorPartition && by.process
 	if err := s.impose(ctx, a, ban, mayShorten); err != nil {
 		return auth.Identity{}, fmt.Errorf("accounts: ban %s: %w", a.id, err)
@@ -157,6 +167,9 @@ func (s *service) OnUnban(ctx context.Context, name string) (auth.Identity, erro
 		a.roles = slices.DeleteFunc(slices.Clone(a.roles), func(r string) bool { return r == auth.RoleBanned })
 		return nil
 	})
+	if err == nil {
+		err = s.callOffDeletion(ctx, a.id)
+	}
 	if err != nil {
 		return auth.Identity{}, fmt.Errorf("accounts: unban %s: %w", a.id, err)
 	}
@@ -169,12 +182,11 @@ func (s *service) OnUnban(ctx context.Context, name string) (auth.Identity, erro
 func (u *AuthUD) OnDeleteAccount(ctx context.Context, id do.ID) (auth.Identity, error) {
 	a, err := u.store.byID(ctx, id)
 	if err == nil {
-		err = u.deleteAccount(ctx, a)
+		err = u.deleteAccount(ctx, a, hookPatience)
 	}
 	if err != nil {
 		return auth.Identity{}, fmt.Errorf("accounts: delete %s: %w", id, err)
 	}
-	u.log.Info("accounts: deleted", "do", id)
 	return a.identity(), nil
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -36,7 +37,7 @@ func (s *clusterSessions) accountOf(ctx context.Context, id do.ID) (do.ID, error
 		return do.ID{}, fmt.Errorf("unexpected %s", body.Type())
 	}
 
-	class := s.r.Schema().ByNumber(all.Entry.Class)
+	class := aicore.Of(s.r).NewestSchema().ByNumber(all.Entry.Class)
 	if class == nil {
 		return do.ID{}, refused(wire.CodeNotReady, "the object's class is new")
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/internal/stored/sanctions"
 	"github.com/otpd/otpd/internal/sys/attempts"
 	"github.com/otpd/otpd/uberdog"
@@ -132,7 +133,8 @@ func (c Config) validate() error {
 type AuthUD struct {
 	auth.Auth
 	*service
-	repo *ai.Repository
+	repo    *ai.Repository
+	resumer *deletionResumer
 }
 
 // Register registers the behaviour that serves Auth. The class itself is registered by auth.Register.
@@ -144,7 +146,15 @@ func Serve(r *ai.Repository, cfg Config) (*AuthUD, error) {
 	if err != nil {
 		return nil, fmt.Errorf("accounts: serve: %w", err)
 	}
+	if own := aicore.Of(r).Config.Registry; own != nil {
+		if err := checkEraseHooks(own.Schema(), cfg); err != nil {
+			return nil, fmt.Errorf("accounts: serve: %w", err)
+		}
+	}
+
 	u := &AuthUD{service: s, repo: r}
+	u.resumer = newDeletionResumer(u)
+	s.deletionGoesOn, s.callOffDeletion = u.hasSentHooks, u.endDeletion
 	s.store, s.sessions = &accountRows{r}, &clusterSessions{r}
 	s.linkedTo = u.followLink
 	s.linkedKeys = u.keysOfLogins
@@ -173,6 +183,7 @@ func Serve(r *ai.Repository, cfg Config) (*AuthUD, error) {
 		return u, err
 	}
 
+	u.resumer.lookAfter(resumePauses.Max)
 	if s.cfg.ExpireGuests > 0 {
 		u.searchGuests(searchDelay, nil)
 	}
@@ -213,6 +224,9 @@ func newService(cfg Config) (*service, error) {
 		linkedTo:    func(context.Context, Subject) (*account, error) { return nil, nil },
 		linkedKeys:  func(context.Context, do.ID) ([]string, error) { return nil, nil },
 		sanctions:   func(context.Context, sanctions.Request) ([]sanctions.Entry, error) { return nil, nil },
+
+		deletionGoesOn:  func(context.Context, do.ID) (bool, error) { return false, nil },
+		callOffDeletion: func(context.Context, do.ID) error { return nil },
 	}, nil
 }
 

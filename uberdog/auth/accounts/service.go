@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"strings"
 	"time"
 
 	"github.com/otpd/otpd/ai"
@@ -33,15 +32,11 @@ type account struct {
 	maker   do.ID  // the session that has created it, until a login to it has been answered: see again.go
 
 	hadLabel bool // its row has a label, which an empty one must overwrite
+	renamed  bool // its objects are to hear of its name when it is stored
 }
 
 // displayName is the name as its owner wrote it.
-func (a *account) displayName() string {
-	if a.label == "" || strings.HasPrefix(a.name, "~") {
-		return a.name
-	}
-	return a.label
-}
+func (a *account) displayName() string { return accountrow.DisplayName(a.name, a.label) }
 
 // isNamed reports whether a name that a player has typed is the account's.
 func (a *account) isNamed(typed string) bool {
@@ -126,6 +121,10 @@ type service struct {
 	linkedKeys func(ctx context.Context, account do.ID) ([]string, error)
 	// sanctions reads or changes mutes and former logins.
 	sanctions func(ctx context.Context, request sanctions.Request) ([]sanctions.Entry, error)
+	// deletionGoesOn reports whether a deletion has sent hooks, and so continues without another call.
+	deletionGoesOn func(ctx context.Context, account do.ID) (bool, error)
+	// callOffDeletion takes back the hooks of an account that has lost the lock of its deletion.
+	callOffDeletion func(ctx context.Context, account do.ID) error
 }
 
 // refused makes an error whose text the client sees.

@@ -1,0 +1,106 @@
+package accounthooks
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/operator/belongings"
+	"github.com/otpd/otpd/otpdtest"
+	"github.com/otpd/otpd/uberdog/auth"
+	"github.com/otpd/otpd/uberdog/auth/accounts"
+	"github.com/otpd/otpd/wire"
+)
+
+// rename does what otpd account rename does.
+func (w *world) rename(account do.ID, name string) {
+	w.asOperator(func(world *belongings.World) error {
+		row, err := world.Get(account)
+		require.NoError(w.t, err)
+		values := fields.MapOf(fields.Pair{Number: row.Class.FieldByName("Name").Number, Value: fields.AppendString(nil, name)})
+		write := wire.DBWrite{Kind: wire.DBWriteSet, DO: account, Class: row.Class.Number(), Row: row.Version, Fields: values}
+		return world.CommitRename(write, name)
+	})
+}
+
+func (w *world) names(hero do.ID) []string {
+	w.Advance(time.Second)
+	return load[Hero](w, hero).Names
+}
+
+func TestAGuestsObjectsHearOfItsSignUp(t *testing.T) {
+	w := newWorld(t, accounts.Config{})
+	ann, p := w.member("ann"), w.player()
+	login, err := otpdtest.Call(p, &p.auth.Guest, auth.Resumption{})
+	require.NoError(t, err)
+	heroes := []do.ID{w.insert(&Hero{Account: login.Identity.Account}), w.insert(&Hero{Account: login.Identity.Account})}
+
+	_, err = otpdtest.Call(p, &p.auth.SignUp, auth.Login{Name: "Ann", Password: password})
+	require.ErrorIs(t, err, wire.CodeUnique)
+	require.Empty(t, w.names(heroes[0]))
+
+	for range 2 { // as after a lost answer
+		who, err := otpdtest.Call(p, &p.auth.SignUp, auth.Login{Name: "Zoë", Password: password})
+		require.NoError(t, err)
+		require.Equal(t, "zoë", who.Name)
+	}
+	for _, hero := range heroes {
+		require.Equal(t, []string{"zoë"}, w.names(hero))
+	}
+	require.Empty(t, w.names(ann.hero))
+
+	again := w.player()
+	_, err = otpdtest.Call(again, &again.auth.SignIn, auth.Login{Name: "Zoë", Password: password})
+	require.NoError(t, err)
+}
+
+func TestAFailedRenameHookNeverOvertakesANewerOne(t *testing.T) {
+	w := newWorld(t, accounts.Config{})
+	ann := w.member("ann")
+	w.broken[ann.hero] = true
+	w.Expect(errBroken.Error())
+	w.rename(ann.account, "anna")
+	w.Advance(10 * time.Second)
+
+	clear(w.broken)
+	w.rename(ann.account, "annabel")
+	w.Advance(time.Minute)
+	require.Equal(t, []string{"annabel"}, w.names(ann.hero))
+	require.Empty(t, w.leftovers())
+}
+
+func TestTwoRenamesEndWithTheNewestName(t *testing.T) {
+	w := newWorld(t, accounts.Config{}, otpdtest.Shards(3))
+	ann := w.member("ann")
+	w.slowDown()
+	for delay := range 30 {
+		w.rename(ann.account, "anna")
+		w.Advance(time.Duration(delay) * latency / 2)
+		w.rename(ann.account, "annabel")
+
+		names := w.names(ann.hero)
+		require.Contains(t, [][]string{{"annabel"}, {"anna", "annabel"}}, names)
+		change(w, ann.hero, func(h *Hero) { h.Names = nil })
+	}
+}
+
+func TestASoldOrDeletedObjectGetsNoName(t *testing.T) {
+	w := newWorld(t, accounts.Config{})
+	ann, bob := w.member("ann"), w.member("bob")
+	doomed := w.insert(&Hero{Account: ann.account})
+	w.Kill("game")
+	w.rename(ann.account, "anna")
+	require.Len(t, w.leftovers(), 2)
+
+	change(w, ann.hero, func(h *Hero) { h.Account = bob.account })
+	w.Do(w.tool, func(ctx context.Context) error { return w.tool.DeleteDisk(ctx, doomed) })
+	w.startGame()
+	w.Advance(10 * time.Second)
+
+	require.Empty(t, w.names(ann.hero))
+	require.Empty(t, w.leftovers())
+}
