@@ -142,6 +142,9 @@ func runScriptGame() {
 		if os.Getenv("POST") != "" {
 			game = withPost(game)
 		}
+		if os.Getenv("HOOKS") != "" {
+			game = withClub(game)
+		}
 		whole.Main(withLoginClasses(game))
 	case economyProgram:
 		whole.Main(economyGame())

@@ -215,6 +215,10 @@ func (r *reconciler) updateAccount(ctx context.Context, p rowPair) (*database.Op
 		return nil, nil
 	}
 
+	if err := r.sendLaterName(ctx, p); err != nil {
+		return nil, err
+	}
+
 	r.result.Accounts++
 	if p.later.text("Name") != p.restored.text("Name") {
 		p.later["Name"] = noName(p.id)

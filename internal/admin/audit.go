@@ -33,9 +33,12 @@ type Change struct {
 }
 
 // auditID returns a new id. Such ids are in the order of their times.
-func auditID(now time.Time) do.ID {
+func auditID(now time.Time) do.ID { return keyedAuditID(now, rand.Uint64()) }
+
+// keyedAuditID is auditID with a key in the place of chance.
+func keyedAuditID(now time.Time, key uint64) do.ID {
 	const random = 40 // bits below the nanoseconds
-	return do.NewID(0, now.UnixMilli(), uint64(now.Nanosecond()%1e6)<<random|rand.Uint64N(1<<random))
+	return do.NewID(0, now.UnixMilli(), uint64(now.Nanosecond()%1e6)<<random|key%(1<<random))
 }
 
 // Audit runs apply, which makes a change, and returns its error. The change is logged before that, so that a crash cannot hide it, and
@@ -60,6 +63,13 @@ func (r *Request) Audit(c Change, apply func(c *Change) error) error {
 		s.postpone(e, errors.New("the database has not stored the last entry"))
 	}
 	return err
+}
+
+// AuditGame logs a change that the game has made by itself. Another call with the same time and key adds no entry.
+func (s *Server) AuditGame(ctx context.Context, c Change, at time.Time, key uint64) error {
+	e := sqldb.AuditEntry{ID: keyedAuditID(at, key).String(), Time: at, Operator: "(game)", Outcome: string(api.OutcomeDone)}
+	c.fill(&e)
+	return s.writeAudit(ctx, e)
 }
 
 func (c *Change) fill(e *sqldb.AuditEntry) {

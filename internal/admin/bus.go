@@ -362,7 +362,8 @@ func (r *Request) World() (*belongings.World, error) {
 			return r.Context().Err()
 		}
 	}
-	return &belongings.World{Schema: schema, Ask: ask, Now: r.Server.Director.Now, Sleep: sleep}, nil
+	notify := func(notice *wire.MessagesDue) { r.Bus().Send(wire.CouriersChannel(), notice) }
+	return &belongings.World{Schema: schema, Ask: ask, Now: r.Server.Director.Now, Sleep: sleep, Notify: notify}, nil
 }
 
 // HasLedger reports whether the last schema that this daemon has seen marks a field.

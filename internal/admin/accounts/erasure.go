@@ -21,7 +21,8 @@ const progressTime = 5 * time.Second
 
 // erasure is the deletion of an account. It takes as long as it needs, so it outlasts the request that has started it.
 type erasure struct {
-	account do.ID
+	account admin.Account
+	waits   chan struct{} // closed when the game has begun to wait for hooks
 	done    chan struct{}
 	err     error // set before done is closed
 }
@@ -35,7 +36,7 @@ func untilClose(r *admin.Request) *admin.Request {
 
 // startErasure starts and logs a deletion, or returns the one that is under way.
 func (s *Service) startErasure(r *admin.Request, a admin.Account, set *belongings.Set, change admin.Change) *erasure {
-	e := &erasure{account: a.DoID, done: make(chan struct{})}
+	e := &erasure{account: a, waits: make(chan struct{}), done: make(chan struct{})}
 	if running, found := s.erasures.LoadOrStore(a.DoID, e); found {
 		return running.(*erasure)
 	}
@@ -43,7 +44,12 @@ func (s *Service) startErasure(r *admin.Request, a admin.Account, set *belonging
 
 	r = untilClose(r)
 	s.Go(func(context.Context) {
-		e.err = r.Audit(change, func(*admin.Change) error { return s.erase(r, a, set) })
+		e.err = r.Audit(change, func(*admin.Change) error {
+			return s.erase(r, a, set, func(w *belongings.World) error {
+				close(e.waits)
+				return s.followGame(r, w, a.DoID)
+			})
+		})
 		if e.err != nil {
 			s.failedErasures.Store(a.DoID, e.err)
 		}
@@ -53,14 +59,22 @@ func (s *Service) startErasure(r *admin.Request, a admin.Account, set *belonging
 	return e
 }
 
-func (s *Service) erase(r *admin.Request, a admin.Account, set *belongings.Set) error {
+// erase has the game delete an account. If the game goes on by itself, because hooks are pending, erase calls follow.
+func (s *Service) erase(
+	r *admin.Request, a admin.Account, set *belongings.Set, follow func(*belongings.World) error,
+) error {
 	w, err := r.World()
 	if err != nil {
 		return err
 	}
 
 	if err := s.deleteByGame(r, w, a); err != nil {
-		return fmt.Errorf("%s %w, so repeat this: %w", a.Name, admin.ErrPartlyDeleted, err)
+		if d, _ := w.DeletionOf(a.DoID); d == nil { // after an error of that, repeating does no harm
+			return fmt.Errorf("%s %w, so repeat this: %w", a.Name, admin.ErrPartlyDeleted, err)
+		}
+		if err := follow(w); err != nil {
+			return err
+		}
 	}
 	s.NoteName(a.ID, "")
 
@@ -162,15 +176,26 @@ func awaitErasure(r *admin.Request, e *erasure, answer api.AccountDeletion) (any
 		report = time.After(progressTime)
 	}
 
+	waits := e.waits
+	var again <-chan time.Time
 	for {
 		select {
 		case <-e.done:
 			answer.Deleted = true
 			return answer, e.err
+		case <-waits:
+			waits, again = nil, time.After(0)
+			continue
+		case <-again:
+			if err := waitOf(r, e.account); err != nil { // a script with many accounts goes on to the next
+				return nil, err
+			}
+			again = time.After(followPauses.Max)
+			continue
 		case <-report:
 		}
 
-		progress, err := progressOf(r, e.account)
+		progress, err := progressOf(r, e.account.DoID)
 		if err == nil {
 			answer.Progress = progress
 			return answer, nil

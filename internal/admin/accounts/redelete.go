@@ -7,6 +7,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/admin"
+	"github.com/otpd/otpd/internal/operator/belongings"
 	"github.com/otpd/otpd/internal/stored/accountrow"
 	"github.com/otpd/otpd/internal/sys/backoff"
 	"github.com/otpd/otpd/internal/sys/sleep"
@@ -84,5 +85,5 @@ func (s *Service) deleteAgain(r *admin.Request, id do.ID) error {
 	if err != nil {
 		return err
 	}
-	return s.erase(r, a, set)
+	return s.erase(r, a, set, func(*belongings.World) error { return nil }) // the next account does not wait
 }

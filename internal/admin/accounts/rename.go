@@ -10,6 +10,7 @@ import (
 	"github.com/otpd/otpd/internal/admin"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/stored/accountrow"
+	"github.com/otpd/otpd/internal/stored/messagerow"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -30,7 +31,7 @@ func (s *Service) renameAccount(r *admin.Request) (any, error) {
 		}
 
 		for range admin.MaxAttempts {
-			err := storeName(r, a, name)
+			err := s.storeName(r, a, name)
 			if !errors.Is(err, wire.CodeConflict) {
 				return err
 			}
@@ -45,7 +46,7 @@ func (s *Service) renameAccount(r *admin.Request) (any, error) {
 }
 
 // storeName gives an account a normalized name, unless its row has changed.
-func storeName(r *admin.Request, a admin.Account, name string) error {
+func (s *Service) storeName(r *admin.Request, a admin.Account, name string) error {
 	if _, err := mayOpen(r, a); err != nil {
 		return err
 	}
@@ -72,9 +73,8 @@ func storeName(r *admin.Request, a admin.Account, name string) error {
 		fields.Pair{Number: class.FieldByName("Outside").Number, Value: fields.AppendString(nil, label)},
 	)
 
-	_, err = r.Bus().Ask(r.Context(), do.Control(do.RoleDatabase), func(context uint32) wire.Body {
-		return &wire.DBSet{Context: context, DO: a.DoID, Row: a.Version, Fields: values}
-	})
+	write := wire.DBWrite{Kind: wire.DBWriteSet, DO: a.DoID, Class: class.Number(), Row: a.Version, Fields: values}
+	err = s.writeName(r, write, name)
 	if errors.Is(err, wire.CodeUnique) {
 		return admin.Errorf(http.StatusConflict, "the name %q is taken, or looks too much like one that is", name)
 	}
@@ -82,4 +82,23 @@ func storeName(r *admin.Request, a admin.Account, name string) error {
 		r.Server.NoteName(a.ID, name)
 	}
 	return err
+}
+
+// writeName makes the write of a rename, together with the hooks of the game if that has any.
+func (s *Service) writeName(r *admin.Request, write wire.DBWrite, name string) error {
+	w, err := r.World()
+	if err != nil {
+		return err
+	}
+	if !messagerow.AccountRenamed.IsIn(w.Schema) {
+		_, err := r.Bus().Ask(r.Context(), do.Control(do.RoleDatabase), func(context uint32) wire.Body {
+			return &wire.DBSet{Context: context, DO: write.DO, Row: write.Row, Fields: write.Fields}
+		})
+		return err
+	}
+
+	if err := s.flushRows(w); err != nil { // a character may just have been created
+		return err
+	}
+	return w.CommitRename(write, name)
 }

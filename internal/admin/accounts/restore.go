@@ -290,7 +290,7 @@ func (x *restore) carryOut(report *api.Restoration) error {
 			return err
 		}
 
-		if err := x.w.Commit(append([]belongings.Change{plan.Account}, plan.Changes...)); err != nil {
+		if err := x.w.CommitRestore(plan); err != nil {
 			return err
 		}
 		report.Restored = true

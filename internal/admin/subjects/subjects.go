@@ -29,6 +29,7 @@ func New(cfg admin.Config) *API {
 	server.Add(a.added()...)
 	a.History.Start()
 	server.Go(a.accounts.RepeatDeletions)
+	server.Go(a.accounts.LogSkippedHooks)
 	return a
 }
 
