@@ -17,7 +17,7 @@ import (
 // that is on its way as a player. So each move of a player into the subtree is either found or refused, and only then is the root deleted.
 //
 // The zones of paged parents are roots, too. They go to sleep instead, and a hold counts as a player. So does an
-// object with a true awake field: see reasons.go.
+// object with a true awake field: see reasons.go. And so is a stored object that AIs load on demand: see ondemand.go.
 type autoDeletes struct {
 	*world
 	waits    *waits
@@ -42,6 +42,8 @@ type root struct {
 	emptySince int64
 	occupied   bool          // the last search has found one
 	search     *playerSearch // nil between searches
+	keptUntil  int64         // until then an AI counts as a player: see keep
+	onDemand   bool          // it is a root because AIs keep it, and not by its class
 }
 
 // playerSearch is one walk over the subtree of a root.
@@ -83,6 +85,10 @@ func (r *root) interval() int64 { return int64(min(r.after/4, longestInterval)) 
 
 // begin begins a search.
 func (ad *autoDeletes) begin(r *root) *wire.PlayersFound {
+	if ad.isKept(r) {
+		r.search.closes = false
+		return &wire.PlayersFound{Found: true}
+	}
 	if r.zone == nil {
 		return ad.visit(&wire.FindPlayers{Root: r.id, DOs: []do.ID{r.id}, Close: r.search.closes})
 	}
@@ -205,7 +211,7 @@ func (ad *autoDeletes) advance(r *root, b *wire.PlayersFound, out *wire.Outbox) 
 		ad.searched(r.zone, sr.why, out)
 		ad.end(r, b.Found || r.zone.heldUntil > ad.now, out)
 	default:
-		ad.end(r, b.Found, out)
+		ad.end(r, b.Found || ad.isKept(r), out)
 	}
 }
 
@@ -259,8 +265,12 @@ func (ad *autoDeletes) linkLost(out *wire.Outbox) {
 }
 
 // appendOpen adds what a successor has to know of a root: since when it is empty, and which States a last search has asked.
+// A root on demand has a Tick in any case, or the successor would not know that it is one.
 func (ad *autoDeletes) appendOpen(img *wire.Image) {
 	r := ad.roots[img.Entry.DO]
+	if r != nil && r.onDemand && !r.empty {
+		img.Open = append(img.Open, wire.Message{To: []do.Channel{ad.self}, Body: &wire.Tick{}})
+	}
 	if r == nil || !r.empty {
 		return
 	}
@@ -276,7 +286,10 @@ func (ad *autoDeletes) goOnWith(id do.ID, body wire.Body) {
 	r := ad.roots[id]
 	switch b := body.(type) {
 	case *wire.Tick:
-		if r != nil {
+		if r == nil {
+			r = ad.watchOnDemand(id)
+		}
+		if r != nil && b.Unix != 0 {
 			r.empty, r.emptySince = true, b.Unix
 		}
 	case *wire.FindPlayers:

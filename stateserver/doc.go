@@ -64,6 +64,7 @@
 //	query.go        questions about objects and zones
 //	delete.go       deletion, with everything below the object
 //	autodelete.go   instances that go when their last player has left
+//	ondemand.go     stored objects that are unloaded when no AI needs them
 //	departures.go   avatars that wait for OnBeforeLeave
 //
 // Parents and children:

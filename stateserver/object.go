@@ -259,6 +259,9 @@ func (s *State) unloadIdle(out *wire.Outbox) {
 		if o == nil || o.row() != w || o.class.persistent || s.now-w.used < int64(s.cfg.IdleUnload) || s.waits.busy(id) || o.owner().Kind == do.KindSession || !s.moves.leaf(id) {
 			continue
 		}
+		if r := s.autoDeletes.roots[id]; r != nil && r.keptUntil > s.now {
+			continue
+		}
 		idle = append(idle, o)
 	}
 	slices.SortFunc(idle, func(a, b *object) int { return a.id.Compare(b.id) })

@@ -340,7 +340,11 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 
 	// Zones that wake and sleep.
 	case *wire.HoldZones:
-		s.paging.hold(m.From, b, out)
+		if b.Why == wire.ForPlayer && len(b.Zones) == 0 {
+			s.autoDeletes.keep(b.Parent)
+		} else {
+			s.paging.hold(m.From, b, out)
+		}
 	case *wire.AskHeldZones:
 		s.paging.askHeld(m.From, b, out)
 	case *wire.NetworkAddress:

@@ -38,7 +38,7 @@ func TestStoredScenarios(t *testing.T) {
 //	db failed Away of=chest text=why / db lost     refuse the oldest request, or drop it. With done it is carried out all the same
 //	outage / outage over    the database role tells all States that the database is away, or back
 //	journal failed / journal works                 the daemon's journal fails, or is written again
-//	holdzones #1 zones=5,6 ahead from=agent1 / awaitrows chest all from=ai1
+//	holdzones #1 zones=5,6 ahead from=agent1 / holdzones clan keep from=ai1 / awaitrows chest all from=ai1
 //	hook #1 at=#1/5 generated from=ai1             a bundle with the step that answers the zone's newest Turn, or turn=N
 //	pass 3s                 give the Ticks that the States ask for within that time
 //	mute Update / unmute Update / observe          what is printed
@@ -375,6 +375,9 @@ func (s *storedStage) request(cmd *scenario.Command) error {
 	switch b := m.Body.(*wire.Bundle); cmd.Name {
 	case "holdzones":
 		hold := &wire.HoldZones{Parent: b.DO, Ahead: cmd.Has("ahead")}
+		if cmd.Has("keep") {
+			hold.Why = wire.ForPlayer
+		}
 		if text, ok := cmd.Get("zones"); ok {
 			hold.Zones, err = s.world.Zones(text)
 		}

@@ -182,7 +182,7 @@ func (w *waits) add(m *wire.Message, forWord bool) (code wire.Code, text string)
 		switch {
 		case l == nil:
 		case !forWord && m.Body.Type() == wire.TypeActivate && l.activates():
-			return wire.CodeActive, "loading"
+			return wire.CodeActive, wire.StillLoading
 		case len(l.queue) >= w.cfg.MaxParked:
 			return wire.CodeOverload, fmt.Sprintf("too many messages wait for the object: the limit is %d", w.cfg.MaxParked)
 		}

@@ -187,6 +187,9 @@ type Error struct {
 // was done, and soon somebody answers.
 const NoDatabaseRole = "no daemon has the database role yet"
 
+// StillLoading is the text of a CodeActive about an object that is not in memory yet: an earlier request is loading it.
+const StillLoading = "loading"
+
 // MaybeStored ends the text of a CodeAway for a write that was under way when the database went away. Its commit may have succeeded.
 const MaybeStored = "the write may have been stored"
 

@@ -35,6 +35,9 @@ func StoredAt(row fields.Map) do.Location {
 // HoldZones wakes some zones of a paged parent, and keeps them awake for a moment. It has no answer. A GetZonesObjects that follows it is
 // answered when they are awake. Without zones, the AI of a well-known parent that is not paged asks for its ZoneState, now and later.
 //
+// With ForPlayer, it is about the parent itself, and counts as a player there for the parent's autodelete. A stored
+// object that is on no map and lacks that word is then unloaded in the same way. Release 0.7.0 ignores this.
+//
 //	agent, AI → the parent
 type HoldZones struct {
 	Parent do.ID

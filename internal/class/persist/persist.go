@@ -43,6 +43,12 @@ func ComesWithZone(c *do.Class) bool {
 	return c.Traits().Persistent && (c.Traits().OnMap || AccountField(c) == nil)
 }
 
+// KeepEvery is how often an AI tells a State that it still needs an object which is loaded on demand, in nanoseconds.
+const KeepEvery = int64(5e9)
+
+// ComesWithLogin reports whether the objects of the class belong to an account, and are no buildings.
+func ComesWithLogin(c *do.Class) bool { return AccountField(c) != nil && !ComesWithZone(c) }
+
 // AccountField returns the field that says which account an object belongs to: a db field
 // Account that is a do.ID. It returns nil if the class has none.
 func AccountField(c *do.Class) *do.Field {
