@@ -28,6 +28,9 @@ func (r *Repository) Create(obj any, at do.Location) error { return r.CreateAs(o
 //	bell := do.New[BellAI]()
 //	err := repo.CreateWait(ctx, bell, ai.Place{At: square()})
 //
+// The creation is one transaction with the handler's other changes since its last wait, and a refusal undoes those,
+// too. If there were any, the handler fails even if it ignores the error, unless they were all inside [Atomic].
+//
 // Each wait compares all objects that the handler has used. To create thousands, use [Repository.Create], or see
 // https://github.com/otpd/otpd/blob/main/docs/games/handlers-in-depth.md#loops-that-wait.
 func (r *Repository) CreateWait(ctx context.Context, obj any, p Place) error {
@@ -71,6 +74,9 @@ func (r *Repository) Unload(ctx context.Context, id do.ID) error { return r.core
 // Activate loads an object from the database and waits until it has entered. Unless p says otherwise, this AI is its AI and
 // owner. A persistent object goes back to where it was, if p has no location or a session as the owner, and that place
 // still exists. A class with a field that is db without required, ram or rowonly can only be a row, and is refused.
+//
+// Activate waits up to 5 s for the object's stored children. If somebody else is loading the object, it waits in the
+// same way, and then fails with [CodeActive]. For an object that may be in memory already, [Open] is simpler.
 func (r *Repository) Activate(ctx context.Context, id do.ID, p Place) (any, error) {
 	return r.core.Activate(ctx, id, aicore.Place(p), nil)
 }

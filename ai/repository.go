@@ -270,6 +270,7 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 		Program: r.program, Differs: r.logDifference, Rank: aicore.RankOf(ctx), Trial: aicore.OnTrial(ctx),
 		Pool: cfg.Pool, BuildID: r.buildID(ctx, cfg.Instance, core.Now()),
 	})
+	r.core.AfterFirstRestore(repository.RestoredOf(ctx))
 	r.courier = courier.Attach(r.core, courier.Config{
 		Guest: cfg.Guest, PreferRows: prefersRows(host),
 		Build: r.core.BuildID(), CleanStart: aicore.IsCleanStart(ctx),

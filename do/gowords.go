@@ -43,6 +43,9 @@ func checkGoWords(tag fields.Tag) error {
 	if tag.RowOnly && tag.Keywords&kept != fields.DB {
 		return fmt.Errorf("%w: rowonly needs db, without required or ram", ErrSchema)
 	}
+	if tag.Load && !tag.Keywords.Has(fields.Watch) {
+		return fmt.Errorf("%w: load needs watch", ErrSchema)
+	}
 	return nil
 }
 

@@ -134,7 +134,7 @@ func (w *walker) message(class *decl.Class, f reflect.StructField, base uintptr)
 // hasFieldWords reports whether a tag has words that make no sense on a message.
 func hasFieldWords(t fields.Tag) bool {
 	return t.Keywords != 0 || t.Words != 0 || t.HasDefault || t.Rate != 0 || t.Of != nil || t.ThenBy != nil ||
-		t.Timeout != 0 || t.Save != 0 || t.Redefines || t.Idle || t.Timed || t.PerClass || t.RowOnly
+		t.Timeout != 0 || t.Save != 0 || t.Redefines || t.Idle || t.Timed || t.PerClass || t.RowOnly || t.Load
 }
 
 // checkMessageNames refuses a name that would stand for two members. A stored message has nothing else to tell them

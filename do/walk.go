@@ -162,7 +162,7 @@ func (w *walker) member(rt reflect.Type, f reflect.StructField, base uintptr) (d
 		return d, fmt.Errorf("%w: %w", ErrSchema, err)
 	}
 	m := member{Offset: base + f.Offset, GoType: f.Type, Arg: f.Type, Idle: tag.Idle, Timed: tag.Timed}
-	m.PerClass, m.RowOnly = tag.PerClass, tag.RowOnly
+	m.PerClass, m.RowOnly, m.Load = tag.PerClass, tag.RowOnly, tag.Load
 	if err := checkGoWords(tag); err != nil {
 		return d, err
 	}

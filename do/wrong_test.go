@@ -308,7 +308,7 @@ func TestWrongClasses(t *testing.T) {
 			`allowed are required ram db broadcast clsend clrecv ownsend ownrecv airecv ai latest review index ` +
 			`unique position grid edges auto open limit party partyid input predicted nocase watch nolookalike awake ` +
 			`hidden watched seehidden seewatched ledger chat detail ` +
-			`idle secret redefines perclass rowonly, ` +
+			`idle secret redefines perclass rowonly load, ` +
 			`and min= max= minlen= maxlen= len= pattern= oneof= as= scale= mod= elem= key= default= ` +
 			`rate= timeout= save= of= ` +
 			`thenby= was=`},

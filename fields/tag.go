@@ -64,6 +64,7 @@ type Tag struct {
 	Idle       bool
 	Timed      bool
 	RowOnly    bool // active objects do without this db field
+	Load       bool // the objects that this watch field names are loaded
 	PerClass   bool // subclasses may inherit this unique field
 	Was        string
 }
@@ -180,12 +181,16 @@ func (t *Tag) set(word, value string, hasValue bool, depth int) error {
 		t.RowOnly = true
 		return nil
 	}
+	if word == "load" && !hasValue {
+		t.Load = true
+		return nil
+	}
 	if word == "secret" && !hasValue {
 		t.Secret = true
 		return nil
 	}
 	if !slices.Contains(strings.Fields(tagWords), word+"=") {
-		return fmt.Errorf("%w: unknown word %q: allowed are %s idle secret redefines perclass rowonly, and %s",
+		return fmt.Errorf("%w: unknown word %q: allowed are %s idle secret redefines perclass rowonly load, and %s",
 			ErrTag, word, KnownWords()&^(Words(OnMap)|saveWithoutLatest), tagWords)
 	}
 	if !hasValue {
@@ -334,6 +339,8 @@ func (t *Tag) fieldWord() string {
 		return "perclass"
 	case t.RowOnly:
 		return "rowonly"
+	case t.Load:
+		return "load"
 	case t.Secret:
 		return "secret"
 	}

@@ -37,7 +37,7 @@ func TestParseTagErrors(t *testing.T) {
 		"latest review index unique " +
 		"position grid edges auto open limit party partyid input predicted nocase watch nolookalike awake " +
 		"hidden watched seehidden seewatched ledger chat detail " +
-		"idle secret redefines perclass rowonly, " +
+		"idle secret redefines perclass rowonly load, " +
 		"and min= max= minlen= maxlen= len= pattern= oneof= as= scale= mod= elem= key= default= rate= timeout= save= of="
 	for text, want := range map[string]string{
 		"requird":           `unknown word "requird": ` + words,

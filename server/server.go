@@ -10,12 +10,12 @@ import (
 	"log/slog"
 	"net/http"
 	"runtime/debug"
-	"sync"
 	"time"
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/web/devlink"
 	"github.com/otpd/otpd/messagedirector"
 )
@@ -169,9 +169,7 @@ func (r role) run(ctx context.Context, at ai.Config, ready func(ai.Measured)) er
 	cfg := r.AI
 	cfg.Registry, cfg.URL, cfg.Director, cfg.Log, cfg.Dev = r.classes, at.URL, at.Director, at.Log, cfg.Dev || at.Dev
 	cfg.Name, cfg.RestoreAtStart = cmp.Or(at.Name, cfg.Name, r.Name), true
-	var first sync.Once
 	cfg.Restore = func(ctx context.Context, repo *ai.Repository) error {
-		defer first.Do(func() { ready(r.metrics(repo)) })
 		_, _ = repo.IsActive(ctx, do.WellKnown(1)) // any answer shows that the cluster has heard what Start did
 		if r.Restore == nil {
 			return nil
@@ -182,7 +180,8 @@ func (r role) run(ctx context.Context, at ai.Config, ready func(ai.Measured)) er
 	if devlink.Active() && cfg.Grace >= 0 {
 		cfg.Grace = max(cfg.Grace, debugGrace)
 	}
-	repo, err := ai.Connect(ctx, cfg)
+	var repo *ai.Repository
+	repo, err := ai.Connect(repository.WithRestored(ctx, func() { ready(r.metrics(repo)) }), cfg)
 	if err != nil {
 		if ctx.Err() != nil && errors.Is(err, ctx.Err()) { // told to end while it waited for its role
 			return nil

@@ -62,6 +62,20 @@ func HostOf(ctx context.Context) Host {
 	return h
 }
 
+type restoredKey struct{}
+
+// WithRestored returns a context with which an AI calls fn when its Restore has first ended, with or without an error.
+// A run after which a stored object is loaded does not count, since another follows at once.
+func WithRestored(ctx context.Context, fn func()) context.Context {
+	return context.WithValue(ctx, restoredKey{}, fn)
+}
+
+// RestoredOf returns the function of WithRestored, or nil.
+func RestoredOf(ctx context.Context) func() {
+	fn, _ := ctx.Value(restoredKey{}).(func())
+	return fn
+}
+
 // Output is what a Client wants to send.
 type Output struct {
 	Stream    []byte   // whole frames

@@ -31,8 +31,10 @@ type Plan struct {
 	ManualRow    bool
 	NoSubclasses bool
 
-	HasDB    bool // the class has a db field
-	unloaded any  // the first *do.Field that is db without required, ram or rowonly; nil: there is none
+	HasDB bool     // the class has a db field
+	Loads []string // the names of the fields with the word load
+
+	unloaded any // the first *do.Field that is db without required, ram or rowonly; nil: there is none
 
 	Renumbered bool // it is a copy, whose members have the numbers of a subclass
 
@@ -75,6 +77,8 @@ type Member struct {
 
 	// Words in the tag of a db field, which are in no schema either.
 	PerClass, RowOnly bool
+
+	Load bool // of a watch field: its tag has that word, which only AIs need to know
 
 	// Of a do.Input.
 	Input     *fields.Codec // for one input
@@ -136,6 +140,9 @@ func (p *Plan) Finish() {
 			p.unloaded = m.Field
 		}
 
+		if m.Load {
+			p.Loads = append(p.Loads, m.Name)
+		}
 		if m.Keywords.Has(fields.Input) {
 			p.input = i
 		}

@@ -89,6 +89,7 @@ func (cs *creations) create(target any, p Place) error {
 	in.MarkSaved()
 	o.UpdateTarget()
 	s.Objects[id] = o
+	s.restorer.noteCreation(s.running(), o, p)
 	s.AddOps(o, Op{Kind: OpCreate, Object: o, Fields: m, To: p.At})
 	s.Scheduler.Drain()
 	return nil
@@ -106,6 +107,7 @@ func (cs *creations) sent(w *Write) {
 		s.mistakes.reportOverlooked(w.Ops[i].Object)
 		w.Ops[i].Object.Generate()
 		w.Ops[i].Object.BeginTenure()
+		s.loadFields.check(w.Ops[i].Object)
 	}
 }
 
@@ -222,7 +224,7 @@ func (cs *creations) Created(ctx context.Context, x *do.Object) error {
 	if err != nil {
 		return err
 	}
-	if err := s.SendTransaction("await " + o.ID.String()); err != nil {
+	if err := s.sendCreation(o.ID); err != nil {
 		return err
 	}
 	c := o.Creating

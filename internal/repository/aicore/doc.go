@@ -46,6 +46,7 @@
 //	zones           which zones are awake or held           clusterLink role grids handlers parkedHandlers
 //	waking          whether a handler may wake a zone       zones parkedHandlers
 //	parkedHandlers  when one goes on that may not           zones waking turns
+//	loadFields      which stored objects players keep       clusterLink
 //	playerInputs    when a player's next input is used      clusterLink handlers transits
 //	lane            which steps need no Write               clusterLink reloads writes loans
 //	loans           which steps bypass the State            clusterLink reloads role lane
@@ -127,6 +128,10 @@
 //	rows.go          inserted and removed rows
 //	request.go       requests to States, sessions and the database
 //	create.go        Create
+//	lostchanges.go   a handler that goes on after a refused CreateWait
+//	activate.go      Activate
+//	open.go          Open, and loading an object for whoever needs it
+//	loadfields.go    loadFields: the objects that the load fields of players name
 //	transact.go      Transact, which changes rows in the database directly
 //	conditions.go    what such a transaction expects of its rows
 //	footprint.go     waiting until rows are stored
@@ -244,6 +249,7 @@
 // The process in its cluster:
 //
 //	linklost.go      clusterLink, and what follows when it is lost
+//	restore.go       when the game's Restore runs
 //	shards.go        which partitions share a State
 //	level.go         asking for the world's level
 //	schema.go        offering the game's schema, and keeping the cluster's

@@ -446,6 +446,9 @@ func (a *Handler) gatherAll() error {
 	if a.mustRetry != nil {
 		return a.mustRetry
 	}
+	if err := a.lost.check(); err != nil {
+		return err
+	}
 	a.useInherited()
 	if a.torn != nil {
 		return a.torn

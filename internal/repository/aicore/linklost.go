@@ -1,15 +1,11 @@
 package aicore
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
-	"github.com/otpd/otpd/internal/sys/backoff"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -179,68 +175,4 @@ func (s *State) runsAny() bool {
 		}
 	}
 	return false
-}
-
-// restorer runs AIConfig.Restore after objects were lost.
-type restorer struct {
-	need    bool // objects were lost since it last ran
-	doubts  bool // a handler was interrupted since then that may have been making some
-	runs    bool
-	atStart bool // it is building the world for a process that begins, and has not succeeded yet
-	retries int
-	after   int64 // it does not run before this time; unix nanoseconds
-}
-
-// lose notes that an object is gone although nobody has deleted it. Objects that this AI only sees are another one's concern.
-func (s *State) lose(o *Object) {
-	if o.Runs || o.Owned {
-		if s.restorer.need = true; o.Creating == nil {
-			s.ObjectsLost.Add(1)
-		}
-	}
-}
-
-// Restores reports whether Restore is running, or has to run.
-func (s *State) Restores() bool {
-	return s.ac.Restore != nil && !s.role.waitsForBegin() && (s.restorer.need || s.restorer.doubts || s.restorer.runs)
-}
-
-// Restore has AIConfig.Restore run at the start, though nothing was lost.
-func (s *State) Restore() {
-	s.restorer.need, s.restorer.atStart = true, true
-	s.restorer.begin(s)
-}
-
-// The pauses between two runs of Restore of which the first failed.
-const (
-	mendFirst = 200 * time.Millisecond
-	mendMost  = 5 * time.Second
-)
-
-// RestoreName is the Handler in the HandlerError of AIConfig.Restore, which is repeated.
-const RestoreName = "Restore"
-
-// begin runs Restore if it is needed and all States have said what is left.
-func (m *restorer) begin(s *State) {
-	if !s.Restores() || m.runs || !s.schemas.joined || s.LinksLost > 0 || s.Now() < m.after || s.failure != nil {
-		return
-	}
-	lost := m.need
-	m.need, m.doubts, m.runs = false, false, true
-	h := &Handler{What: RestoreName, Task: s.ac.Restore, AtStart: true, Unhurried: m.atStart}
-	h.After = func(err error) {
-		m.runs = false
-		if err == nil || !lost && errors.Is(err, wire.CodeExists) { // it creates what is still there
-			m.retries, m.atStart = 0, false
-			return
-		}
-		s.Report(&repository.HandlerError{Handler: RestoreName, Err: err})
-		m.retries++
-		wait := backoff.Doubling{First: mendFirst, Max: mendMost}.After(m.retries)
-		m.need, m.doubts, m.after = m.need || lost, true, s.Now()+int64(wait)
-		s.Timers.Add(m.after, 0, func() {}) // makes the loop call begin again
-	}
-	s.Spawn(h)
-	s.Scheduler.Drain()
-	s.settleLocal()
 }

@@ -51,6 +51,9 @@ func (o *Object) valueChanged(f *do.Field) {
 	if f.Keywords.Has(fields.Position) {
 		o.s.near.changed(o)
 	}
+	if f.Keywords.Has(fields.Watch) {
+		o.s.loadFields.check(o)
+	}
 	o.s.inputs.stir(o, f)
 }
 

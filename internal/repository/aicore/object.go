@@ -22,6 +22,7 @@ type Object struct {
 	repository.Record
 
 	objectZones
+	objectLoad
 	slow slowWalk
 
 	stray strayEntry

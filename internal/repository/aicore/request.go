@@ -1,17 +1,14 @@
 package aicore
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/class/binding"
-	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/rules/rights"
 	"github.com/otpd/otpd/wire"
@@ -202,109 +199,6 @@ func (s *State) Unload(ctx context.Context, id do.ID) error {
 	return s.ask(ctx, "unload "+id.String(), do.ObjectChannel(id), func(c uint32) wire.Body {
 		return &wire.Unload{Context: c, DO: id}
 	})
-}
-
-// Activate loads an object from the database into a place, and waits until it has entered. If this AI ran it before, its
-// last writes go first.
-func (s *State) Activate(ctx context.Context, id do.ID, p Place, override fields.Map) (any, error) {
-	p, err := s.suitStored(ctx, p, id)
-	if err != nil {
-		return nil, err
-	}
-
-	ai, owner := p.AI, p.Owner
-	if ai.IsZero() && !p.NoAI {
-		ai = s.channel
-	}
-	if owner.IsZero() && !p.NoAI {
-		owner = s.channel
-	}
-	if err := s.AwaitRows(ctx, "activate "+id.String(), Reading{ID: id}); err != nil {
-		return nil, err
-	}
-	if err := s.Scheduler.SavePoint("activate " + id.String()); err != nil {
-		// the earlier life may end while that waits
-		return nil, err
-	}
-	if err := s.lastWrites.wait(ctx, id); err != nil {
-		return nil, fmt.Errorf("repository: activate %s: %w", id, err)
-	}
-	if s.ClusterSchema.Traits().Persistent && (p.At.IsZero() || owner.Kind == do.KindSession) {
-		was, err := s.wakePlaceOf(ctx, id)
-		if p.At = cmp.Or(was, p.At); err != nil {
-			return nil, fmt.Errorf("repository: activate %s: %w", id, err)
-		}
-	}
-	err = s.ask(ctx, "activate "+id.String(), do.ObjectChannel(id), func(c uint32) wire.Body {
-		return &wire.Activate{Context: c, DO: id, Class: wire.AnyClass, Location: p.At, AI: ai, Owner: owner, Fields: override}
-	})
-	if err != nil {
-		return nil, err
-	}
-	if err := s.checkActivated(ctx, id); err != nil {
-		return nil, fmt.Errorf("repository: activate %s: %w", id, errors.Join(err, s.Unload(ctx, id)))
-	}
-	s.confirmPlace(id)
-	if o := s.Objects[id]; o != nil && o.Runs && ai == s.channel && !persist.ComesWithZone(o.Class) {
-		o.s.transits.keepsAI(o)
-	}
-	if ai != s.channel && owner != s.channel {
-		return nil, nil
-	}
-	return s.Arrived(ctx, id)
-}
-
-// confirmPlace has the running handler's answer wait for the location that it has given a persistent item.
-func (s *State) confirmPlace(id do.ID) {
-	h, err := s.CurrentHandler()
-	if err != nil || !s.ClusterSchema.Traits().Persistent {
-		return
-	}
-
-	if o := s.Objects[id]; o == nil || persist.ComesWithZone(o.Class) { // another process may have got the object
-		h.AwaitsRowOf(id)
-	}
-}
-
-// checkActivated refuses an object of a class that can only be a row. Asking for the class beforehand would load each
-// row twice. No handler runs for such an object meanwhile, because AIs give it no Go object.
-func (s *State) checkActivated(ctx context.Context, id do.ID) error {
-	game := s.Config.Registry
-	if o := s.Objects[id]; o != nil {
-		return binding.CheckActive(game, o.Class.Name())
-	}
-
-	onlyRows := func(c *do.Class) bool { return binding.CheckActive(game, c.Name()) != nil }
-	if !slices.ContainsFunc(s.ClusterSchema.Classes(), onlyRows) {
-		return nil
-	}
-
-	number, _ := s.askClass(ctx, id) // without an answer, the object's AI reports the mistake
-	if class := s.ClusterSchema.ByNumber(number); class != nil {
-		return binding.CheckActive(game, class.Name())
-	}
-	return nil
-}
-
-// Arrived waits until an object is in this repository, and returns its Go object. It is a save point.
-func (s *State) Arrived(ctx context.Context, id do.ID) (any, error) {
-	if s.Objects[id] == nil {
-		err := s.Scheduler.SavePoint("await " + id.String())
-		for end := s.Scheduler.Deadline(ctx); err == nil && s.Objects[id] == nil; {
-			err = s.Arrivals.WaitFor(ctx, &s.Scheduler, id, end)
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
-	if x := s.Find(id); x != nil {
-		return x, nil
-	}
-	if o, game := s.Objects[id], s.Config.Registry; o != nil && game != nil &&
-		game.Schema().Class(o.Class.Name()) == nil {
-		return nil, fmt.Errorf("repository: await %s: %w: this program has not registered its class %s", id, repository.ErrNoObject, o.Class)
-	}
-	return nil, fmt.Errorf("repository: await %s: %w", id, repository.ErrNoObject)
 }
 
 // remote is the binding.Link of a copy of an object. It sends events and calls to the object's State, and changes

@@ -39,6 +39,7 @@ type run struct {
 	dropped     bool           // it is a tick whose further changes outside of Atomic are undone, except for steps
 	sending     tracking.Scope // not 0: it is in sendUnstored, and only these fields may have changes
 	failedCalls []failedCall   // see failedcalls.go
+	lost        *lostChanges   // not nil: it can only fail. See lostchanges.go
 	message     *MessageRun    // nil: it is not in the method of a durable message
 
 	// In a visit: see skimmed.go.

@@ -332,3 +332,18 @@ func (zs *zones) mayLackChildren(o *Object) bool {
 	z := zs.byParent[o.ID]
 	return z != nil && z.loading
 }
+
+// awaitChildren waits until the stored children of a parent that is not paged are all here, or until a time.
+func (zs *zones) awaitChildren(ctx context.Context, parent do.ID, until int64) error {
+	if o := zs.Objects[parent]; o == nil || !o.Runs || !zs.mayLackChildren(o) {
+		return nil
+	}
+
+	need := &asleepError{parent: parent, zones: []do.Zone{0}}
+	w := zs.await(need, wire.ForGame, until)
+	err := w.Await(ctx, &zs.Scheduler, "load the children of "+parent.String(), loop.EndOfTime)
+	if err == nil && w.timedOut {
+		return fmt.Errorf("its children are still being loaded: %w", need.Unwrap())
+	}
+	return err
+}

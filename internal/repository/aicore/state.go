@@ -61,6 +61,10 @@ type State struct {
 	farGrids farGrids
 	reveals  reveals
 
+	// Stored objects that are loaded on demand.
+	loads      map[loadRequest]*load
+	loadFields loadFields
+
 	// Zones that sleep.
 	Zones  zones
 	Waking waking
@@ -159,6 +163,7 @@ func (s *State) initObjects() {
 	s.Objects = make(map[do.ID]*Object)
 	s.Arrivals = make(repository.Arrivals)
 	s.creations.s = s
+	s.loads = make(map[loadRequest]*load)
 	s.takeovers = takeovers{s: s, byRoot: make(map[do.ID]*takeover)}
 	s.view = zoneView{
 		watchesBelow: make(map[do.ID]*ordered.Set[*Watch]), openings: newOpenings(),
@@ -208,6 +213,11 @@ func (s *State) wireParts() {
 	s.Waking = waking{env: e, Zones: &s.Zones, parked: &s.parked, spills: make(spills)}
 	s.parked = parkedHandlers{
 		env: e, Zones: &s.Zones, Waking: &s.Waking, turns: &s.turns, byKey: make(map[any]map[*parking]struct{}),
+	}
+
+	s.loadFields = loadFields{
+		env: e, link: link, load: s.loadThen,
+		holders: make(objectSet), changed: make(objectSet), targets: make(map[do.ID]*loadTarget),
 	}
 
 	s.inputs = playerInputs{env: e, link: link, handlers: handlers, transits: &s.transits}

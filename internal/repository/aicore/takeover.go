@@ -162,6 +162,7 @@ func (s *State) receiveEnterAI(e *wire.Entry) {
 		s.mistakes.reportOverlooked(o)
 		o.s.transits.takenOver(o)
 		o.BeginTenure()
+		s.loadFields.check(o)
 	}
 	s.view.claimed(e.DO)
 }
@@ -210,6 +211,7 @@ func (s *State) receiveChangingOwner(b *wire.ChangingOwner) {
 	}
 	o.Owner = b.New
 	o.Owned = b.New == s.channel
+	s.loadFields.check(o)
 	o.Renew(b.Version)
 	o.EndIfUnreferenced()
 }

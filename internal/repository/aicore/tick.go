@@ -551,13 +551,14 @@ func (a *Handler) allOrNothing(fn, check func() error) error {
 
 	before, failed, takes, done := len(a.ops), len(a.failedCalls), a.takes, false
 	a.atomics++
-	mark := a.markStarts()
+	mark, hadStarts := a.markStarts(), len(a.starts.list) > 0
 	defer func() {
 		defer func() { a.atomics-- }()
 		if done {
 			return
 		}
 
+		a.forgetLost(takes, before > 0 || hadStarts)
 		if a.takes != takes {
 			before, failed = 0, 0
 		}

@@ -65,10 +65,12 @@ func (cs *creations) createRow(id do.ID, class *do.Class, p Place) error {
 	return s.InsertRow(id, class, fields.EmptyMap(), nil)
 }
 
+// deepestPlace is through how many stored ancestors an object is looked for.
+const deepestPlace = 64
+
 // wakePlaceOf returns the stored location of an object that is not in memory, once its parent is: the ship in a cell
 // that sleeps. It is zero if there is none, or if an ancestor is gone or is not loaded with its zone.
 func (s *State) wakePlaceOf(ctx context.Context, id do.ID) (do.Location, error) {
-	const deepest, patience = 64, int64(5 * time.Second)
 	var chain []do.Location // of the object and of its ancestors, up to one that is in memory
 	for {
 		b, err := s.Request(ctx, "find the place of "+id.String(), do.ObjectChannel(id),
@@ -84,29 +86,37 @@ func (s *State) wakePlaceOf(ctx context.Context, id do.ID) (do.Location, error) 
 			break
 		}
 		if e.Version.Inc != 0 || e.Location.IsZero() || class == nil ||
-			(len(chain) > 0 && !persist.ComesWithZone(class)) || len(chain) == deepest {
+			(len(chain) > 0 && !persist.ComesWithZone(class)) || len(chain) == deepestPlace {
 			return do.Location{}, nil
 		}
 		chain, id = append(chain, e.Location), e.Location.Parent
 	}
-	for i, began := len(chain)-1, s.Now(); i > 0; {
-		at, child := chain[i], chain[i-1].Parent
+	for i, began := len(chain)-1, s.Now(); i > 0; i-- {
+		if err := s.wakeChild(ctx, chain[i], chain[i-1].Parent, began); err != nil {
+			return do.Location{}, err
+		}
+	}
+	return chain[0], nil
+}
+
+// wakeChild wakes a zone, and waits until one of its objects is in memory. It gives up wakePatience after began.
+func (s *State) wakeChild(ctx context.Context, at do.Location, child do.ID, began int64) error {
+	for {
 		s.HoldZones(at.Parent, []do.Zone{at.Zone})
 		b, err := s.Request(ctx, "wake "+at.String(), do.ObjectChannel(child),
 			func(c uint32) wire.Body { return &wire.GetActivated{Context: c, DO: child} })
 		switch is, _ := b.(*wire.Activated); {
 		case is != nil && is.Active:
-			i--
-		case err == nil && s.Now()-began > patience:
+			return nil
+		case err == nil && s.Now()-began > int64(wakePatience):
 			err = fmt.Errorf("zone %s: %w", at, &wire.Error{Code: wire.CodeAsleep})
 		case err == nil:
 			err = s.Sleep(ctx, 5*time.Millisecond+time.Duration(s.Now()-began)/4)
 		}
 		if err != nil {
-			return do.Location{}, err
+			return err
 		}
 	}
-	return chain[0], nil
 }
 
 // unstored has, by shard, how many writes have created or deleted persistent objects, and how many of these the

@@ -148,7 +148,7 @@ func (c *coffers) fill(a *process) {
 	for i := do.Partition(len(c.ids)); i < n; i++ {
 		c.ids = append(c.ids, a.w.newID(i%partitions+1, "coffer"))
 	}
-	for _, id := range c.ids {
+	for i, id := range c.ids {
 		if c.busy[id] || a.ai.Find(id) != nil {
 			continue
 		}
@@ -164,6 +164,10 @@ func (c *coffers) fill(a *process) {
 				c.stored[id] = true
 			}
 			// The row of one that was lost must have what the others were paid from it.
+			if i%2 == 1 { // its State may unload this one
+				_, err := a.ai.Open(ctx, id, "Coffer")
+				return err
+			}
 			_, err := a.ai.Activate(ctx, id, aicore.Place{}, nil)
 			return err
 		})

@@ -61,6 +61,9 @@ func (v *visit) locate(ctx context.Context) (place, error) {
 	}
 
 	class, stored := v.c.repo.ClusterSchema.ByNumber(row.Class), wire.StoredAt(row.Fields)
+	if class != nil && class.Traits().Persistent && v.target.IsWellKnown() && v.c.repo.Restores() {
+		return place{whereabouts: noRoot, root: v.target}, nil // Restore is about to load it
+	}
 	if class == nil || !persist.ComesWithZone(class) || stored.IsZero() {
 		return place{whereabouts: inRow, row: row}, nil
 	}
@@ -83,7 +86,7 @@ func (v *visit) locateActive(ctx context.Context) (at place, found bool, err err
 		return place{}, true, nil
 	}
 
-	ai, err := c.aiOf(ctx, v.target)
+	ai, err := c.repo.AIOf(ctx, v.target)
 	switch {
 	case errors.Is(err, wire.CodeNoObject):
 		return place{}, false, nil

@@ -117,7 +117,7 @@ func (c *Courier) checkParked(ctx context.Context, q *classQueue) error {
 
 // exists reports whether an object is in memory.
 func (c *Courier) exists(ctx context.Context, id do.ID) (bool, error) {
-	_, err := c.aiOf(ctx, id)
+	_, err := c.repo.AIOf(ctx, id)
 	if errors.Is(err, wire.CodeNoObject) {
 		return false, nil
 	}

@@ -65,17 +65,6 @@ func (c *Courier) load(ctx context.Context, id do.ID) (*wire.DBObject, error) {
 	})
 }
 
-// aiOf returns the AI of an object. The error is CodeNoObject if that is not in memory.
-func (c *Courier) aiOf(ctx context.Context, id do.ID) (do.Channel, error) {
-	answer, err := askFor[*wire.GetAIResp](ctx, c, do.ObjectChannel(id), func(context uint32) wire.Body {
-		return &wire.GetAI{Context: context, DO: id}
-	})
-	if err != nil {
-		return do.Channel{}, err
-	}
-	return answer.AI, nil
-}
-
 // write changes the row of a message.
 func (c *Courier) write(ctx context.Context, set *wire.DBSet) error {
 	return c.ask(ctx, do.Control(do.RoleDatabase), func(context uint32) wire.Body {
