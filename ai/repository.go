@@ -257,6 +257,7 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 		shell.Dev, shell.Warn = cfg.Dev, func(text string) { r.log.Log(context.Background(), r.wrong(), "ai: "+text, "name", r.name) }
 	} else {
 		core.Random, core.Now, core.Heard = host.Random, host.Now, host.Heard
+		core.OnMachine, core.SkippedTo = host.OnMachine, host.SkippedTo
 		if world, ok := host.(interface{ Borrowing() aicore.Borrowing }); ok {
 			core.Borrowing = world.Borrowing()
 		}

@@ -66,6 +66,7 @@
 //	output.go          Flush, which hands each connection its bytes
 //	backlog.go         clients that do not keep up
 //	rest.go            fewer heartbeats of quiet clients
+//	skip.go            jumps of the clock in tests
 //	patches.go         maps and lists as patches
 //	latest.go          the newest value of each latest field
 //	steps.go           latest values that come straight from an AI

@@ -67,10 +67,8 @@ func TestDeletingAnAccountDeletesThePersistentObjectsBelowItsOwn(t *testing.T) {
 					w.Do(game, func(ctx context.Context) error { return game.Unload(ctx, ann.ID()) })
 				}
 
-				w.Do(game, func(ctx context.Context) error {
-					_, err := u.DeleteAccount.Call(ctx, account)
-					return err
-				})
+				require.NoError(t, w.DeleteAccount(account))
+				require.ErrorIs(t, w.DeleteAccount(account), ai.CodeNoObject)
 				w.Advance(10 * time.Second)
 				w.Do(game, func(ctx context.Context) error {
 					sacks, err1 := ai.Select[Sack](ctx, game, ai.Order{}, nil, 10)
@@ -87,4 +85,21 @@ func TestDeletingAnAccountDeletesThePersistentObjectsBelowItsOwn(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestDeletingAnAccountNeedsAGameWithAccounts(t *testing.T) {
+	t.Parallel()
+	r := do.NewRegistry()
+	require.NoError(t, r.Class(Sack{}))
+	w := otpdtest.New(t, r)
+	require.ErrorContains(t, w.DeleteAccount(do.WellKnown(1)), "start an AI first")
+
+	w.AI("game")
+	require.ErrorContains(t, w.DeleteAccount(do.WellKnown(1)), "does not use package accounts")
+
+	r = do.NewRegistry()
+	require.NoError(t, errors.Join(auth.Register(r), accounts.Register(r)))
+	w = otpdtest.New(t, r)
+	w.AI("game")
+	require.ErrorIs(t, w.DeleteAccount(do.WellKnown(1)), ai.CodeNoAI)
 }

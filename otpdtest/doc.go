@@ -21,6 +21,8 @@
 // that wait (DoWait, Connect, Dial, and the methods of [World]) do both until they are done, so a handler that sleeps for an
 // hour takes only a moment. Between these calls a test may read and change objects like a handler.
 //
+// [StartAt] chooses the date, and [World.Skip] jumps over days at once.
+//
 // time.Now and time.Sleep do not use this clock. Games should use the methods of their repository: Now, Sleep, After, Every and Tick.
 //
 // # Latency and loss

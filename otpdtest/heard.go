@@ -100,7 +100,7 @@ func (s *host) Heard(h repository.Heard) {
 		what += "." + h.Field.Name + " " + text(h.Field, h.Value)
 	}
 	n.lines++
-	s.heard = append(s.heard, line{time.Duration(s.w.cluster.Now() - begins.UnixNano()), n.lines, what})
+	s.heard = append(s.heard, line{time.Duration(s.w.cluster.Now() - s.w.cfg.start.UnixNano()), n.lines, what})
 }
 
 func (n *names) place(l do.Location) string {

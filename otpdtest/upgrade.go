@@ -3,7 +3,6 @@ package otpdtest
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -59,14 +58,7 @@ type migrator interface {
 }
 
 func (w *World) upgrade(next *do.Registry) (Report, error) {
-	record, err := w.cfg.data.Schema(w.ctx)
-	if err != nil {
-		return Report{}, err
-	}
-	if record.Version == 0 {
-		return Report{}, errors.New("no release has run yet: start an AI first")
-	}
-	deployed, err := do.ParseSchema(record.Text)
+	deployed, err := w.deployedSchema()
 	if err != nil {
 		return Report{}, err
 	}

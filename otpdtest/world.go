@@ -45,11 +45,12 @@ type World struct {
 	rand     *rand.Rand
 	chance   *rand.Rand // for links, so that they do not change the IDs
 	cluster  *cluster.Cluster
-	tool     *cluster.Part // lets clients in
-	storage  storageLink   // between the daemon and its database
-	hosts    []*host       // in the order of creation
-	members  []*member     // in the order of joining
-	routed   []*member     // the AIs that have begun to run, including those that have ended
+	operator *operator   // also lets clients in
+	skipped  int64       // the time at the end of the last Skip
+	storage  storageLink // between the daemon and its database
+	hosts    []*host     // in the order of creation
+	members  []*member   // in the order of joining
+	routed   []*member   // the AIs that have begun to run, including those that have ended
 	programs []*program
 	runs     []*run
 	work     []chan func() // offloaded functions, the oldest first
@@ -61,6 +62,7 @@ type World struct {
 type config struct {
 	shards int
 	seed   uint64
+	start  time.Time
 	data   database.Backend
 	beats  bool
 
@@ -119,17 +121,13 @@ func Database(b database.Backend) Option { return func(c *config) { c.data = b }
 // Otherwise it runs on the row of any target that could be offline, so that a test shows a method that needs more.
 func DeliverInMemory() Option { return func(c *config) { c.inMemory = true } }
 
-// begins is the initial time of every world. It is later than any wall clock: a deadline that a game computed with time.Now is
-// then always the nearer one, and counts from now.
-var begins = time.Date(2200, 1, 1, 12, 0, 0, 0, time.UTC)
-
 // New returns a world for the classes of a game. The registry needs the behaviours for AIs if the test uses [World.AI], and those
 // for clients if it uses [World.Client]. The world ends with the test.
 func New(t testing.TB, registry *do.Registry, options ...Option) *World {
 	t.Helper()
 	w := &World{
 		t: t, registry: registry, log: &logs{t: t}, driving: make(chan struct{}, 1), names: newNames(),
-		home: loop.GoroutineID(),
+		home: loop.GoroutineID(), cfg: config{start: defaultStart},
 	}
 	for _, o := range options {
 		o(&w.cfg)
@@ -148,7 +146,7 @@ func New(t testing.TB, registry *do.Registry, options ...Option) *World {
 	w.rand = rand.New(rand.NewPCG(w.cfg.seed, 1))
 	w.chance = rand.New(rand.NewPCG(w.cfg.seed, 2))
 	w.storage = newStorageLink(w)
-	if err := w.start(begins, nil); err != nil {
+	if err := w.start(w.cfg.start, nil); err != nil {
 		t.Fatalf("otpdtest: %v", err)
 	}
 	t.Cleanup(w.end)
@@ -173,7 +171,7 @@ func (w *World) start(now time.Time, saved *wire.Replica) (err error) {
 	if w.cluster, err = cluster.New(cfg); err != nil {
 		return err
 	}
-	w.tool = w.cluster.Join("otpdtest", func(wire.Message) []wire.Message { return nil })
+	w.operator = newOperator(w.cluster)
 	return nil
 }
 
@@ -236,7 +234,7 @@ func hint(err error) string {
 func (w *World) LetIn(ctx context.Context, c *client.Repository) error {
 	defer w.take()()
 	w.moved = true
-	w.cluster.Route(w.tool, []wire.Message{{
+	w.cluster.Route(w.operator.part, []wire.Message{{
 		To: []do.Channel{c.Session().Channel()}, From: do.AI(do.WellKnown(1)), Body: &wire.SetState{State: wire.StateEstablished},
 	}})
 	for c.Session().State != wire.StateEstablished {
@@ -272,27 +270,11 @@ func Call[Req, Res any](r Handler, c *do.Call[Req, Res], req Req) (res Res, err 
 	return res, err
 }
 
-// Now returns the time in this world.
-func (w *World) Now() time.Time {
-	defer w.take()()
-	return time.Unix(0, w.cluster.Now())
-}
-
 // Settle lets the world go on until nothing is left to do. The clock does not move.
 func (w *World) Settle() {
 	w.t.Helper()
 	defer w.take()()
 	w.settle()
-}
-
-// Advance moves the clock, with all timers and tasks that are due, and everything that they cause.
-func (w *World) Advance(d time.Duration) {
-	w.t.Helper()
-	defer w.take()()
-	w.settle()
-	for end := w.cluster.Now() + int64(d); w.cluster.Now() < end; {
-		w.pass(time.Duration(end - w.cluster.Now()))
-	}
 }
 
 // Kill ends the AIs and clients with this name like a crash does. The others are told that an AI is dead, and its objects are

@@ -17,6 +17,11 @@ type Host interface {
 	loop.Host
 
 	Now() int64 // unix nanoseconds
+	// SkippedTo returns the time at the end of the clock's last jump.
+	SkippedTo() int64
+	// OnMachine converts a deadline by Now for libraries, which compare it with time.Now.
+	OnMachine(deadline int64) time.Time
+
 	Random() uint64
 	Log(given *slog.Logger) *slog.Logger // replaces the program's logger
 	Heard(h Heard)

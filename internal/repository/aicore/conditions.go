@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/stored/storedvalue"
 	"github.com/otpd/otpd/wire"
 )
@@ -296,9 +298,9 @@ func (t *transaction) countFailure(differ []fieldOf) {
 // hurry makes the next attempt the last one if the deadline leaves no time for more, as with a slow database. began is
 // when the refused attempt did.
 func (ts *transactions) hurry(ctx context.Context, t *transaction, began int64) {
-	deadline, ok := ctx.Deadline()
 	now := ts.s.Now()
-	if ok && deadline.UnixNano()-now < maxAttempts*(now-began) {
+	left, ok := loop.TimeLeft(ctx, time.Unix(0, now))
+	if ok && int64(left) < maxAttempts*(now-began) {
 		t.nextIsLast = true
 	}
 }

@@ -68,6 +68,8 @@ type Config struct {
 	Now func() int64
 	// OnMachine converts a deadline by Now for libraries, which compare it with time.Now. nil: it is used as it is.
 	OnMachine func(deadline int64) time.Time
+	// SkippedTo returns the time to which a test has last skipped. Ticks are not late because of that. nil: never.
+	SkippedTo func() int64
 	// Stopwatch returns the real time since some moment, to find slow handlers. Only Health depends on it. nil: none
 	// are found.
 	Stopwatch func() time.Duration

@@ -136,7 +136,11 @@ func (s *State) newTicker(name string, period time.Duration) *ticker {
 func (t *ticker) begin() time.Duration {
 	now := t.s.Now()
 	periods := (now - t.last) / t.period
+	skipped := t.s.Config.SkippedTo != nil && t.s.Config.SkippedTo() > t.last
 	t.last += periods * t.period
+	if skipped {
+		periods = min(periods, 1)
+	}
 	t.due = t.last
 	dt := time.Duration(periods * t.period)
 	switch {

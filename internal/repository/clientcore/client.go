@@ -37,6 +37,8 @@ type Config struct {
 	// Now is the loop's clock. With it, deadlines of contexts from elsewhere are converted. nil: they are used as they
 	// are.
 	Now func() int64
+	// OnMachine is that of loop.Config.
+	OnMachine func(deadline int64) time.Time
 
 	Version   string // of the game, compared by the agent when it has one
 	Meta      string // free text: platform, build
@@ -146,7 +148,7 @@ func NewClient(cfg Config) *Client {
 		types: newTypes(cfg.Registry), cache: targetCache{size: cmp.Or(cfg.Cache, DefaultCache)},
 		arrivals: make(repository.Arrivals), Requests: repository.Requests{Open: make(map[uint32]any)},
 	}
-	c.Scheduler.Init(&c.Timers, loop.Config{Timeout: cfg.Timeout, Dev: cfg.Dev, Now: cfg.Now})
+	c.Scheduler.Init(&c.Timers, loop.Config{Timeout: cfg.Timeout, Dev: cfg.Dev, Now: cfg.Now, OnMachine: cfg.OnMachine})
 	c.handles = handles{c: c, interests: make(map[uint16]*Handle)}
 	c.owned.c = c
 	c.untracked.c = c

@@ -161,3 +161,13 @@ func (r *Routine) bound(ctx context.Context, wall time.Time, at int64) int64 {
 	r.timeouts = append(r.timeouts[max(0, len(r.timeouts)+1-maxTimeouts):], timeout{wall, at})
 	return at
 }
+
+// TimeLeft returns the time until the deadline of ctx. now is the repository's time. A deadline with a monotonic
+// reading is by the machine's clock instead, which can show another date.
+func TimeLeft(ctx context.Context, now time.Time) (left time.Duration, ok bool) {
+	deadline, ok := ctx.Deadline()
+	if monotonic := deadline != deadline.Round(0); monotonic {
+		return time.Until(deadline), ok
+	}
+	return deadline.Sub(now), ok
+}

@@ -334,6 +334,12 @@ func (c *Cluster) Tick(d time.Duration) {
 	}
 }
 
+// Skip is Tick for a jump of any length, in which no client could have spoken.
+func (c *Cluster) Skip(d time.Duration) {
+	c.state.SkipSilence(d)
+	c.Tick(d)
+}
+
 // enter gives a part its place on one of the nodes, in turn.
 func (c *Cluster) enter(p *Part) {
 	if n := len(c.cfg.Nodes); n > 0 {

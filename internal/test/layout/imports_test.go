@@ -53,7 +53,7 @@ ai/groups           : ai do                             # groups of accounts, as
 ai/matchmaking      :                                   # one pure function
 tracing             : ai internal/repository/aicore internal/rules/... wire do # OpenTelemetry, for otpd and the games that import it
 client              : internal/repository/... internal/transport internal/class/... internal/sys/... wire do fields # a game client carries no bus and no server
-uberdog/...         : ai internal/operator/... internal/repository internal/repository/aicore internal/stored/... internal/class/... internal/sys/... wire do fields # global objects, served by an AI process
+uberdog/...         : ai internal/operator/... internal/repository internal/repository/aicore internal/repository/loop internal/stored/... internal/class/... internal/sys/... wire do fields # global objects, served by an AI process
 calendar            :                                   # dates, for a game's classes and its server
 tiles               :                                   # geometry, for a game's server and its Go clients
 tiles/tiled         : internal/tiledmap tiles           # what games need of a map
@@ -62,7 +62,7 @@ server              : ai messagedirector internal/commands internal/daemon/... i
 otpdtest/internal/... : wire do                         # what chaos needs of a world
 otpdtest/chaos      : otpdtest/... server ai ai/jobs client database uberdog/auth internal/rig/shrink internal/repository/... internal/stored/... internal/messagekind internal/class/... wire do fields # apart from otpdtest, which must not link the server
 otpdtest/steptest   : clients/typescript internal/rig/tier do do/dc fields # runs a client's step beside the server's
-otpdtest            : ai client clientagent database stateserver internal/rig/... internal/operator/... internal/repository/... internal/web/... internal/stored/... internal/class/... internal/sys/... wire do fields # a world in a game's test: every role
+otpdtest            : uberdog/auth ai client clientagent database stateserver internal/rig/... internal/operator/... internal/repository/... internal/web/... internal/stored/... internal/class/... internal/sys/... wire do fields # a world in a game's test: every role
 clients/...         :                                   # carry files
 
 # The programs.

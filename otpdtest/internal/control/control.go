@@ -2,12 +2,16 @@
 package control
 
 import (
+	"errors"
 	"log/slog"
 	"time"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/wire"
 )
+
+// ErrPending says that a request has no outcome yet.
+var ErrPending = errors.New("the answer has not come yet")
 
 // World is implemented by the repository.Host in each context of an otpdtest.World.
 type World interface {

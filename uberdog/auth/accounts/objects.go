@@ -9,6 +9,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/sys/backoff"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
@@ -136,8 +137,8 @@ type tenure struct {
 
 // acquire activates an object for a session. If it is still active, its previous session is ending, or a login was interrupted.
 func (s *service) acquire(ctx context.Context, session do.Channel, p ai.Place, end time.Time) error {
-	if due, ok := ctx.Deadline(); ok && due.After(s.now()) {
-		if last := due.Add(-due.Sub(s.now()) / 10); last.Before(end) { // so that the caller hears the reason
+	if left, ok := loop.TimeLeft(ctx, s.now()); ok && left > 0 {
+		if last := s.now().Add(left - left/10); last.Before(end) { // so that the caller hears the reason
 			end = last
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
 )
@@ -52,8 +53,7 @@ func (s *service) takeTurn(ctx context.Context, session do.Channel) error {
 
 	// Even a login without a chance waits. Refused at once, its client would ask again twice a second.
 	patience := turnWait
-	if due, ok := ctx.Deadline(); ok {
-		left := due.Sub(now)
+	if left, ok := loop.TimeLeft(ctx, now); ok {
 		patience = min(patience, left-min(left/4, turnTime))
 	}
 
