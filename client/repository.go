@@ -290,7 +290,7 @@ func open(
 	shell := loop.Shell{Flush: r.flush, Ended: r.ended, Host: host}
 	if host != nil {
 		core.Heard, shell.Now = host.Heard, host.Now
-		core.OnMachine = host.OnMachine
+		core.OnMachine, core.Sent = host.OnMachine, host.Sent
 	} else {
 		shell.Dev, shell.Warn = cfg.Dev, func(text string) { r.log.Warn("client: " + text) }
 	}

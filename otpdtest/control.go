@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository/aicore"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/otpdtest/internal/control"
 	"github.com/otpd/otpd/wire"
 )
@@ -12,6 +14,17 @@ import (
 var _ control.World = (*host)(nil)
 
 func (s *host) JudgeLog(judge func(control.Line)) { s.w.log.judge = judge }
+
+func (s *host) WatchClients(sent func(loop.Handler, *do.Field, []byte)) { s.w.sent = sent }
+
+func (s *host) FailsOnAdviceOf(release string) bool {
+	return s.w.cfg.failOnAdviceOf.gives(aicore.Advice{Since: release})
+}
+
+func (s *host) CallAuth(name string, account do.ID) func() ([]byte, error) {
+	defer s.w.take()()
+	return s.w.callAuth(name, account)
+}
 
 func (s *host) Connected(name string) bool {
 	defer s.w.take()()

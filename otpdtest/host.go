@@ -62,6 +62,12 @@ type member struct {
 
 func (s *host) Now() int64 { return s.w.cluster.Now() }
 
+func (s *host) Sent(by loop.Handler, f *do.Field, value []byte) {
+	if s.w.sent != nil {
+		s.w.sent(by, f, value)
+	}
+}
+
 func (s *host) Random() uint64 { return s.w.rand.Uint64() }
 
 func (s *host) Log(given *slog.Logger) *slog.Logger { return s.w.log.of(s.name, given) }

@@ -57,6 +57,7 @@ type World struct {
 	busy     bool          // something happened in the last step of the clock
 	moved    bool          // something was sent since the last reset
 	names    names
+	sent     func(loop.Handler, *do.Field, []byte) // see control.World.WatchClients; may be nil
 }
 
 type config struct {

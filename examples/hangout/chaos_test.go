@@ -36,6 +36,8 @@ func TestCoinsAddUpInChaos(t *testing.T) {
 			},
 		},
 		Check: func(t testing.TB, s *chaos.Snapshot) {
+			s = s.WithDeleted()
+
 			surplus := price * len(chaos.All[Furniture](s))
 			for _, a := range chaos.All[Avatar](s) {
 				surplus += int(a.Coins) - 30
@@ -78,6 +80,8 @@ func TestFriendshipsAreMutualInChaos(t *testing.T) {
 			},
 		},
 		Check: func(t testing.TB, s *chaos.Snapshot) {
+			s = s.WithDeleted()
+
 			listedBy := map[do.ID][]do.ID{}
 			for _, p := range chaos.All[Profile](s) {
 				for _, friend := range p.Friends {

@@ -52,6 +52,8 @@ func TestGoodsAddUpInChaos(t *testing.T) {
 			},
 		},
 		Check: func(t testing.TB, s *chaos.Snapshot) {
+			s = s.WithDeleted()
+
 			var gold, potions int32
 			for _, h := range chaos.All[Hero](s) {
 				gold += h.Gold - 20

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
@@ -25,6 +26,8 @@ type Host interface {
 	Random() uint64
 	Log(given *slog.Logger) *slog.Logger // replaces the program's logger
 	Heard(h Heard)
+	// Sent is told of each call, event and value that a client sends. by is nil outside of handlers.
+	Sent(by loop.Handler, f *do.Field, value []byte)
 
 	// Join makes an AI a member of the cluster. The Host calls its loop's Round when there are messages for it. end
 	// closes the repository.

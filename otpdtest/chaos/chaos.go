@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"testing"
 	"time"
 
@@ -65,7 +66,7 @@ func Run[T any](t testing.TB, test Test[T]) {
 	total := newTally()
 	for seed := first; seed <= last; seed++ {
 		stop := warnOfTimeout(t, seed, func(text string) { fmt.Fprintln(os.Stderr, text) })
-		result := play(t, cfg, seed, newPlan(cfg, seed))
+		result := playSeed(t, cfg, seed)
 		stop()
 
 		if result.failure != nil {
@@ -81,4 +82,28 @@ func Run[T any](t testing.TB, test Test[T]) {
 			t.Fatal(err)
 		}
 	}
+}
+
+// playSeed plays the plan of a seed. If only the deletion of an account fails a test that knows nothing of deletions,
+// that is advice, and no further world of the test has one.
+func playSeed(t testing.TB, cfg *config, seed uint64) result {
+	t.Helper()
+
+	first := play(t, cfg, seed, newPlan(cfg, seed))
+	if first.failure == nil || first.knowsDeletions || !slices.ContainsFunc(first.steps, step.isDeletion) {
+		return first
+	}
+
+	cfg.keepsAccounts = true
+	second := play(t, cfg, seed, newPlan(cfg, seed))
+	if second.knowsDeletions {
+		return first
+	}
+
+	if second.failure == nil {
+		t.Logf("chaos: seed %d fails only when an account is deleted, so the worlds delete none. Call WithDeleted "+
+			"where your check adds up goods, and pass otpdtest.FailOnAdviceOf(%q). The failure: %s",
+			seed, deletionsSince, first.failure.text)
+	}
+	return second
 }

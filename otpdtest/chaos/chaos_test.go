@@ -56,7 +56,7 @@ func TestEachAnsweredCallCountsAfterEveryFault(t *testing.T) {
 	test.Seeds, test.Steps = 3, 200
 	test.Check = func(t testing.TB, s *Snapshot) {
 		kills := 0
-		for _, h := range All[Hero](s) {
+		for _, h := range All[Hero](s.WithDeleted()) {
 			kills += int(h.Kills)
 		}
 		require.GreaterOrEqual(t, kills, s.Succeeded("act"), "an answered call is lost")

@@ -36,6 +36,8 @@ type config struct {
 	schema      *do.Schema
 	arguments   map[string]reflect.Type // of messages, by names such as "Hero.Gain"
 	linger      time.Duration           // for which zones and instances stay in memory without players
+
+	keepsAccounts bool // see playSeed
 }
 
 func newConfig[T any](test Test[T]) (*config, error) {

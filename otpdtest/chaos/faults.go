@@ -22,6 +22,10 @@ const (
 	killDaemon
 	maintenance
 	powerCut
+	leapToMidnight
+	leapToMessage
+	leapDays
+	deleteAccount
 	faultCount
 )
 
@@ -85,17 +89,33 @@ func (w *world) inject(e *event) {
 		w.RestartDaemon()
 
 	case maintenance:
-		w.note("everything is shut down for %s", e.length)
+		w.note("everything is shut down for %s", formatDuration(e.length))
 		w.shutDownFor(e.length)
 
 	case powerCut:
-		w.note("everything is killed, and starts after %s", e.length)
+		w.note("everything is killed, and starts after %s", formatDuration(e.length))
 		for _, r := range w.roles {
 			r.kill()
 		}
 		w.control.CrashFor(e.length)
 		w.startRoles()
+
+	case leapToMidnight, leapToMessage, leapDays:
+		w.travel(e)
+
+	case deleteAccount:
+		w.beginDeletion(user)
 	}
+}
+
+// endFaults makes all repairs ahead of their time.
+func (w *world) endFaults() {
+	for len(w.repairs) > 0 {
+		next := w.repairs[0]
+		w.repairs = w.repairs[1:]
+		next.do()
+	}
+	w.startRoles()
 }
 
 func (w *world) slowDown(name string, link otpdtest.Link, length time.Duration) {

@@ -79,6 +79,11 @@ func TestEachFaultIsInjected(t *testing.T) {
 		killDaemon:    {newSession: true, unloaded: true, lostMemory: true},
 		maintenance:   {newSession: true, newProcess: true, delay: "hours"},
 		powerCut:      {newSession: true, unloaded: true, newProcess: true, lostMemory: true, delay: "hours"},
+
+		leapToMidnight: {delay: "hours"},
+		leapToMessage:  {delay: "seconds"}, // the lottery draws within the hour
+		leapDays:       {delay: "hours"},
+		deleteAccount:  {newSession: true},
 	}
 	require.Len(t, want, int(faultCount))
 	require.Zero(t, effectsOf(t, step{}))

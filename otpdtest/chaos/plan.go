@@ -21,11 +21,16 @@ type event struct {
 	player int
 	role   int
 	length time.Duration // of a fault
-	seed   uint64        // of Player.Rand
+	seed   uint64        // of Player.Rand, or for the choice of a message
 }
 
 // actionsPerLogout makes logouts more frequent than other faults.
 const actionsPerLogout = 30
+
+// leaps are the jumps of the clock in each plan.
+var leaps = []fault{
+	leapToMidnight, leapToMidnight, leapToMidnight, leapToMessage, leapToMessage, leapToMessage, leapDays,
+}
 
 // planner makes the plan of one world.
 type planner struct {
@@ -47,10 +52,19 @@ func newPlan(cfg *config, seed uint64) []step {
 	}
 
 	for f := range faultCount {
-		steps = p.insert(steps, f)
+		if !slices.Contains(leaps, f) {
+			steps = p.insert(steps, f)
+		}
 	}
 	for range cfg.Steps / actionsPerLogout {
 		steps = p.insert(steps, []fault{logout, reconnect}[p.rand.IntN(2)])
+	}
+	for _, f := range leaps {
+		steps = p.insertLeap(steps, f)
+	}
+
+	if cfg.keepsAccounts {
+		return slices.DeleteFunc(steps, step.isDeletion)
 	}
 	return steps
 }
@@ -91,6 +105,17 @@ func (p planner) insert(steps []step, f fault) []step {
 	return steps
 }
 
+// insertLeap adds a jump of the clock just before a random action.
+func (p planner) insertLeap(steps []step, f fault) []step {
+	at := p.rand.IntN(len(steps))
+	for steps[at].Event == nil || steps[at].Event.action == "" {
+		at = (at + 1) % len(steps)
+	}
+
+	e := &event{fault: f, player: steps[at].Event.player, length: p.length(f), seed: p.rand.Uint64()}
+	return slices.Insert(steps, at, step{Event: e})
+}
+
 func (p planner) length(f fault) time.Duration {
 	switch f {
 	case slowPlayer, slowGame, slowDatabase:
@@ -104,6 +129,10 @@ func (p planner) length(f fault) time.Duration {
 		return p.between(2*time.Second, 45*time.Second) // up to beyond the timeout of calls and the grace of roles
 	case maintenance, powerCut:
 		return p.between(0, p.cfg.Downtime)
+	case leapToMidnight, leapToMessage:
+		return p.pause()
+	case leapDays:
+		return p.between(day, longestLeap)
 	default:
 		return 0
 	}

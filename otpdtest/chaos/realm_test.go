@@ -143,6 +143,7 @@ func (r *realm) classes(c *do.Registry) error {
 	return errors.Join(
 		auth.Register(c), accounts.Register(c), jobs.Register(c),
 		c.Class(Land{}), c.Class(Dungeon{}), c.Class(Chest{}), c.Class(IronChest{}), c.Class(Opened{}),
+		c.Class(Locker{}),
 		c.Behave(func() *HeroAI { return &HeroAI{realm: r} }),
 		c.Behave(func() *RollAI { return &RollAI{realm: r} }),
 		c.Behave(func() *LotteryAI { return &LotteryAI{realm: r} }),

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -25,14 +26,18 @@ const (
 
 // entry is something that has happened in a world.
 type entry struct {
-	at       time.Duration // since the world began
+	at       time.Time
 	text     string
-	action   string  // its name, if it is one
-	outcomes []error // of an action, one for each click
+	action   string    // its name, if it is one
+	requests []request // of an action
+	outcomes []error   // of an action, one for each click
 }
 
 func (e *entry) String() string {
-	text := fmt.Sprintf("%14s  %s", e.at.Round(time.Millisecond), e.text)
+	text := e.at.UTC().Format("Mon Jan _2 15:04:05.000  ") + e.text + formatRequests(e.requests)
+	if len(e.outcomes) > 1 {
+		text += ", twice"
+	}
 	for _, err := range e.outcomes {
 		if err == nil {
 			text += " (ok)"
@@ -110,11 +115,14 @@ func explain(t testing.TB, cfg *config, seed uint64, failed result) string {
 	}
 
 	b.WriteString("These steps cause it:\n")
-	fmt.Fprintln(&b, &entry{text: "the game starts, and all players log in"})
+	fmt.Fprintln(&b, &entry{at: s.failed.began, text: "the game starts, and all players log in"})
 	for _, e := range s.failed.journal {
 		fmt.Fprintln(&b, e)
 	}
 
+	if slices.ContainsFunc(s.failed.steps, step.isDeletion) {
+		b.WriteString("\nThe goods of a deleted player are gone. To add them up, too, call WithDeleted in your check.\n")
+	}
 	if s.timedOut {
 		b.WriteString("\nThere was no time to look for fewer steps: raise -timeout.\n")
 	} else if !repeats {

@@ -31,6 +31,8 @@ func (r realm) test(actions ...string) Test[Hero] {
 }
 
 func audit(t testing.TB, s *Snapshot) {
+	s = s.WithDeleted()
+
 	var surplus int64
 	for _, h := range All[Hero](s) {
 		surplus += h.Gold - startGold - h.Kills

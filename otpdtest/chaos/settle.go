@@ -22,7 +22,7 @@ const (
 	drainTime = 200 * time.Millisecond
 
 	// longestSkip reaches what is weekly, and lets no guest expire.
-	longestSkip = 8 * 24 * time.Hour
+	longestSkip = 8 * day
 
 	// pollEvery shares no factor with the likely periods of messages, so some poll falls between two deliveries.
 	pollEvery = 137 * time.Millisecond
@@ -34,9 +34,8 @@ func (w *world) finish() {
 		w.pass(w.repairs[0].at.Sub(w.Now()))
 	}
 	w.startRoles()
-	for _, u := range w.users {
-		w.await(patience, func() bool { return u.session.running == 0 || !u.session.connected() })
-	}
+	w.await(patience, w.actionsHaveReturned)
+	w.finishDeletion()
 	w.pass(restTime)
 	w.check()
 
@@ -95,7 +94,7 @@ func (w *world) skipToEachKind() bool {
 // skipTo moves the clock to the time of a message. For more than a short while, nothing runs meanwhile.
 func (w *world) skipTo(m messagerow.Row) {
 	if gap := m.Due.Sub(w.Now()); gap > restTime {
-		w.note("everything is shut down until %s is due", m.Name())
+		w.note("everything is shut down for %s, until %s is due", formatDuration(gap), m.Name())
 		w.shutDownFor(gap - shortRest)
 	}
 	w.pass(m.Due.Sub(w.Now()))

@@ -63,7 +63,7 @@ func TestChainCatchesUpBeforeTheCheck(t *testing.T) {
 
 	r := play(t, configOf(t, test), 1, []step{act, cause(maintenance, 4*time.Hour)})
 	require.Nil(t, r.failure)
-	require.Greater(t, r.journal[2].at, 4*time.Hour+restTime+patience, "the test needs a longer downtime")
+	require.Greater(t, r.journal[2].at.Sub(r.began), 4*time.Hour+restTime+patience, "the test needs a longer downtime")
 }
 
 func TestChainWithoutPausesIsCheckedConsistently(t *testing.T) {

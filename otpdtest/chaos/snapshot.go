@@ -27,6 +27,9 @@ type Snapshot struct {
 	objects  map[do.ID]object
 	messages []messagerow.Row // by Due
 	journal  []*entry
+
+	erased         map[do.ID]classRow // with an account
+	knowsDeletions *bool
 }
 
 // object is an object in memory, a row, or both.
@@ -63,6 +66,28 @@ func (s *Snapshot) Succeeded(action string) (n int) {
 		}
 	}
 	return n
+}
+
+// WithDeleted returns a snapshot that also has what was erased with a player's account: its objects with their last
+// values, and the messages to them. Use it to add up goods, and s itself to look for ids that lead nowhere.
+func (s *Snapshot) WithDeleted() *Snapshot {
+	*s.knowsDeletions = true
+
+	all := *s
+	all.objects, all.messages, all.erased = maps.Clone(s.objects), slices.Clone(s.messages), nil
+	for _, id := range slices.SortedFunc(maps.Keys(s.erased), do.ID.Compare) {
+		row := s.erased[id]
+		if _, isBack := s.objects[id]; isBack {
+			continue
+		}
+
+		all.objects[id] = objectOf(row.Class, row.Row)
+		if row.Class == messagerow.ClassIn(s.cfg.schema) {
+			all.messages = append(all.messages, messageOf(row.Row))
+		}
+	}
+	sortByDue(all.messages)
+	return &all
 }
 
 // All returns a copy of each object of T's class and its subclasses, in the order of their ids. An object that is in
@@ -138,15 +163,11 @@ func Waiting[T any](s *Snapshot, kind string) []Message[T] {
 // snapshot reads the database and the daemon's memory. They may differ by the transactions that are under way.
 func (w *world) snapshot() *Snapshot {
 	s := &Snapshot{t: w.t, cfg: w.cfg, now: w.Now(), objects: map[do.ID]object{}, messages: w.messages()}
-	s.journal = w.journal
+	s.journal, s.erased, s.knowsDeletions = w.journal, maps.Clone(w.data.erased), &w.knowsDeletions
 
 	for _, class := range w.cfg.schema.Classes() {
 		for _, row := range w.rows(class) {
-			o := object{class: class, row: row.Fields}
-			if class.Traits().Persistent {
-				o.location = wire.StoredAt(row.Fields)
-			}
-			s.objects[row.ID] = o
+			s.objects[row.ID] = objectOf(class, row)
 		}
 	}
 
@@ -159,6 +180,14 @@ func (w *world) snapshot() *Snapshot {
 	return s
 }
 
+func objectOf(class *do.Class, row database.Row) object {
+	o := object{class: class, row: row.Fields}
+	if class.Traits().Persistent {
+		o.location = wire.StoredAt(row.Fields)
+	}
+	return o
+}
+
 // messages returns all messages in the database, by Due.
 func (w *world) messages() (all []messagerow.Row) {
 	class := messagerow.ClassIn(w.cfg.schema)
@@ -167,18 +196,22 @@ func (w *world) messages() (all []messagerow.Row) {
 	}
 
 	for _, row := range w.rows(class) {
-		if m := messagerow.Read(&wire.DBObject{DO: row.ID, Row: row.Version, Fields: row.Fields}); !m.IsNote() {
+		if m := messageOf(row); !m.IsNote() {
 			all = append(all, m)
 		}
 	}
-	slices.SortStableFunc(all, func(a, b messagerow.Row) int { return a.Due.Compare(b.Due) })
+	sortByDue(all)
 	return all
+}
+
+func sortByDue(messages []messagerow.Row) {
+	slices.SortStableFunc(messages, func(a, b messagerow.Row) int { return a.Due.Compare(b.Due) })
 }
 
 // rows returns the rows of a class, without those of its subclasses.
 func (w *world) rows(class *do.Class) (all []database.Row) {
 	for op := (database.Op{Kind: database.OpList, Class: class, All: true}); ; op.After = all[len(all)-1].ID {
-		results, err := w.data.Do(context.Background(), w.cfg.schema, []database.Op{op})
+		results, err := w.data.Memory.Do(context.Background(), w.cfg.schema, []database.Op{op})
 		if err == nil {
 			err = results[0].Err
 		}

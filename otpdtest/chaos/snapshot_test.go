@@ -55,7 +55,7 @@ func TestAllReadsMoreThanAPage(t *testing.T) {
 
 func TestSnapshotHasNoHalfTransaction(t *testing.T) {
 	test := relayEvery(0)
-	w := &world{t: &trial{TB: t}, cfg: configOf(t, test), data: database.NewMemory()}
+	w := newWorld(t, configOf(t, test))
 
 	w.t.run(func() {
 		w.open(1)

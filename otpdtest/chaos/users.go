@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository/loop"
 )
 
 // loginWait is how long an action waits for its player's login.
@@ -88,7 +90,6 @@ func (u *user) act(e *event, twice bool) {
 
 	entry.outcomes = []error{errUnfinished}
 	if twice {
-		entry.text += ", twice"
 		entry.outcomes = append(entry.outcomes, errUnfinished)
 	}
 
@@ -96,6 +97,9 @@ func (u *user) act(e *event, twice bool) {
 	for i := range entry.outcomes {
 		s.running++
 		u.run(rand.New(rand.NewPCG(e.seed, 0)), func(ctx context.Context, p *Player) {
+			if i == 0 { // the second click sends the same
+				u.w.acting[loop.HandlerOf(ctx)] = entry
+			}
 			entry.outcomes[i] = u.w.cfg.Actions[e.action](ctx, p, s.me)
 			s.running--
 		})
@@ -117,12 +121,21 @@ func (u *user) run(random *rand.Rand, f func(context.Context, *Player)) {
 // logInAll fails the test if a player is locked out of a healthy world.
 func (w *world) logInAll() {
 	for _, u := range w.users {
-		for end := w.Now().Add(patience); !u.logIn(patience); w.pass(5 * time.Second) {
-			if w.Now().After(end) {
-				w.t.stop("login", "%s cannot log in, although no fault is under way: Login: %v", u.name, u.session.err)
-			}
+		w.mustLogIn(u)
+	}
+}
+
+func (w *world) mustLogIn(u *user) {
+	for end := w.Now().Add(patience); !u.logIn(patience); w.pass(5 * time.Second) {
+		if w.Now().After(end) {
+			w.t.stop("login", "%s cannot log in, although no fault is under way: Login: %v", u.name, u.session.err)
 		}
 	}
+}
+
+// actionsHaveReturned ignores those of sessions that have ended.
+func (w *world) actionsHaveReturned() bool {
+	return !slices.ContainsFunc(w.users, func(u *user) bool { return u.session.running > 0 && u.session.connected() })
 }
 
 func (w *world) logOutAll() {

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/otpdtest"
 	"github.com/otpd/otpd/otpdtest/internal/control"
 )
@@ -24,13 +24,17 @@ type world struct {
 	t       *trial
 	cfg     *config
 	judge   *judge
-	data    *database.Memory
+	data    *store
 	began   time.Time
 
 	roles   []*role
 	users   []*user
 	repairs []repair // by time
 	journal []*entry
+	acting  map[loop.Handler]*entry // the steps of the actions that run
+
+	deletion       *deletion // nil until it begins
+	knowsDeletions bool      // the test is not older than deletionsSince
 
 	databaseSlow, databaseStalled bool
 }
@@ -44,14 +48,21 @@ type repair struct {
 // result is what became of a plan.
 type result struct {
 	steps   []step // that were begun
+	began   time.Time
 	journal []*entry
 	failure *failure // nil if the world has passed
 	log     []string // advice, and after a failure what everybody has received
+
+	knowsDeletions bool
+}
+
+func newWorld(t testing.TB, cfg *config) *world {
+	return &world{t: &trial{TB: t}, cfg: cfg, data: newStore(cfg.schema), acting: map[loop.Handler]*entry{}}
 }
 
 // play runs some steps in a new world, lets that settle, and checks it. It does not fail t.
 func play(t testing.TB, cfg *config, seed uint64, steps []step) result {
-	w := &world{t: &trial{TB: t}, cfg: cfg, data: database.NewMemory()}
+	w := newWorld(t, cfg)
 	begun := 0
 
 	w.t.run(func() {
@@ -62,18 +73,24 @@ func play(t testing.TB, cfg *config, seed uint64, steps []step) result {
 		}
 		w.finish()
 	})
-	return result{steps: steps[:begun], journal: w.journal, failure: w.t.failure, log: w.t.log}
+	return result{
+		steps: steps[:begun], began: w.began, journal: w.journal, failure: w.t.failure, log: w.t.log,
+		knowsDeletions: w.knowsDeletions,
+	}
 }
 
 // open starts the daemon and the game, and logs the players in.
 func (w *world) open(seed uint64) {
 	w.World = otpdtest.New(w.t, nil, w.options(seed)...)
-	w.began = w.Now()
+	w.began = startOf(seed, w.Now())
+	w.Skip(w.began.Sub(w.Now()))
 	w.SetDatabaseLink(healthyLink)
 
 	w.judge = &judge{t: w.t, cfg: w.cfg, killed: map[string]bool{}}
 	w.control = repository.HostOf(w.Context("chaos")).(control.World)
 	w.control.JudgeLog(w.judge.read)
+	w.control.WatchClients(w.noteRequest)
+	w.knowsDeletions = w.control.FailsOnAdviceOf(deletionsSince)
 	w.t.Cleanup(func() { w.judge.expectFaults(true) }) // the end of the world interrupts handlers, too
 
 	for i, name := range w.cfg.roleNames {
@@ -95,8 +112,9 @@ func (w *world) open(seed uint64) {
 	w.logInAll()
 }
 
-// options lets the seeds differ in how messages are delivered, and in the number of shards.
+// options lets the seeds differ in their dates, in how messages are delivered, and in the number of shards.
 func (w *world) options(seed uint64) (options []otpdtest.Option) {
+	options = append(options, otpdtest.StartAt(defaultDate(seed)))
 	if seed%2 == 1 {
 		options = append(options, otpdtest.DeliverInMemory())
 	}
@@ -121,7 +139,7 @@ func (w *world) take(s step) {
 
 // note adds an entry to the journal.
 func (w *world) note(format string, args ...any) *entry {
-	e := &entry{at: w.Now().Sub(w.began), text: fmt.Sprintf(format, args...)}
+	e := &entry{at: w.Now(), text: fmt.Sprintf(format, args...)}
 	w.journal = append(w.journal, e)
 	return e
 }
@@ -138,14 +156,22 @@ func (w *world) pass(d time.Duration) {
 	for len(w.repairs) > 0 && !w.repairs[0].at.After(end) {
 		next := w.repairs[0]
 		w.repairs = w.repairs[1:]
-		w.Advance(next.at.Sub(w.Now()))
+		w.advanceTo(next.at)
 		next.do()
 	}
-	w.Advance(end.Sub(w.Now()))
+	w.advanceTo(end)
 
 	if w.t.Failed() {
 		w.t.FailNow()
 	}
+}
+
+// advanceTo advances the clock, in small steps while an operator waits for answers.
+func (w *world) advanceTo(end time.Time) {
+	for w.continueDeletion() && end.Sub(w.Now()) > operatorPause {
+		w.Advance(operatorPause)
+	}
+	w.Advance(end.Sub(w.Now()))
 }
 
 // await lets time pass until done returns true, and reports whether that has happened within a limit.

@@ -120,6 +120,9 @@ func (c *Client) sendCall(context uint32, o *Object, f *do.Field, arg []byte, de
 	if err := fits(len(arg)); err != nil {
 		return fmt.Errorf("repository: call %s of %s: %w", f, o.ID, err)
 	}
+	if c.Config.Sent != nil {
+		c.Config.Sent(c.Scheduler.Running(), f, arg)
+	}
 	left := max(1, (deadline-c.Now())/int64(time.Millisecond))
 	c.sendAbout(o, &wire.ClientCall{
 		Call: context, Ref: c.ref(o), Field: f.Number, Timeout: uint32(min(left, 1<<31)), Args: arg,

@@ -26,6 +26,8 @@ type Config struct {
 	Report func(err error)
 	// Heard, if set, receives events of objects before their handlers run.
 	Heard func(h repository.Heard)
+	// Sent, if set, is repository.Host.Sent.
+	Sent func(by loop.Handler, f *do.Field, value []byte)
 	// Timeout limits calls and requests whose context has no deadline. 0: 10 s.
 	Timeout time.Duration
 	// Cache is how many Cacheable Go objects are kept when they leave the view. 0: DefaultCache; below 0: none.

@@ -110,6 +110,10 @@ func (c *Client) send(ops []op) *write {
 		to = &p.to
 	}
 
+	for it := values.Iter(); c.Config.Sent != nil && it.Next(); {
+		c.Config.Sent(c.Scheduler.Running(), o.Class.Field(it.Number()), it.Value())
+	}
+
 	c.lastWrite++
 	w := &write{number: c.lastWrite, ops: ops, delivery: c.delivery()}
 	w.context = c.Requests.Add(w)

@@ -59,8 +59,8 @@ tiles               :                                   # geometry, for a game's
 tiles/tiled         : internal/tiledmap tiles           # what games need of a map
 migrate             : internal/stored/... do            # a game's steps: links no database
 server              : ai messagedirector internal/commands internal/daemon/... internal/repository internal/web/... internal/stored/... internal/sys/... do # a game's main, and the daemon in its process
-otpdtest/internal/... : wire do                         # what chaos needs of a world
-otpdtest/chaos      : otpdtest/... server ai ai/jobs client database uberdog/auth internal/rig/shrink internal/repository/... internal/stored/... internal/messagekind internal/class/... wire do fields # apart from otpdtest, which must not link the server
+otpdtest/internal/... : internal/repository/loop wire do # what chaos needs of a world
+otpdtest/chaos      : otpdtest/... server ai ai/jobs client database uberdog/auth internal/operator/when internal/rules/secret internal/rig/shrink internal/repository/... internal/stored/... internal/messagekind internal/class/... wire do fields # apart from otpdtest, which must not link the server
 otpdtest/steptest   : clients/typescript internal/rig/tier do do/dc fields # runs a client's step beside the server's
 otpdtest            : uberdog/auth ai client clientagent database stateserver internal/rig/... internal/operator/... internal/repository/... internal/web/... internal/stored/... internal/class/... internal/sys/... wire do fields # a world in a game's test: every role
 clients/...         :                                   # carry files

@@ -8,10 +8,12 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/ai/groups"
 	"github.com/otpd/otpd/database"
+	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
@@ -120,7 +122,11 @@ func (g *program) cutOff() {
 	g.rejoinAt = max(w.net.arrived(old), w.now+lease) + 100*ms + w.within(2*second)
 }
 
-func (g *program) Now() int64                    { return g.t.w.now }
+func (g *program) Now() int64                           { return g.t.w.now }
+func (g *program) OnMachine(deadline int64) time.Time   { return time.Unix(0, deadline) }
+func (g *program) Sent(loop.Handler, *do.Field, []byte) {}
+
+func (g *program) SkippedTo() int64              { return 0 }
 func (g *program) Random() uint64                { return g.t.w.rand.Uint64() }
 func (g *program) Log(*slog.Logger) *slog.Logger { return slog.New(programLog{g}) }
 func (g *program) Heard(repository.Heard)        {}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -17,6 +18,15 @@ var ErrPending = errors.New("the answer has not come yet")
 type World interface {
 	// JudgeLog hands judge the lines that would fail the test. It must be called before anybody joins.
 	JudgeLog(judge func(Line))
+
+	// WatchClients tells sent of each call, event and value that a client sends. It must be called before any connects.
+	WatchClients(sent func(by loop.Handler, f *do.Field, value []byte))
+
+	// FailsOnAdviceOf reports whether the test has named a release, or a later one, in the option of that name.
+	FailsOnAdviceOf(release string) bool
+
+	// CallAuth starts an operator's call of Auth. outcome returns ErrPending until it has ended.
+	CallAuth(name string, account do.ID) (outcome func() (result []byte, err error))
 
 	// Connected reports whether an AI or a client has a name.
 	Connected(name string) bool

@@ -49,8 +49,8 @@ func TestChaos(t *testing.T) {
 		},
 		Check: func(t testing.TB, s *chaos.Snapshot) {
 			checkParties(t, s)
-			checkRatings(t, s)
-			checkTrophies(t, s)
+			checkRatings(t, s.WithDeleted())
+			checkTrophies(t, s.WithDeleted())
 		},
 	})
 }
