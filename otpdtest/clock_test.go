@@ -127,6 +127,20 @@ func TestSkipRunsWhatIsDueAndKeepsPlayers(t *testing.T) {
 	require.WithinDuration(t, w.Now(), now, time.Millisecond)
 }
 
+func TestSkipEndsACallThatWaits(t *testing.T) {
+	t.Parallel()
+	w, _, player, _ := belfryWorld(t)
+	dog := client.FindAll[Dog](player)[0]
+
+	var failure error
+	require.NoError(t, player.Do(func(ctx context.Context) error {
+		_, failure = dog.Fetch.Call(ctx, "stick")
+		return nil
+	}))
+	w.Skip(day)
+	require.Error(t, failure)
+}
+
 // fatal records why a test would have ended.
 type fatal struct{ testing.TB }
 
