@@ -39,6 +39,9 @@ type Config struct {
 	// PeerLimit is how many bytes may wait for one node, and PeersLimit for all nodes together; 0: the defaults. At a limit the
 	// node that is furthest behind is declared dead and has to join again.
 	PeerLimit, PeersLimit int
+
+	// TimeOffset is added to the machine's clock, for a world that a developer tries at another date.
+	TimeOffset time.Duration
 }
 
 func (c *Config) validate() error {

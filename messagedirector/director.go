@@ -54,7 +54,7 @@ func New(config Config) (*Director, error) {
 	start := time.Now()
 	return &Director{
 		config: config, table: NewTable(config.Seed), gate: newGate(), start: start, part: maxSubscriptions,
-		time: newTimekeeper(start, config.Log),
+		time: newTimekeeper(start, config.TimeOffset, config.Log),
 	}, nil
 }
 

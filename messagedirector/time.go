@@ -29,10 +29,10 @@ type timekeeper struct {
 // jumpsInFull is how many jumps are logged however fast they come. After them it is one a second.
 const jumpsInFull = 100
 
-func newTimekeeper(start time.Time, log *slog.Logger) *timekeeper {
+func newTimekeeper(start time.Time, offset time.Duration, log *slog.Logger) *timekeeper {
 	machine := func() worldtime.Reading {
 		now := time.Now()
-		return worldtime.Reading{Wall: now.UnixNano(), Ran: now.Sub(start)}
+		return worldtime.Reading{Wall: now.Add(offset).UnixNano(), Ran: now.Sub(start)}
 	}
 	return &timekeeper{log: log, followed: make(chan struct{}, 1), machine: machine, clock: worldtime.New(machine())}
 }
@@ -101,7 +101,7 @@ func (d *Director) Now() time.Time { return time.Unix(0, d.time.read(nil)) }
 // OnMachine converts a deadline in the world's time for code that compares it with time.Now.
 func (d *Director) OnMachine(deadline int64) time.Time {
 	state := d.Clock()
-	if state.Ahead == 0 {
+	if state.Ahead == 0 && d.config.TimeOffset == 0 {
 		return time.Unix(0, deadline)
 	}
 	return time.Now().Add(time.Duration(deadline - state.Now))

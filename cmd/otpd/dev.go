@@ -18,6 +18,7 @@ import (
 	"github.com/otpd/otpd/cmd/otpd/internal/dev"
 	"github.com/otpd/otpd/cmd/otpd/internal/scaffold"
 	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/operator/when"
 )
 
 // devCmd is `otpd dev`.
@@ -28,6 +29,7 @@ type devCmd struct {
 	Loss    percentage    `placeholder:"N%" help:"Packets to lose in each direction, such as 2%."`
 	Bots    int           `help:"Number of bots that run the script bots.otpd."`
 	Debug   bool          `help:"Build the game for a debugger, and print how to attach one."`
+	Now     dateFlag      `placeholder:"TIME" help:"Play on a throwaway copy of the world, at a time such as 'Sat 18:00', 2027-12-24 or 3d."`
 	Package string        `default:"." help:"The game's main package, such as ./cmd/server."`
 	Args    []string      `arg:"" optional:"" help:"Flags for the game, after --."`
 }
@@ -48,6 +50,15 @@ func (l *lanFlag) Decode(ctx *kong.DecodeContext) error {
 		return fmt.Errorf("%q is not an IPv4 address of this machine, such as 192.168.1.20", text)
 	}
 	return nil
+}
+
+// dateFlag is a time as people type it. A weekday or a time of day means the next one.
+type dateFlag time.Time
+
+func (d *dateFlag) UnmarshalText(text []byte) error {
+	t, err := when.Future(string(text), time.Now())
+	*d = dateFlag(t)
+	return err
 }
 
 // percentage is a fraction from 0 to 1 that is written with a percent sign. Without the sign, 0.5 could mean two things.
@@ -80,7 +91,7 @@ func (c devCmd) Run() error {
 	defer stop()
 	err := dev.Run(ctx, dev.Config{
 		Package: c.Package, Args: c.Args, Port: c.Port, LAN: dev.LAN(c.LAN), Latency: c.Latency, Loss: float64(c.Loss), Bots: c.Bots, Out: os.Stdout,
-		Generators: clientGenerators(), Debug: c.Debug,
+		Generators: clientGenerators(), Debug: c.Debug, Now: time.Time(c.Now),
 	})
 	if err != nil {
 		return fmt.Errorf("dev: %w", err)

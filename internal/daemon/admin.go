@@ -205,7 +205,7 @@ func (d *Daemon) Ready() error {
 			return err
 		}
 	}
-	if err := d.cert.Load().expired(d.now()); err != nil {
+	if err := d.cert.Load().expired(d.realNow()); err != nil {
 		return err
 	}
 	for _, a := range d.agents {

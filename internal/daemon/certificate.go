@@ -57,12 +57,12 @@ func certificate(cfg Config, now time.Time) (*certified, error) {
 // ownCertificate loads the certificate that clients see, or makes it. before is that of the daemon before this one, or nil.
 func (d *Daemon) ownCertificate(before *certified) (err error) {
 	if before == nil {
-		if before, err = certificate(d.cfg, d.now()); err != nil {
+		if before, err = certificate(d.cfg, d.realNow()); err != nil {
 			return err
 		}
 	}
 	d.cert.Store(before)
-	if err := before.expired(d.now()); err != nil {
+	if err := before.expired(d.realNow()); err != nil {
 		d.log.Error(certificateExpired, "err", err)
 	}
 	return nil
@@ -148,7 +148,7 @@ func (d *Daemon) serving() *tls.Config {
 // renewed returns the new certificate, nil if it has not changed. The self-signed one of dev mode is kept until just before it expires,
 // because clients have its pin.
 func (d *Daemon) renewed(cfg Config) (*certified, error) {
-	shown, now := d.cert.Load(), d.now()
+	shown, now := d.cert.Load(), d.realNow()
 	switch {
 	case cfg.issues() && shown.lasts(now, lastDay):
 		return nil, nil
@@ -188,7 +188,7 @@ func (c *Config) issues() bool { return c.Cluster && (!c.trusted() || !c.has(rol
 func (d *Daemon) openAuthority(ctx context.Context) error {
 	tokens := d.cfg.tokens()
 	sealed, err := d.backend.Authority(ctx, func() (string, error) {
-		a, err := authority.New(d.now())
+		a, err := authority.New(d.realNow())
 		if err != nil {
 			return "", err
 		}
@@ -248,7 +248,7 @@ func (d *Daemon) certify(ctx context.Context) (*tls.Certificate, error) {
 		}
 		d.cert.Store(seen)
 	}
-	bus, err := d.authority.Issue(d.now(), 0)
+	bus, err := d.authority.Issue(d.realNow(), 0)
 	return &bus, err
 }
 
@@ -267,7 +267,7 @@ func (d *Daemon) recertify() error {
 
 // issue makes a certificate for clients.
 func (d *Daemon) issue(cfg Config) (*certified, error) {
-	cert, err := d.authority.Issue(d.now(), transport.DevLifetime, hosts(cfg)...)
+	cert, err := d.authority.Issue(d.realNow(), transport.DevLifetime, hosts(cfg)...)
 	if err != nil {
 		return nil, err
 	}

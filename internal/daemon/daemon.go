@@ -199,6 +199,9 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
+	if err := checkTravel(cfg, from.game.TimeOffset); err != nil {
+		return nil, err
+	}
 	d = &Daemon{given: cfg, cfg: cfg, log: log, changes: make(chan change), adminKey: cmp.Or(from.adminKey, crand.Text()), failed: make(chan error, 64), ended: make(chan struct{})}
 	d.game, d.acme = from.game, newACME(cfg, log)
 	d.onStep = from.onStep
@@ -219,7 +222,7 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 		return d, err
 	}
 	if d.director, err = messagedirector.New(messagedirector.Config{
-		Log: log, PeerLimit: cfg.BusQueue << 20, PeersLimit: cfg.BusQueues << 20,
+		Log: log, PeerLimit: cfg.BusQueue << 20, PeersLimit: cfg.BusQueues << 20, TimeOffset: d.game.TimeOffset,
 	}); err != nil {
 		return d, err
 	}
@@ -247,7 +250,7 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 	}
 	d.makeRoomToStart()
 	if !cfg.trusted() && !cfg.issues() {
-		cert, err := sameAsBefore(cfg.Data, d.cert.Load(), d.now())
+		cert, err := sameAsBefore(cfg.Data, d.cert.Load(), d.realNow())
 		if err != nil {
 			return d, err
 		}

@@ -24,15 +24,8 @@ func copyData(ctx context.Context, data string, files []string) (string, error) 
 	}
 	defer os.RemoveAll(partial)
 
-	err := backup.CopySQLite(ctx, filepath.Join(data, DatabaseFile), filepath.Join(partial, DatabaseFile))
-	if err != nil {
+	if err := copyDataInto(ctx, data, partial, files); err != nil {
 		return "", err
-	}
-	for _, name := range files {
-		err := copyDataFile(filepath.Join(data, name), filepath.Join(partial, name))
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return "", err
-		}
 	}
 
 	dir := filepath.Join(data, "before-dev-"+time.Now().UTC().Format("20060102-150405.000"))
@@ -42,6 +35,22 @@ func copyData(ctx context.Context, data string, files []string) (string, error) 
 	disk.SyncDir(dir)
 	disk.SyncDir(data)
 	return dir, nil
+}
+
+// copyDataInto copies the SQLite database of a data directory, and those of some files that exist, into a folder.
+func copyDataInto(ctx context.Context, data, folder string, files []string) error {
+	err := backup.CopySQLite(ctx, filepath.Join(data, DatabaseFile), filepath.Join(folder, DatabaseFile))
+	if err != nil {
+		return err
+	}
+
+	for _, name := range files {
+		err := copyDataFile(filepath.Join(data, name), filepath.Join(folder, name))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
 }
 
 func copyDataFile(from, to string) error {

@@ -25,7 +25,7 @@ func (d *Daemon) logHealth(ctx context.Context) error {
 	h := healthLog{log: d.log}
 	for sleep.For(ctx, healthLookEvery) {
 		if d.cfg.trusted() && !d.cfg.issues() { // the daemon replaces its own certificates in time
-			h.certificate(d.cert.Load(), d.now())
+			h.certificate(d.cert.Load(), d.realNow())
 		}
 		h.readiness(d.Ready())
 	}

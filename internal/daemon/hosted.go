@@ -28,6 +28,8 @@ type Hosted struct {
 	Page http.Handler
 	// Tunnels is that of transport.WebConfig. otpd dev sets it, because it ignores the setting proxies.
 	Tunnels bool
+	// TimeOffset is added to the machine's clock. It needs a data directory from CopyForTravel.
+	TimeOffset time.Duration
 	// Schema has the game's classes. In dev mode it replaces a schema that contradicts it.
 	Schema *do.Schema
 	// Steps converts the game's data. It is called before the database is opened, once files and ports are checked.

@@ -7,6 +7,7 @@
 //
 //	90s, 7d                    so long before now, or after now
 //	20:14, 20:14:05            the last such time of day, or the next
+//	Sat, Saturday 18:00        the last such time of the week, or the next
 //	2026-12-25                 the beginning of that day
 //	2026-12-25 20:14           also with seconds, or with a T for the space
 //	2026-12-25T20:14:00+01:00  RFC 3339

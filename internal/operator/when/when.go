@@ -1,6 +1,7 @@
 package when
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"regexp"
@@ -75,15 +76,8 @@ func read(text string, now time.Time, direction int, side string) (time.Time, er
 		}
 	}
 
-	for _, layout := range []string{"15:04", time.TimeOnly} {
-		clock, err := time.Parse(layout, text)
-		if err != nil {
-			continue
-		}
-		if today := onDay(now, 0, clock); today.Compare(now) != -direction {
-			return today, nil
-		}
-		return onDay(now, direction, clock), nil
+	if t, ok := readRecurring(text, now, direction); ok {
+		return t, nil
 	}
 
 	for _, layout := range dateLayouts {
@@ -94,6 +88,41 @@ func read(text string, now time.Time, direction int, side string) (time.Time, er
 	}
 	return time.Time{}, fmt.Errorf(
 		"%.60q is neither a time such as 2026-01-31T20:14:00Z, nor a duration %s now such as 90s", text, side)
+}
+
+// readRecurring reads a time of day, a weekday or both, and returns the nearest such time in a direction.
+func readRecurring(text string, now time.Time, direction int) (t time.Time, ok bool) {
+	name, rest, _ := strings.Cut(text, " ")
+	weekday, weekly := readWeekday(name)
+	if weekly {
+		text = cmp.Or(rest, "00:00")
+	}
+
+	clock, err := time.Parse("15:04", text)
+	if err != nil {
+		clock, err = time.Parse(time.TimeOnly, text)
+	}
+	if err != nil {
+		return time.Time{}, false
+	}
+
+	for days := 0; ; days += direction {
+		t := onDay(now, days, clock)
+		isTheDay := !weekly || (int(now.Weekday())+days-int(weekday))%7 == 0
+		if isTheDay && t.Compare(now) != -direction {
+			return t, true
+		}
+	}
+}
+
+// readWeekday reads an English name, or its first three letters.
+func readWeekday(name string) (d time.Weekday, ok bool) {
+	for d := range time.Weekday(7) {
+		if strings.EqualFold(name, d.String()) || strings.EqualFold(name, d.String()[:3]) {
+			return d, true
+		}
+	}
+	return 0, false
 }
 
 // Times of these years can be stored as nanoseconds.

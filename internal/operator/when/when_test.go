@@ -30,6 +30,9 @@ func TestTimes(t *testing.T) {
 		{"1.5d", "2026-12-29T23:00:00Z", "2027-01-01T23:00:00Z"},
 		{"20:14", "2026-12-30T19:14:00Z", "2026-12-31T19:14:00Z"},
 		{"08:14:05.5", "2026-12-31T07:14:05.5Z", "2027-01-01T07:14:05.5Z"},
+		{"Sat 18:00", "2026-12-26T17:00:00Z", "2027-01-02T17:00:00Z"},
+		{"thursday", "2026-12-30T23:00:00Z", "2027-01-06T23:00:00Z"},
+		{"Thu 12:00:01", "2026-12-24T11:00:01Z", "2026-12-31T11:00:01Z"},
 		{"2026-12-25", "2026-12-24T23:00:00Z", "2026-12-24T23:00:00Z"},
 		{"2026-12-25 20:14", "2026-12-25T19:14:00Z", "2026-12-25T19:14:00Z"},
 		{"2026-12-25 20:14:05", "2026-12-25T19:14:05Z", "2026-12-25T19:14:05Z"},
@@ -44,10 +47,22 @@ func TestTimes(t *testing.T) {
 		require.Equal(t, c.future, future.UTC().Format(time.RFC3339Nano), c.text)
 	}
 
-	for _, text := range []string{"", "noon", "-1h", "25:00", "2026-02-30", "1900-01-01", "100000d"} {
+	for _, text := range []string{"", "noon", "Sa", "Sat noon", "-1h", "25:00", "2026-02-30", "1900-01-01", "100000d"} {
 		_, err := Future(text, now)
 		require.ErrorContains(t, err, "nor a duration after now", text)
 	}
+}
+
+func FuzzTime(f *testing.F) {
+	for _, text := range []string{"Sat 18:00", "sunday", "20:14:05", "3d"} {
+		f.Add(text)
+	}
+	now := time.Date(2026, 12, 31, 12, 0, 0, 0, time.UTC)
+	f.Fuzz(func(t *testing.T, text string) {
+		if next, ok := readRecurring(text, now, 1); ok {
+			require.WithinRange(t, next, now, now.Add(7*day))
+		}
+	})
 }
 
 func FuzzDuration(f *testing.F) {

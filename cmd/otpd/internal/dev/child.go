@@ -136,6 +136,8 @@ type gameLog struct {
 	debug bool // print everything
 	now   func() time.Time
 
+	travels bool // the world has another date
+
 	// Owned by Write.
 	printed map[string]*printedError // by text, without time and object
 }
@@ -154,7 +156,7 @@ func (g *gameLog) Write(line []byte) (int, error) {
 			return len(line), nil
 		}
 	}
-	if !g.debug && busLog.Match(line) {
+	if !g.debug && (busLog.Match(line) || (g.travels && clockLog.Match(line))) {
 		return len(line), nil
 	}
 	return g.out.Write(line)

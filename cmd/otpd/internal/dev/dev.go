@@ -43,7 +43,8 @@ type Config struct {
 	Latency time.Duration
 	Loss    float64 // 0 to 1, in each direction
 	Bots    int
-	Debug   bool // build the game for a debugger
+	Debug   bool      // build the game for a debugger
+	Now     time.Time // unless zero, a copy of the world runs from this time on
 
 	Generators
 	Out io.Writer // must be safe for concurrent use
@@ -54,7 +55,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	if err := checkFolder(cfg); err != nil {
 		return err
 	}
-	settings, err := readSettings(cfg.Out)
+	settings, err := readSettings(cfg.Out, !cfg.Now.IsZero())
 	if err != nil {
 		return err
 	}
@@ -74,7 +75,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	}
 
 	s := &session{Config: cfg, url: "http://" + front.Addr(), page: newPage(), gameLogLevel: "info", shown: pageSource{folder: pageDir}}
-	s.page.out = cfg.Out
+	s.data, s.page.out = dataDir, cfg.Out
 	s.page.game, err = devlink.Listen(buildDir, http.HandlerFunc(s.page.serveFiles))
 	if err != nil {
 		return err
@@ -110,6 +111,15 @@ func Run(ctx context.Context, cfg Config) (err error) {
 		return err
 	}
 	defer s.watcher.close()
+	if !cfg.Now.IsZero() {
+		hosted.TimeOffset, err = s.travel(ctx, &settings)
+		if ctx.Err() != nil {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
 	if s.daemon, err = daemon.StartWith(ctx, settings, logging.New(level, "text"), hosted); err != nil {
 		if ctx.Err() != nil {
 			return nil
@@ -139,7 +149,7 @@ func checkFolder(cfg Config) error {
 	return nil
 }
 
-// claimFolder keeps a second otpd dev out, and provides an empty folder for builds until unlock is called.
+// claimFolder keeps a second otpd dev out, and provides an empty folder for builds and copies until unlock is called.
 func claimFolder() (unlock func() error, err error) {
 	if err := os.MkdirAll(buildDir, 0o700); err != nil {
 		return nil, err
@@ -151,13 +161,23 @@ func claimFolder() (unlock func() error, err error) {
 	if err != nil {
 		return nil, err
 	}
-	removeBuilds()
-	return func() error { removeBuilds(); return release() }, nil
+
+	empty := func() error {
+		removeBuilds()
+		return os.RemoveAll(copyDir)
+	}
+	if err := empty(); err != nil {
+		return nil, errors.Join(err, release())
+	}
+	return func() error {
+		err := empty()
+		return errors.Join(err, release())
+	}, nil
 }
 
 // readSettings returns the game's otpd.yaml without the settings of its deployment. Above all, otpd dev must never open the production
 // database: it would change the tables.
-func readSettings(out io.Writer) (daemon.Config, error) {
+func readSettings(out io.Writer, travels bool) (daemon.Config, error) {
 	type unvalidated daemon.Config
 	var options struct {
 		Config   string
@@ -175,6 +195,9 @@ func readSettings(out io.Writer) (daemon.Config, error) {
 		fmt.Fprintln(out, "Warning:", warning)
 	}
 	c := daemon.Config(options.Settings)
+	if travels && c.DB != "" {
+		return daemon.Config{}, errTravelsWithPostgres
+	}
 	c.Dev, c.Data, c.DB, c.Migrate, c.Schema, c.World = true, dataDir, "", "", "", "never"
 	free := netip.AddrPortFrom(localhost, 0).String()
 	c.Listen, c.Bus, c.Admin, c.Agents = free, free, free, 1

@@ -26,6 +26,7 @@ const (
 type session struct {
 	// Set before run, then read-only.
 	Config
+	data         string // the data directory
 	url          string
 	lan          netip.AddrPort // where other devices play; zero: none may
 	gameLogLevel string
@@ -166,10 +167,10 @@ func (s *session) compiled(ctx context.Context, b *build) error {
 }
 
 func (s *session) start(b *build) {
-	join := "file:" + filepath.Join(dataDir, daemon.JoinFile)
+	join := "file:" + filepath.Join(s.data, daemon.JoinFile)
 	args := append([]string{"--join", join, "--dev", "--log-format=text", "--log-level=" + s.gameLogLevel}, s.Args...)
 	s.page.setProblem(fromHandler, "")
-	out := &gameLog{out: s.Out, page: s.page, debug: s.gameLogLevel == "debug", now: time.Now}
+	out := &gameLog{out: s.Out, page: s.page, debug: s.gameLogLevel == "debug", now: time.Now, travels: !s.Now.IsZero()}
 	cmd := command(context.Background(), b.program, args...)
 	cmd.Env = append(cmd.Environ(), s.page.game.Prepare())
 	s.game, s.current, s.live = startChild(cmd, out, " INF ready game="), b, false
@@ -292,7 +293,7 @@ func (s *session) runSteps(ctx context.Context, b *build) (ok bool, err error) {
 	if err := s.daemon.Stop(); err != nil {
 		return false, err
 	}
-	out, failed := command(ctx, b.program, "migrate", "up", "--replace", "--data", dataDir).CombinedOutput()
+	out, failed := command(ctx, b.program, "migrate", "up", "--replace", "--data", s.data).CombinedOutput()
 	if failed != nil {
 		s.report(fromGame, fmt.Sprintf("%v\n\nThe game starts again when you save a Go file.", failure("The stored data was not converted", out, failed)))
 	} else {
