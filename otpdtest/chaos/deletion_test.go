@@ -20,9 +20,20 @@ type Locker struct {
 	Account   do.ID `do:"required,db,index"`
 }
 
+// OnBeforeErase may leave a guild behind.
+func (h *HeroAI) OnBeforeErase() error {
+	if h.bequest == 0 {
+		return nil
+	}
+
+	h.Gold -= h.bequest
+	_, err := ai.Insert(h.repo, &Guild{Gold: h.bequest})
+	return err
+}
+
 func TestDeletedPlayerGoesOnAndTheGoodsAreAccountedFor(t *testing.T) {
 	var first do.ID
-	test := realm{act: func(h *HeroAI, _ int64) error {
+	test := realm{bequest: 500, act: func(h *HeroAI, _ int64) error {
 		if !first.IsZero() && first != h.ID() { // it arrives when the hero is gone
 			h.Gold -= 100
 			return ai.To[Hero](h.repo, first).Gain.Send(100)
@@ -44,7 +55,7 @@ func TestDeletedPlayerGoesOnAndTheGoodsAreAccountedFor(t *testing.T) {
 		require.Len(t, All[Hero](s), 3)
 		require.Len(t, All[Chest](s), 1)
 
-		gold := All[Chest](s)[0].Gold
+		gold := All[Chest](s)[0].Gold + All[Guild](s)[0].Gold
 		for _, h := range All[Hero](s) {
 			gold += h.Gold - startGold
 		}

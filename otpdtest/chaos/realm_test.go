@@ -101,6 +101,7 @@ type Opened struct {
 type realm struct {
 	faulty    string                         // the feature that is wrong, if any
 	act       func(h *HeroAI, n int64) error // handles Hero.Act
+	bequest   int64                          // of a deleted hero
 	onRestore func(r *realm) error           // of the map; may be nil
 
 	repo *ai.Repository
