@@ -9,12 +9,16 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/operator/belongings"
 	"github.com/otpd/otpd/internal/rig/cluster"
 	"github.com/otpd/otpd/internal/stored/accountrow"
 	"github.com/otpd/otpd/otpdtest/internal/control"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
 )
+
+// requestTime is how long an operator waits for an answer.
+const requestTime = 10 * time.Second
 
 // operatorChannel is where an operator's requests come from.
 var operatorChannel = do.AI(do.NewID(accountrow.OperatorPartition, 0, 1))
@@ -47,6 +51,51 @@ func (w *World) DeleteAccount(account do.ID) error {
 		return fmt.Errorf("otpdtest: delete the account %s: %w", account, err)
 	}
 	return nil
+}
+
+// RenameAccount renames an account as the command otpd account rename does, and lets the world settle. As there, a
+// guest cannot be renamed.
+func (w *World) RenameAccount(account do.ID, name string) error {
+	w.t.Helper()
+	defer w.take()()
+	defer w.settle()
+
+	if err := w.renameAccount(account, name); err != nil {
+		return fmt.Errorf("otpdtest: rename the account %s: %w", account, err)
+	}
+	return nil
+}
+
+func (w *World) renameAccount(account do.ID, name string) error {
+	name, err := accountrow.Spelled(name)
+	if err != nil {
+		return err
+	}
+	schema, err := w.deployedSchema()
+	if err != nil {
+		return err
+	}
+
+	world := &belongings.World{Schema: schema, Now: w.Now}
+	world.Ask = func(to do.Channel, build func(uint32) wire.Body) (wire.Body, error) {
+		return await(w, w.ask(to, w.cluster.Now()+int64(requestTime), build))
+	}
+	world.Notify = func(notice *wire.MessagesDue) {
+		to := []do.Channel{wire.CouriersChannel()}
+		w.cluster.Route(w.operator.part, []wire.Message{{To: to, From: operatorChannel, Body: notice}})
+	}
+
+	row, err := world.Get(account)
+	if err != nil {
+		return err
+	}
+	if row == nil || row.Class.Name() != "Account" {
+		return wire.CodeNoObject.Err("there is no such account")
+	}
+	if _, err := accountrow.Spelled(row.Text("Name")); err != nil {
+		return errors.New("a guest or an external login gets its name when its player signs up")
+	}
+	return world.CommitRename(belongings.NameWrite(row, name), name)
 }
 
 // await lets the world go on until an outcome is no longer pending.
@@ -98,7 +147,7 @@ func (w *World) callAuth(name string, account do.ID) func() ([]byte, error) {
 	}
 
 	f := class.FieldByName(name)
-	deadline := w.cluster.Now() + int64(cmp.Or(f.Timeout, 10*time.Second))
+	deadline := w.cluster.Now() + int64(cmp.Or(f.Timeout, requestTime))
 	answer := w.ask(do.UberDOG(auth.ID()), deadline, func(context uint32) wire.Body {
 		return &wire.Call{
 			Context: context, Caller: operatorChannel, DO: auth.ID(), Field: f.Number,

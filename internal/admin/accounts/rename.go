@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/admin"
 	"github.com/otpd/otpd/internal/operator/api"
+	"github.com/otpd/otpd/internal/operator/belongings"
 	"github.com/otpd/otpd/internal/stored/accountrow"
 	"github.com/otpd/otpd/internal/stored/messagerow"
 	"github.com/otpd/otpd/wire"
@@ -63,17 +63,7 @@ func (s *Service) storeName(r *admin.Request, a admin.Account, name string) erro
 		return admin.Errorf(http.StatusNotImplemented, "to rename accounts, build the game with this version of otpd")
 	}
 
-	key := accountrow.Key(name)
-	label := name
-	if key == name {
-		label = ""
-	}
-	values := fields.MapOf(
-		fields.Pair{Number: class.FieldByName("Name").Number, Value: fields.AppendString(nil, key)},
-		fields.Pair{Number: class.FieldByName("Outside").Number, Value: fields.AppendString(nil, label)},
-	)
-
-	write := wire.DBWrite{Kind: wire.DBWriteSet, DO: a.DoID, Class: class.Number(), Row: a.Version, Fields: values}
+	write := belongings.NameWrite(&belongings.Row{ID: a.DoID, Class: class, Version: a.Version}, name)
 	err = s.writeName(r, write, name)
 	if errors.Is(err, wire.CodeUnique) {
 		return admin.Errorf(http.StatusConflict, "the name %q is taken, or looks too much like one that is", name)

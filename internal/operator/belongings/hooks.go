@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/class/persist"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/stored/accountrow"
@@ -73,6 +74,24 @@ func (w *World) renameHooks(account do.ID, name string, rows []*Row) (hooks []me
 		}
 	}
 	return hooks
+}
+
+// NameWrite returns the write that gives an account a normalized name, unless its row has changed.
+func NameWrite(account *Row, name string) wire.DBWrite {
+	key := accountrow.Key(name)
+	label := name
+	if key == name {
+		label = ""
+	}
+
+	class := account.Class
+	values := fields.MapOf(
+		fields.Pair{Number: class.FieldByName("Name").Number, Value: fields.AppendString(nil, key)},
+		fields.Pair{Number: class.FieldByName("Outside").Number, Value: fields.AppendString(nil, label)},
+	)
+	return wire.DBWrite{
+		Kind: wire.DBWriteSet, DO: account.ID, Class: class.Number(), Row: account.Version, Fields: values,
+	}
 }
 
 // CommitRename makes the write that gives an account's row another name, and in the same transaction sends that name to the

@@ -8,23 +8,24 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/operator/belongings"
 	"github.com/otpd/otpd/otpdtest"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/uberdog/auth/accounts"
 	"github.com/otpd/otpd/wire"
 )
 
-// rename does what otpd account rename does.
 func (w *world) rename(account do.ID, name string) {
-	w.asOperator(func(world *belongings.World) error {
-		row, err := world.Get(account)
-		require.NoError(w.t, err)
-		values := fields.MapOf(fields.Pair{Number: row.Class.FieldByName("Name").Number, Value: fields.AppendString(nil, name)})
-		write := wire.DBWrite{Kind: wire.DBWriteSet, DO: account, Class: row.Class.Number(), Row: row.Version, Fields: values}
-		return world.CommitRename(write, name)
-	})
+	require.NoError(w.t, w.RenameAccount(account, name))
+}
+
+func TestOtpdtestRefusesTheRenamesThatAnOperatorCannotMake(t *testing.T) {
+	w := newWorld(t, accounts.Config{})
+	ann, bob := w.member("ann"), w.member("bob")
+
+	require.ErrorIs(t, w.RenameAccount(bob.account, "Ann"), wire.CodeUnique)
+	require.ErrorIs(t, w.RenameAccount(ann.hero, "anna"), wire.CodeNoObject)
+	require.Error(t, w.RenameAccount(ann.account, ""))
+	require.Empty(t, w.names(ann.hero))
 }
 
 func (w *world) names(hero do.ID) []string {
