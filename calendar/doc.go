@@ -13,4 +13,6 @@
 //
 // Schedules are constants of a game, so a mistake in one panics, as with regexp.MustCompile. Nothing that a player
 // says can make [PlayerZone] or [Day.Turn] panic.
+//
+// See https://github.com/otpd/otpd/blob/main/docs/games/calendar.md.
 package calendar
