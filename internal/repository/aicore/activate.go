@@ -42,6 +42,9 @@ func (s *State) Activate(ctx context.Context, id do.ID, p Place, override fields
 	if !comesHere {
 		return nil, err
 	}
+	if s.Objects[id] == nil { // it has gone during that wait
+		return nil, fmt.Errorf("repository: activate %s: %w", id, repository.ErrNoObject)
+	}
 	return s.Arrived(ctx, id)
 }
 

@@ -10,9 +10,9 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/class/persist"
+	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/loop"
 	"github.com/otpd/otpd/internal/sys/backoff"
-	"github.com/otpd/otpd/wire"
 )
 
 // loadFields keeps the objects in memory that the load fields of players name. It counts nothing: in each round it
@@ -115,7 +115,8 @@ func (lf *loadFields) keep(id do.ID) {
 
 		t.failures++
 		t.retryAt = lf.Now() + int64(reloadPauses.After(t.failures))
-		if t.failures == 1 && !errors.Is(err, wire.CodeNoObject) && !errors.Is(err, loop.ErrClosed) {
+		deleted := went(err) || errors.Is(err, repository.ErrNoObject)
+		if t.failures == 1 && !deleted && !errors.Is(err, loop.ErrClosed) {
 			lf.Report(fmt.Errorf("repository: load %s for %s: %w", id, t.field, err))
 		}
 	})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/class/binding"
@@ -37,6 +38,9 @@ type load struct {
 
 // maxLoads is how often a load begins anew because somebody else has loaded or unloaded its object meanwhile.
 const maxLoads = 8
+
+// arrivalPause is how long a load waits for an object that this process is said to run, before it asks again.
+const arrivalPause = 250 * time.Millisecond
 
 // Open returns the Go object of an object that this process runs, with all its children. It loads the object if that is
 // not in memory. It is a query.
@@ -162,11 +166,10 @@ func (s *State) load(ctx context.Context, r loadRequest, depth int) error {
 			err = &wire.Error{Code: wire.CodeNoAI}
 		case ai != s.channel:
 			err = ErrElsewhere
-		default:
-			if _, err := s.Arrived(ctx, r.id); err != nil {
-				return err
-			}
+		case s.runs(r.id):
 			return s.Zones.awaitChildren(ctx, r.id, s.Scheduler.Deadline(ctx))
+		default: // it has gone since, or is on its way from another AI
+			err = s.Sleep(ctx, arrivalPause)
 		}
 
 		if err != nil && !errors.Is(err, wire.CodeActive) {

@@ -3,7 +3,6 @@ package aicore
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/otpd/otpd/internal/repository"
@@ -70,7 +69,7 @@ func (m *restorer) begin(s *State) {
 }
 
 // errRestoreAgain ends a run of Restore that would have gone on if a stored object had been in memory.
-var errRestoreAgain = errors.New("an object that it creates was stored, and is loaded now")
+var errRestoreAgain = errors.New("a stored object that it needs is loaded now")
 
 // end is called when a run of Restore is over. lost says that objects were lost before it began.
 func (m *restorer) end(s *State, err error, lost bool) {
@@ -120,29 +119,44 @@ func (m *restorer) noteCreation(a *Handler, o *Object, p Place) {
 	}
 }
 
-// loadStored loads the objects that a run of Restore could not create because they have rows. It then calls done with
-// errRestoreAgain if another run would get further, and otherwise with the run's error, or that of a load.
-func (m *restorer) loadStored(s *State, failed error, done func(error)) {
-	refused := slices.DeleteFunc(m.created, func(c wellKnownCreation) bool {
+// missing returns what a run of Restore has lacked: the objects that it could not create because they have rows, and a
+// parent whose children were still loading when it looked for them. failed is the run's error.
+func (m *restorer) missing(s *State, failed error) (requests []loadRequest) {
+	for _, c := range m.created {
 		loadedByGame := failed == nil && s.runs(c.request.id)
-		return !errors.Is(c.Err, wire.CodeExists) || loadedByGame
-	})
+		if errors.Is(c.Err, wire.CodeExists) && !loadedByGame {
+			requests = append(requests, c.request)
+		}
+	}
 	m.created = nil
-	if len(refused) == 0 {
+
+	if need, ok := errors.AsType[*asleepError](failed); ok && s.runs(need.parent) {
+		if class := s.Objects[need.parent].Class; class.Traits().Paged == 0 {
+			requests = append(requests, loadRequest{id: need.parent, class: class.Name()})
+		}
+	}
+	return requests
+}
+
+// loadStored loads what a run of Restore has lacked. It then calls done with errRestoreAgain if another run would get
+// further, and otherwise with the run's error, or that of a load.
+func (m *restorer) loadStored(s *State, failed error, done func(error)) {
+	requests := m.missing(s, failed)
+	if len(requests) == 0 {
 		done(failed)
 		return
 	}
 
-	open, result := len(refused), failed
-	for _, c := range refused {
-		s.loadThen(c.request, func(err error) {
+	open, result := len(requests), failed
+	for _, r := range requests {
+		s.loadThen(r, func(err error) {
 			switch {
 			case err == nil:
 				result = errRestoreAgain
 			case errors.Is(result, errRestoreAgain), isActiveElsewhere(err):
 			case errors.Is(err, wire.CodeNoObject): // it was refused for another object of its transaction
 			default:
-				result = fmt.Errorf("repository: load the stored %s %s: %w", c.request.class, c.request.id, err)
+				result = fmt.Errorf("repository: load the stored %s %s: %w", r.class, r.id, err)
 			}
 
 			if open--; open == 0 {

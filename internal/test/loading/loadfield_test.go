@@ -10,6 +10,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/otpdtest"
 )
 
 func TestClanStaysLoadedWhileAMemberIsOnline(t *testing.T) {
@@ -72,6 +73,26 @@ func TestLoadFieldFollowsItsValue(t *testing.T) {
 		w.Advance(unused)
 		require.False(t, w.isActive(first))
 		require.False(t, w.isActive(founded.ID()))
+	})
+}
+
+func TestClanMayEndWhileItIsBeingLoaded(t *testing.T) {
+	play(t, func(t *testing.T, w *world) {
+		anna := w.insert(&Member{})
+		w.login("anna", w.game, anna)
+		w.SetLink("game", otpdtest.Link{RoundTrip: 10 * time.Millisecond})
+
+		for ms := range 30 {
+			clan := &ClanAI{}
+			w.game.After(0, func(context.Context) error {
+				err := w.game.Create(clan, do.Location{})
+				ai.Find[Member](w.game, anna).Clan = clan.ID()
+				return err
+			})
+			w.game.After(time.Duration(1+ms)*time.Millisecond, func(context.Context) error { return clan.Delete() })
+			w.Advance(15 * time.Second) // a line in the log fails the test
+			require.Empty(t, ai.FindAll[Clan](w.game))
+		}
 	})
 }
 

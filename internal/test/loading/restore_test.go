@@ -159,6 +159,28 @@ func TestRestoreFillsOnlyANewShop(t *testing.T) {
 	require.Len(t, ai.FindAll[Banner](g.repo), 20)
 }
 
+func TestRestoreMayLookIntoARootThatItHasJustCreated(t *testing.T) {
+	w := otpdtest.New(t, nil)
+	w.SetDatabaseLink(otpdtest.Link{RoundTrip: 4 * time.Millisecond})
+	g := startTown(w, "town", func(ctx context.Context, repo *ai.Repository) error {
+		if ai.Find[Street](repo, streetID) == nil {
+			if err := repo.CreateWait(ctx, &Street{}, ai.Place{ID: streetID}); err != nil {
+				return err
+			}
+		}
+		if len(ai.In[Banner](repo, streetID)) > 0 {
+			return nil
+		}
+		return repo.Create(&Banner{}, do.Location{Parent: streetID, Zone: 1})
+	})
+
+	for range 2 {
+		w.Advance(5 * time.Second)
+		require.Len(t, ai.FindAll[Banner](g.repo), 1)
+		w.RestartDaemon()
+	}
+}
+
 func TestOneOfTwoRolesLoadsASharedShop(t *testing.T) {
 	w := otpdtest.New(t, nil)
 	w.SetDatabaseLink(otpdtest.Link{RoundTrip: 4 * time.Millisecond})

@@ -82,7 +82,7 @@ const unused = 30 * time.Second
 
 type world struct {
 	*otpdtest.World
-	t    *testing.T
+	t    testing.TB
 	game *ai.Repository
 }
 
@@ -97,7 +97,7 @@ func play(t *testing.T, test func(t *testing.T, w *world)) {
 	}
 }
 
-func newWorld(t *testing.T, options ...otpdtest.Option) *world {
+func newWorld(t testing.TB, options ...otpdtest.Option) *world {
 	t.Helper()
 	registry := do.NewRegistry()
 	require.NoError(t, classes(registry))
