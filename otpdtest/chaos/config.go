@@ -140,6 +140,9 @@ func (c *config) addRole(role server.Game) error {
 		c.linger = min(max(c.linger, class.Traits().Paged, class.Traits().AutoDelete), maxLinger)
 
 		if behaviour := binding.BehaviourFor(registry, class.Name(), do.SideAI); behaviour != nil {
+			if len(behaviour.Plan.Loads) > 0 {
+				c.linger = max(c.linger, unloadTime)
+			}
 			for _, kind := range behaviour.Messages().Kinds {
 				c.arguments[kind.String()] = kind.Arg
 			}
@@ -147,6 +150,9 @@ func (c *config) addRole(role server.Game) error {
 	}
 	return nil
 }
+
+// unloadTime is enough for the target of a load field to be unloaded after the last logout.
+const unloadTime = 25 * time.Second
 
 func (c *config) clientRegistry() (*do.Registry, error) {
 	registry := do.NewRegistry()

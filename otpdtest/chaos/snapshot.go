@@ -37,6 +37,7 @@ type object struct {
 	class    *do.Class
 	location do.Location
 	owner    do.Channel
+	loaded   bool
 	row      fields.Map
 	memory   fields.Map // takes precedence, but lacks the fields that are only in the database
 }
@@ -67,6 +68,9 @@ func (s *Snapshot) Succeeded(action string) (n int) {
 	}
 	return n
 }
+
+// InMemory reports whether an object is loaded, and not only a row.
+func (s *Snapshot) InMemory(id do.ID) bool { return s.objects[id].loaded }
 
 // WithDeleted returns a snapshot that also has what was erased with a player's account: its objects with their last
 // values, and the messages to them. Use it to add up goods, and s itself to look for ids that lead nowhere.
@@ -174,7 +178,7 @@ func (w *world) snapshot() *Snapshot {
 	for _, e := range w.control.InMemory() {
 		s.objects[e.DO] = object{
 			class: w.cfg.schema.ByNumber(e.Class), location: e.Location, owner: e.Owner,
-			row: s.objects[e.DO].row, memory: e.Fields,
+			row: s.objects[e.DO].row, memory: e.Fields, loaded: true,
 		}
 	}
 	return s
