@@ -44,6 +44,9 @@ func (g *game) openDistricts(ctx context.Context, repo *ai.Repository) error {
 	return nil
 }
 
+// square returns the zone of a district in which everybody stands.
+func square(district do.ID) do.Location { return do.Location{Parent: district, Zone: 1} }
+
 // tryDistricts calls enter for one district after the other, until one is not full.
 func tryDistricts(enter func(do.Location) error) error {
 	for _, id := range districts {

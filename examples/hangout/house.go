@@ -41,8 +41,7 @@ func (a *AvatarAI) OnVisit(ctx context.Context, host do.ID) (none, error) {
 	}
 
 	house := row.Object.House
-	_, err = ai.Activate[House](ctx, a.game.repo, house, ai.Place{})
-	if err != nil && !errors.Is(err, ai.CodeActive) { // CodeActive: it is loaded already
+	if _, err := ai.Open[House](ctx, a.game.repo, house); err != nil {
 		return none{}, err
 	}
 

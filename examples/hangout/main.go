@@ -1,5 +1,5 @@
-// Hangout is the server of a social world, with districts, houses, friends and whispers. docs/games/social.md explains
-// its code. It has no page: its tests play it.
+// Hangout is the server of a social world, with districts, houses, friends, whispers, clans, a shop, and rewards by the
+// calendar. docs/games/social.md explains its code. It has no page: its tests play it.
 package main
 
 import (
@@ -7,6 +7,7 @@ import (
 	"errors"
 
 	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/ai/boards"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/server"
 	"github.com/otpd/otpd/uberdog"
@@ -29,17 +30,20 @@ func main() {
 }
 
 func (g *game) program() server.Game {
-	return server.Game{Name: "hangout", Classes: g.classes, Start: g.start, Restore: g.openDistricts}
+	return server.Game{Name: "hangout", Classes: g.classes, Start: g.start, Restore: g.restore}
 }
 
 func (g *game) classes(r *do.Registry) error {
 	return errors.Join(
-		auth.Register(r), accounts.Register(r),
+		auth.Register(r), accounts.Register(r), boards.Register(r),
 		r.Class(District{}), r.Class(House{}), r.Class(Furniture{}),
+		r.Class(Shop{}), r.Class(Shopkeeper{}), r.Class(Bonfire{}),
 		r.UberDOG(gateID, Gate{}, false),
 		r.Behave(func() *GateUD { return &GateUD{game: g} }),
 		r.Behave(func() *AvatarAI { return &AvatarAI{game: g} }),
 		r.Behave(func() *ProfileAI { return &ProfileAI{game: g} }),
+		r.Behave(func() *ClanAI { return &ClanAI{} }),
+		r.Behave(func() *TownAI { return &TownAI{repo: g.repo} }),
 	)
 }
 
@@ -50,6 +54,16 @@ func (g *game) start(repo *ai.Repository) (err error) {
 		return err
 	}
 	return uberdog.Serve(repo, gateID, &GateUD{game: g})
+}
+
+func (g *game) restore(ctx context.Context, repo *ai.Repository) error {
+	if err := g.openDistricts(ctx, repo); err != nil {
+		return err
+	}
+	if err := openShop(ctx, repo); err != nil {
+		return err
+	}
+	return openTown(ctx, repo)
 }
 
 // login loads the player's profile. The avatar follows when the player calls Gate.Enter.

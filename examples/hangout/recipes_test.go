@@ -61,7 +61,7 @@ func TestFurnitureOutlastsUnloadingAndACrash(t *testing.T) {
 		require.Empty(t, bert.furniture())
 
 		anna.logout()
-		w.Advance(20 * time.Second)
+		w.Advance(25 * time.Second)
 		require.Empty(t, ai.FindAll[House](w.game.repo))
 		call(bert, &bert.avatar.Visit, anna.id())
 		require.Len(t, bert.furniture(), 1)
