@@ -94,9 +94,13 @@ func (lf *loadFields) round() {
 
 // keep tells the State of a target that this is needed, and has it loaded if it is not in memory.
 func (lf *loadFields) keep(id do.ID) {
-	if o := lf.Objects[id]; o != nil && o.Runs && o.Creating == nil {
+	if o := lf.Objects[id]; o != nil && o.Runs {
+		// A new object is kept at once, since this process may stop before the answer. It is kept again after that,
+		// since the request may overtake the creation.
 		lf.link.keepLoaded(id)
-		return
+		if o.Creating == nil {
+			return
+		}
 	}
 
 	t := lf.targets[id]
