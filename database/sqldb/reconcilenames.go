@@ -43,7 +43,8 @@ func (r *reconciler) sendName(ctx context.Context, class *do.Class, account do.I
 
 		var writes []database.Op
 		for _, row := range page[0].Rows {
-			hook := messagerow.RenameHook(messagerow.HookTarget{ID: row.ID, Class: class, Owner: account}, name, time.Now())
+			to := messagerow.HookTarget{ID: row.ID, Class: class, Owner: account}
+			hook := messagerow.RenameHook(to, name, time.Now())
 			writes = append(writes, database.Op{
 				Kind: database.OpCreate, ID: hook.ID, Class: messagerow.ClassIn(r.schema), Fields: hook.Fields(),
 				Repeatable: true,

@@ -67,7 +67,8 @@ func (r *Request) Audit(c Change, apply func(c *Change) error) error {
 
 // AuditGame logs a change that the game has made by itself. Another call with the same time and key adds no entry.
 func (s *Server) AuditGame(ctx context.Context, c Change, at time.Time, key uint64) error {
-	e := sqldb.AuditEntry{ID: keyedAuditID(at, key).String(), Time: at, Operator: "(game)", Outcome: string(api.OutcomeDone)}
+	id := keyedAuditID(at, key)
+	e := sqldb.AuditEntry{ID: id.String(), Time: at, Operator: "(game)", Outcome: string(api.OutcomeDone)}
 	c.fill(&e)
 	return s.writeAudit(ctx, e)
 }

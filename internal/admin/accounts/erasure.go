@@ -38,7 +38,11 @@ func untilClose(r *admin.Request) *admin.Request {
 func (s *Service) startErasure(r *admin.Request, a admin.Account, set *belongings.Set, change admin.Change) *erasure {
 	e := &erasure{account: a, waits: make(chan struct{}), done: make(chan struct{})}
 	if running, found := s.erasures.LoadOrStore(a.DoID, e); found {
-		return running.(*erasure)
+		earlier := running.(*erasure)
+		if a.Ban != nil || !earlier.endsCalledOff() {
+			return earlier
+		}
+		return s.startErasure(r, a, set, change)
 	}
 	s.failedErasures.Delete(a.DoID)
 
@@ -69,7 +73,7 @@ func (s *Service) erase(
 	}
 
 	if err := s.deleteByGame(r, w, a); err != nil {
-		if d, _ := w.DeletionOf(a.DoID); d == nil { // after an error of that, repeating does no harm
+		if !waitsForHooks(w, a.DoID, err) {
 			return fmt.Errorf("%s %w, so repeat this: %w", a.Name, admin.ErrPartlyDeleted, err)
 		}
 		if err := follow(w); err != nil {

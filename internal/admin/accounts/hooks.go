@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/otpd/otpd/do"
@@ -25,6 +26,34 @@ var (
 	// skippedPauses lie between two looks for hooks that a deletion has given up on.
 	skippedPauses = backoff.Doubling{First: time.Second, Max: time.Minute}
 )
+
+// waitsForHooks reports whether a call of DeleteAccount has failed only because hooks have not run yet.
+func waitsForHooks(w *belongings.World, account do.ID, failure error) bool {
+	if strings.Contains(failure.Error(), belongings.WaitsFor) {
+		return true
+	}
+
+	// The call may have run out of time while hooks were running.
+	d, err := w.DeletionOf(account)
+	return err == nil && d != nil && len(d.Awaited) > 0
+}
+
+// endsCalledOff is for the erasure of an account that was seen without its lock. It gives followGame the time to notice
+// that, and reports whether it has.
+func (e *erasure) endsCalledOff() bool {
+	select {
+	case <-e.waits:
+	default:
+		return false
+	}
+
+	select {
+	case <-e.done:
+		return e.err != nil
+	case <-time.After(2 * followPauses.Max):
+		return false
+	}
+}
 
 // followGame waits until the game has finished a deletion by itself, or that is called off.
 func (s *Service) followGame(r *admin.Request, w *belongings.World, account do.ID) error {

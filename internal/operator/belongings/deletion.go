@@ -66,10 +66,13 @@ func (d *Deletion) IsStuck(now time.Time) bool {
 		!slices.ContainsFunc(d.Awaited, isUnguarded)
 }
 
+// WaitsFor begins the result of Describe.
+const WaitsFor = "its deletion waits for "
+
 // Describe says what a deletion with Awaited messages waits for. The game's error is left out unless withError is set.
 func (d *Deletion) Describe(withError bool) string {
 	m := slices.MaxFunc(d.Awaited, func(a, b messagerow.Row) int { return cmp.Compare(a.Tries, b.Tries) })
-	text := fmt.Sprintf("its deletion waits for %s of %s", methodName(&m), m.Target)
+	text := fmt.Sprintf(WaitsFor+"%s of %s", methodName(&m), m.Target)
 	if more := len(d.Awaited) - 1; more > 0 {
 		text += fmt.Sprintf(", and for %d more", more)
 	}

@@ -94,8 +94,8 @@ func NameWrite(account *Row, name string) wire.DBWrite {
 	}
 }
 
-// CommitRename makes the write that gives an account's row another name, and in the same transaction sends that name to the
-// account's objects. The write has to name the row's version, which puts two renames in order.
+// CommitRename makes the write that gives an account's row another name, and in the same transaction sends that
+// name to the account's objects. The write has to name the row's version, which puts two renames in order.
 func (w *World) CommitRename(write wire.DBWrite, name string) error {
 	var rows []*Row
 	for _, class := range w.ownedClasses() {

@@ -23,8 +23,9 @@ type skippedMethod struct {
 // maxSkippedMethods keeps their list within the size of an argument.
 const maxSkippedMethods = 50
 
-// SkipAwaited removes the Awaited messages of a deletion, and leaves a note Skipped in their place. Only a daemon can write
-// the audit log, and does that when it finds the note. The error is stale if a message has changed since it was read.
+// SkipAwaited removes the Awaited messages of a deletion, and leaves a note Skipped in their place. Only a daemon
+// can write the audit log, and does that when it finds the note. The error is stale if a message has changed since it
+// was read.
 func (w *World) SkipAwaited(d *Deletion) error {
 	account, err := w.Get(d.Account())
 	if account == nil {

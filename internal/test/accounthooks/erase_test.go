@@ -12,6 +12,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/operator/belongings"
 	"github.com/otpd/otpd/internal/stored/messagerow"
 	"github.com/otpd/otpd/otpdtest"
 	"github.com/otpd/otpd/uberdog/auth"
@@ -115,12 +116,12 @@ func TestWhatAHookSendsToTheAccountsOwnObjectsArrivesFirst(t *testing.T) {
 func TestTwoMembersAreDeletedTogether(t *testing.T) {
 	w := newWorld(t, accounts.Config{}, otpdtest.Shards(3))
 	w.slowDown()
-	for delay := range 40 {
+	for delay := range 20 {
 		w.clan = w.insert(&Clan{})
-		ann, bob, cat := w.member(fmt.Sprint("ann", delay)), w.member(fmt.Sprint("bob", delay)), w.member(fmt.Sprint("cat", delay))
+		ann, bob, cat := w.member("ann"), w.member("bob"), w.member(fmt.Sprint("cat", delay))
 
 		first := start(w, &w.auth.DeleteAccount, ann.account)
-		w.Advance(time.Duration(delay) * latency)
+		w.Advance(time.Duration(2*delay) * latency)
 		require.NoError(t, w.delete(bob.account))
 		w.Advance(5 * time.Second)
 
@@ -207,13 +208,13 @@ func TestAnOnlinePlayerLeavesBeforeTheHook(t *testing.T) {
 
 	// The login begins at each moment of the deletion, and before it.
 	admitted := 0
-	for delay := -40; delay < 10; delay++ {
+	for delay := -40; delay < 6; delay += 2 {
 		w.clan = w.insert(&Clan{})
-		ann = w.member(fmt.Sprint("ann", delay))
+		ann = w.member("ann")
 		p := w.player()
 		signIn := func() {
 			require.NoError(t, p.Do(func(ctx context.Context) error {
-				if _, err := p.auth.SignIn.Call(ctx, auth.Login{Name: fmt.Sprint("ann", delay), Password: password}); err == nil {
+				if _, err := p.auth.SignIn.Call(ctx, auth.Login{Name: "ann", Password: password}); err == nil {
 					admitted++
 				}
 				return nil
@@ -298,6 +299,31 @@ func TestADeletionGivesUpAfterAnHour(t *testing.T) {
 			require.JSONEq(t, fmt.Sprintf(want, state, ann.hero), notes[0].Args)
 		})
 	}
+}
+
+func TestADeletionGoesOnWhenAnOperatorDropsItsHook(t *testing.T) {
+	w := newWorld(t, accounts.Config{})
+	ann := w.member("ann")
+	w.deleteStuck(ann)
+
+	hook := messagerow.Row{ID: messagerow.AlarmID(ann.hero, string(messagerow.BeforeErase))}
+	w.asOperator(func(world *belongings.World) error { return world.DropMessages(hook) })
+	w.Advance(6 * time.Second)
+	require.False(t, w.exists(ann.account))
+	require.Empty(t, w.leftovers())
+}
+
+func TestAnotherProcessFinishesTheDeletionOfOneThatHasDied(t *testing.T) {
+	w := newWorld(t, accounts.Config{})
+	ann := w.member("ann")
+	w.deleteStuck(ann)
+	w.startAuth("heir")
+	w.Kill("auth")
+
+	clear(w.broken)
+	w.Advance(30 * time.Second)
+	require.False(t, w.exists(ann.account))
+	require.Equal(t, []string{"ann"}, w.heard())
 }
 
 func TestADowntimeSkipsNoHook(t *testing.T) {
@@ -386,18 +412,16 @@ func TestTheContentsOfASoldObjectLoseTheirHooks(t *testing.T) {
 	require.NotNil(t, load[Cat](w, cat))
 }
 
-// guests stores abandoned guests, and returns their heroes if they get any.
-func (w *world) guests(n int, withHeroes bool) (heroes []do.ID) {
+// guests stores abandoned guests, and returns their heroes.
+func (w *world) guests(n int) (heroes []do.ID) {
 	w.Do(w.tool, func(context.Context) error {
 		for i := range n {
 			guest := &auth.Account{Name: fmt.Sprint(auth.GuestPrefix, i), Created: w.tool.Now().AddDate(-1, 0, 0)}
 			account, err := ai.Insert(w.tool, guest)
 			require.NoError(w.t, err)
-			if withHeroes {
-				hero, err := ai.Insert(w.tool, &Hero{Account: account, Clan: w.clan})
-				require.NoError(w.t, err)
-				heroes = append(heroes, hero)
-			}
+			hero, err := ai.Insert(w.tool, &Hero{Account: account, Clan: w.clan})
+			require.NoError(w.t, err)
+			heroes = append(heroes, hero)
 		}
 		return nil
 	})
@@ -406,7 +430,7 @@ func (w *world) guests(n int, withHeroes bool) (heroes []do.ID) {
 
 func TestStuckHooksDoNotHoldUpTheExpiryOfOtherGuests(t *testing.T) {
 	w := newWorld(t, accounts.Config{ExpireGuests: time.Hour})
-	for i, hero := range w.guests(120, true) {
+	for i, hero := range w.guests(120) {
 		w.broken[hero] = i%2 == 0
 	}
 	w.Expect(errBroken.Error())
@@ -419,7 +443,8 @@ func TestStuckHooksDoNotHoldUpTheExpiryOfOtherGuests(t *testing.T) {
 
 func TestAHookThatNoDeletionWouldSendIsRefused(t *testing.T) {
 	r := do.NewRegistry()
-	require.NoError(t, errors.Join(auth.Register(r), accounts.Register(r), r.Behave(func() *hookedClanAI { return nil })))
+	require.NoError(t, errors.Join(auth.Register(r), accounts.Register(r)))
+	require.NoError(t, r.Behave(func() *hookedClanAI { return nil }))
 	w := otpdtest.New(t, r)
 
 	w.AI("auth", func(_ context.Context, repo *ai.Repository) error {

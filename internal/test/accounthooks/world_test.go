@@ -178,7 +178,6 @@ type world struct {
 	game    *ai.Repository
 	tool    *ai.Repository
 	auth    *auth.Auth
-	service *accounts.AuthUD
 	clan    do.ID
 	players int
 }
@@ -215,8 +214,8 @@ func (w *world) connect(cfg ai.Config, register func(*do.Registry) error) *ai.Re
 
 func (w *world) startAuth(name string) {
 	repo := w.connect(ai.Config{Name: name}, accounts.Register)
-	w.Do(repo, func(context.Context) (err error) {
-		w.service, err = accounts.Serve(repo, w.cfg)
+	w.Do(repo, func(context.Context) error {
+		_, err := accounts.Serve(repo, w.cfg)
 		return err
 	})
 }
@@ -373,7 +372,8 @@ type player struct {
 func (w *world) player() *player {
 	w.players++
 	p := new(player)
-	p.Repository = w.Client(fmt.Sprint("127.0.0.1:", w.players), func(_ context.Context, c *client.Repository) (err error) {
+	address := fmt.Sprint("127.0.0.1:", w.players)
+	p.Repository = w.Client(address, func(_ context.Context, c *client.Repository) (err error) {
 		p.auth, err = client.UberDOG[auth.Auth](c, auth.ID())
 		return err
 	})

@@ -33,7 +33,8 @@ func (u *AuthUD) runHooksFirst(
 		return known, nil
 	}
 
-	// A hook has to see what an avatar's last handlers have saved. The things on a map stay where couriers look for them.
+	// A hook has to see what an avatar's last handlers have saved. The things on a map stay in memory, since
+	// a courier that misses one there waits for its zone to load it.
 	rows := known.ByID()
 	u.endObjects(ctx, slices.DeleteFunc(slices.Clone(known.listed), func(id do.ID) bool {
 		return rows[id] != nil && persist.ComesWithZone(rows[id].Class)
@@ -42,8 +43,8 @@ func (u *AuthUD) runHooksFirst(
 	return u.belongingsAfterHooks(ctx, a, patience)
 }
 
-// belongingsAfterHooks is newestBelongings, once each of these objects has had its hook. A hook may add objects, or give
-// its own away, so the list is made again after any has run.
+// belongingsAfterHooks is newestBelongings, once each of these objects has had its hook. A hook may add objects, or
+// give its own away, so the list is made again after any has run.
 func (u *AuthUD) belongingsAfterHooks(ctx context.Context, a *account, patience time.Duration) (*property, error) {
 	w := u.world(ctx)
 	if !messagerow.BeforeErase.IsIn(w.Schema) {

@@ -59,6 +59,6 @@
 // Ban gives an account the role banned, with a reason and an end, and ends its sessions. DeleteAccount removes an account and its
 // [Belongings].
 //
-// A belonging hears of that first, if its behaviour has the method OnBeforeErase. OnAccountRenamed gets an account's new
-// name. Both are delivered as durable messages: see https://github.com/otpd/otpd/blob/main/docs/games/accounts.md.
+// A belonging hears of that first, if its behaviour has the method OnBeforeErase. OnAccountRenamed gets an account's
+// new name. Both are delivered as durable messages: see https://github.com/otpd/otpd/blob/main/docs/games/accounts.md.
 package accounts
