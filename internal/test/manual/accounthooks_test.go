@@ -18,26 +18,26 @@ import (
 
 // accounts.md
 
-type Member struct {
+type Clansman struct {
 	do.Object
 	Account do.ID  `do:"required,db,index"`
 	Name    string `do:"required,db"`
 	Clan    do.ID  `do:"required,db"`
 }
 
-type MemberAI struct {
-	Member
+type ClansmanAI struct {
+	Clansman
 	repo *ai.Repository
 }
 
-func (m *MemberAI) OnBeforeErase() error {
+func (m *ClansmanAI) OnBeforeErase() error {
 	if m.Clan.IsZero() {
 		return nil
 	}
 	return ai.To[Clan](m.repo, m.Clan).Leave.Send(m.ID())
 }
 
-func (m *MemberAI) OnAccountRenamed(name string) { m.Name = name }
+func (m *ClansmanAI) OnAccountRenamed(name string) { m.Name = name }
 
 type Clan struct {
 	do.Object
@@ -58,7 +58,7 @@ func TestADeletedMemberLeavesItsClan(t *testing.T) {
 	var repo *ai.Repository
 	r := do.NewRegistry()
 	require.NoError(t, errors.Join(auth.Register(r), accounts.Register(r),
-		r.Behave(func() *MemberAI { return &MemberAI{repo: repo} }), r.Behave(func() *ClanAI { return new(ClanAI) })))
+		r.Behave(func() *ClansmanAI { return &ClansmanAI{repo: repo} }), r.Behave(func() *ClanAI { return new(ClanAI) })))
 	w := otpdtest.New(t, r)
 	repo = w.AI("game")
 
@@ -68,11 +68,11 @@ func TestADeletedMemberLeavesItsClan(t *testing.T) {
 		require.NoError(t, err)
 		account, err := repo.CreateStored(ctx, &auth.Account{Name: "ann"}, ai.Place{})
 		require.NoError(t, err)
-		member, err := repo.CreateStored(ctx, &Member{Account: account}, ai.Place{})
+		member, err := repo.CreateStored(ctx, &Clansman{Account: account}, ai.Place{})
 		require.NoError(t, err)
 		clan, err = repo.CreateStored(ctx, &Clan{Members: []do.ID{member}}, ai.Place{})
 		require.NoError(t, err)
-		_, err = ai.Store(ctx, repo, member, &Member{Account: account, Clan: clan}, 0)
+		_, err = ai.Store(ctx, repo, member, &Clansman{Account: account, Clan: clan}, 0)
 		require.NoError(t, err)
 
 		_, err = service.DeleteAccount.Call(ctx, account)
