@@ -203,7 +203,11 @@ func TestAnOnlinePlayerLeavesBeforeTheHook(t *testing.T) {
 		return []ai.Place{{ID: ann.hero, At: ground, NoAI: true}}, nil
 	}
 	w = newWorld(t, accounts.Config{Objects: objects})
-	w.onDelete = func(h *HeroAI) { h.Motto = "last words" }
+	w.onDelete = func(ctx context.Context, h *HeroAI) error {
+		err := h.game.repo.Sleep(ctx, time.Second)
+		h.Motto = "last words"
+		return err
+	}
 	w.slowDown()
 
 	// The login begins at each moment of the deletion, and before it.
@@ -380,6 +384,21 @@ func TestADeletionThatHasLostItsLockEnds(t *testing.T) {
 		require.NoError(t, w.delete(ann.account))
 		require.ElementsMatch(t, []string{"second", "second", "ann"}, w.heard())
 	}
+}
+
+func TestAnAccountThatLosesItsLockWhileItsHookRunsIsKept(t *testing.T) {
+	w := newWorld(t, accounts.Config{})
+	ann := w.member("ann")
+	w.broken[ann.hero] = true
+	w.Expect(errBroken.Error())
+	result := start(w, &w.auth.DeleteAccount, ann.account)
+	w.Advance(500 * time.Millisecond)
+
+	change(w, ann.account, func(a *auth.Account) { a.Roles = []string{"player"} })
+	clear(w.broken)
+	w.Advance(10 * time.Second)
+	require.ErrorContains(t, *result, "called off")
+	require.NotNil(t, load[Hero](w, ann.hero))
 }
 
 func TestASoldObjectGetsNoHook(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/operator/belongings"
 	"github.com/otpd/otpd/otpdtest"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/uberdog/auth/accounts"
@@ -87,6 +88,22 @@ func TestTwoRenamesEndWithTheNewestName(t *testing.T) {
 		require.Contains(t, [][]string{{"annabel"}, {"anna", "annabel"}}, names)
 		change(w, ann.hero, func(h *Hero) { h.Names = nil })
 	}
+}
+
+// A courier that is late may still hold the first hook, and removes a row by its id and its version.
+func TestASecondRenameHookCannotBeTakenForTheFirst(t *testing.T) {
+	w := newWorld(t, accounts.Config{})
+	ann := w.member("ann")
+	w.Kill("game")
+	w.rename(ann.account, "anna")
+	first := w.leftovers()[0]
+	w.asOperator(func(world *belongings.World) error { return world.DropMessages(first) })
+
+	w.rename(ann.account, "annabel")
+	w.asOperator(func(world *belongings.World) error {
+		require.ErrorIs(t, world.DropMessages(first), wire.CodeConflict)
+		return nil
+	})
 }
 
 func TestASoldOrDeletedObjectGetsNoName(t *testing.T) {

@@ -73,7 +73,7 @@ type Cat struct {
 type script struct {
 	broken   map[do.ID]bool // the hooks of these objects fail
 	onErase  func(h *HeroAI) error
-	onDelete func(h *HeroAI)
+	onDelete func(ctx context.Context, h *HeroAI) error
 }
 
 // process is one run of the game.
@@ -132,10 +132,11 @@ func (h *HeroAI) OnAccountRenamed(name string) error {
 
 func (h *HeroAI) OnLead(struct{}) error { return h.game.leave(h.Clan, do.ID{}, h.Motto+" leads") }
 
-func (h *HeroAI) OnDelete() {
-	if h.game.onDelete != nil {
-		h.game.onDelete(h)
+func (h *HeroAI) OnDelete(ctx context.Context) error {
+	if h.game.onDelete == nil {
+		return nil
 	}
+	return h.game.onDelete(ctx, h)
 }
 
 type CottageAI struct {
