@@ -1,6 +1,7 @@
 package messagerow
 
 import (
+	"encoding/json"
 	"slices"
 	"time"
 
@@ -44,8 +45,8 @@ func EraseHook(to HookTarget, account do.ID, now time.Time) Row {
 
 // RenameHook returns the message that tells an object the new name of its account.
 func RenameHook(to HookTarget, name string, now time.Time) Row {
-	// Names have only letters, digits and a few signs, none of which JSON escapes.
-	return AccountRenamed.row(to, to.Owner, `"`+name+`"`, "account rename", now)
+	args, _ := json.Marshal(name) // any string can be encoded
+	return AccountRenamed.row(to, to.Owner, string(args), "account rename", now)
 }
 
 func (h Hook) row(to HookTarget, account do.ID, args, handler string, now time.Time) Row {
