@@ -28,6 +28,8 @@ type autoDeletes struct {
 	searched func(z *zone, found wire.WakeReasons, out *wire.Outbox)
 	owners   *owners
 
+	keptEarly recent[do.ID, struct{}] // objects that were not here when an AI kept them
+
 	roots map[do.ID]*root
 	due   agenda.List[*root] // by the time of the next search, or the timeout of the present one
 }

@@ -158,6 +158,7 @@ func (s *State) addObject(o *object, at do.Location, ai, from do.Channel, out *w
 		o.explicit = o.explicit && (restored || !o.class.comesWithZone || ai != from)
 		s.paging.arrived(at, o.class.number, out)
 	}
+	s.autoDeletes.keepIfAsked(o.id)
 	s.paging.parentAdded(o, out)
 	later := restored && s.backlogged(o)
 	if !o.ai.IsZero() && !later {

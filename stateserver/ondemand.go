@@ -21,6 +21,11 @@ const (
 
 // keep handles an AI's request to keep an object in memory.
 func (ad *autoDeletes) keep(id do.ID) {
+	if ad.objects[id] == nil {
+		ad.keptEarly.add(id, struct{}{}, ad.now)
+		return
+	}
+
 	r := ad.roots[id]
 	if r == nil {
 		r = ad.watchOnDemand(id)
@@ -30,6 +35,14 @@ func (ad *autoDeletes) keep(id do.ID) {
 		ad.note(id)
 	}
 	r.keptUntil = ad.now + keptFor
+}
+
+// keepIfAsked is called for a new object. A request to keep it can overtake a creation that involves several States.
+func (ad *autoDeletes) keepIfAsked(id do.ID) {
+	if ad.keptEarly.has(id, ad.now) {
+		ad.keptEarly.drop(id)
+		ad.keep(id)
+	}
 }
 
 // watchOnDemand makes an object a root, unless something else decides when it is unloaded. It returns nil then.

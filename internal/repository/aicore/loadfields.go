@@ -96,7 +96,7 @@ func (lf *loadFields) round() {
 func (lf *loadFields) keep(id do.ID) {
 	if o := lf.Objects[id]; o != nil && o.Runs {
 		// A new object is kept at once, since this process may stop before the answer. It is kept again after that,
-		// since the request may overtake the creation.
+		// since the creation may take longer than its State remembers the request.
 		lf.link.keepLoaded(id)
 		if o.Creating == nil {
 			return

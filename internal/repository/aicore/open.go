@@ -201,8 +201,9 @@ func (s *State) loadRow(ctx context.Context, r loadRequest, depth int) error {
 		return s.loadWithZone(ctx, r.id, at, depth)
 	}
 
+	s.keepLoaded(r.id) // this process may stop before the answer
 	_, err = s.activateAt(ctx, r.id, r.place, nil)
-	if err == nil || isUnknown(err) {
+	if err == nil || isUnknown(err) { // a slow database may have outlasted the first request
 		s.keepLoaded(r.id)
 	}
 	if o := s.Objects[r.id]; o != nil && err == nil {
