@@ -271,7 +271,7 @@ func (ad *autoDeletes) linkLost(out *wire.Outbox) {
 func (ad *autoDeletes) appendOpen(img *wire.Image) {
 	r := ad.roots[img.Entry.DO]
 	if r != nil && r.onDemand && !r.empty {
-		img.Open = append(img.Open, wire.Message{To: []do.Channel{ad.self}, Body: &wire.Tick{}})
+		img.Open = append(img.Open, onDemandMark())
 	}
 	if r == nil || !r.empty {
 		return

@@ -472,7 +472,10 @@ func (im *Images) goOnWith(id do.ID, m *wire.Message, out *wire.Outbox) {
 		im.answers.add(&newHeldReply(m.To[0], *b).commit, s.rows.all[id])
 	case *wire.RestAI, *wire.WakeAI, *wire.TakeRole, *wire.LeaveRole, *wire.ServeUberDOG:
 		s.goOnWithRole(m)
-	case *wire.Tick, *wire.FindPlayers:
+	case *wire.Tick:
+		s.restorer.markOnDemand(id)
+		s.autoDeletes.goOnWith(id, b)
+	case *wire.FindPlayers:
 		s.autoDeletes.goOnWith(id, b)
 	case *wire.ZoneState:
 		s.paging.resume(*b)

@@ -1,6 +1,7 @@
 package stateserver
 
 import (
+	"slices"
 	"time"
 
 	"github.com/otpd/otpd/do"
@@ -67,3 +68,27 @@ func (ad *autoDeletes) isKept(r *root) bool {
 
 // isOnNoMap reports whether the object is stored, and has no parent.
 func (o *object) isOnNoMap() bool { return o.row() != nil && o.location().IsZero() }
+
+// onDemandMark returns the message by which an image says that its object is a root on demand. Any Tick does, unless
+// the class has autodelete.
+func onDemandMark() wire.Message {
+	return wire.Message{To: []do.Channel{do.Control(do.RoleStateServer)}, Body: &wire.Tick{}}
+}
+
+// isOnDemand reports whether an image is that of a root on demand.
+func isOnDemand(img *wire.Image, schema *do.Schema) bool {
+	isTick := func(m wire.Message) bool { return m.Body.Type() == new(wire.Tick).Type() }
+	if img.Is&(wire.ImageAlive|wire.ImageAsleep) == 0 || !slices.ContainsFunc(img.Open, isTick) {
+		return false
+	}
+
+	class := schema.ByNumber(img.Entry.Class)
+	return class != nil && class.Traits().AutoDelete == 0
+}
+
+// markOnDemand has an object that waits for its AI come back as a root on demand. It ignores any other.
+func (re *restorer) markOnDemand(id do.ID) {
+	if img := re.pending[id]; img != nil {
+		img.Open = []wire.Message{onDemandMark()}
+	}
+}

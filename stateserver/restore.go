@@ -110,6 +110,9 @@ func restorable(img *wire.Image, schema *do.Schema) wire.Image {
 			a.Open = append(a.Open, m)
 		}
 	}
+	if isOnDemand(img, schema) {
+		a.Open = append(a.Open, onDemandMark())
+	}
 	if img.Is.Has(wire.ImageAsleep) {
 		a.Entry, a.Is = img.Entry, img.Is
 	}
@@ -312,6 +315,9 @@ func (re *restorer) restored(o *object) bool {
 		return false
 	}
 	delete(re.loading, o.id)
+	if len(img.Open) > 0 { // see markOnDemand
+		re.state.autoDeletes.keptEarly.add(o.id, struct{}{}, re.state.now)
+	}
 	if re.state.fresh == nil { // its row was loaded
 		re.state.fresh = make(map[do.ID]struct{})
 	}
