@@ -2,6 +2,7 @@ package loading
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
@@ -176,6 +177,35 @@ func TestMessageReachesAClanWhetherOrNotItIsLoaded(t *testing.T) {
 		clan, err := open[Clan](w, w.game, id)
 		require.NoError(t, err)
 		require.EqualValues(t, paid, clan.Gold)
+	})
+}
+
+func (w *world) hasRow(id do.ID) bool {
+	err := w.try(w.game, func(ctx context.Context) error { _, err := ai.Load[Clan](ctx, w.game, id); return err })
+	return !errors.Is(err, ai.CodeNoObject)
+}
+
+func TestMessageLoadsAClanIfItsRowIsNotEnough(t *testing.T) {
+	play(t, func(t *testing.T, w *world) {
+		id := w.storedClan() // its banners cannot be deleted from the row
+		w.Do(w.game, func(context.Context) error { return ai.To[Clan](w.game, id).Disband.Send(struct{}{}) })
+		w.Advance(5 * time.Second)
+		require.False(t, w.hasRow(id))
+	})
+}
+
+func TestMessageDeletesAClanThatIsBeingOpened(t *testing.T) {
+	play(t, func(t *testing.T, w *world) {
+		for ms := range 30 {
+			id := w.insert(&ClanAI{})
+			w.game.After(0, func(context.Context) error { return ai.To[Clan](w.game, id).Disband.Send(struct{}{}) })
+			w.game.After(time.Duration(ms)*time.Millisecond/2, func(ctx context.Context) error {
+				_, _ = ai.Open[Clan](ctx, w.game, id)
+				return nil
+			})
+			w.Advance(15 * time.Second) // a line in the log fails the test
+			require.False(t, w.hasRow(id))
+		}
 	})
 }
 

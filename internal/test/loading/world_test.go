@@ -19,6 +19,7 @@ type Clan struct {
 	do.Object `do:"persistent"`
 	Gold      int32 `do:"required,db,broadcast"`
 	Pay       do.Message[struct{}]
+	Disband   do.Message[struct{}]
 }
 
 type Hall struct {
@@ -69,6 +70,8 @@ type Mount struct {
 type ClanAI struct{ Clan }
 
 func (c *ClanAI) OnPay(struct{}) { c.Gold++ }
+
+func (c *ClanAI) OnDisband(struct{}) error { return c.Delete() }
 
 func classes(r *do.Registry) error {
 	return errors.Join(

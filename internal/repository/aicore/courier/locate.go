@@ -218,3 +218,23 @@ func (v *visit) placesAbove(ctx context.Context, at do.Location) (chain []do.Loc
 	}
 	return nil, inRow, nil
 }
+
+// loadsTarget is called when a method has failed with err. It reports whether that ran on a row, and the target is in
+// memory now. Somebody may have loaded it meanwhile. And if the method needs more than the row of an object that is on no
+// map, such as a clan, nothing else might ever load that.
+func (v *visit) loadsTarget(ctx context.Context, b *batch, err error) bool {
+	if b.at.whereabouts != inRow || b.at.active {
+		return false
+	}
+	if v.c.repo.Objects[v.target].TakesMessages() {
+		v.inMemory = true
+		return true
+	}
+
+	onNoMap := persist.ComesWithZone(b.class) && wire.StoredAt(b.at.row.Fields).IsZero()
+	if !errors.Is(err, aicore.ErrNeedsObject) || !onNoMap || v.target.IsWellKnown() {
+		return false
+	}
+	_, err = v.c.repo.Open(ctx, v.target, b.class.Name())
+	return err == nil || errors.Is(err, aicore.ErrElsewhere)
+}

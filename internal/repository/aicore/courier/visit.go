@@ -283,6 +283,8 @@ func (v *visit) afterFailure(ctx context.Context, b *batch, err error) (rest []m
 	case ofMethod && b.blamed > 0:
 		v.atMost = b.blamed
 		return b.page, nil
+	case ofMethod && v.loadsTarget(ctx, b, err):
+		return nil, errStartAnew
 	case ofMethod:
 		if b.methods[0].Reads && isCutOff(err) {
 			return nil, err
