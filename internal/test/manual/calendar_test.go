@@ -30,7 +30,7 @@ type Harbour struct {
 	do.Object `do:"persistent"`
 
 	Payout     do.Alarm
-	NextPayout time.Time `do:"required,db,broadcast"`
+	LastPayout time.Time `do:"required,db"`
 
 	Party       bool `do:"required,broadcast"`
 	SwitchParty do.Alarm
@@ -73,20 +73,19 @@ func (h *HarbourAI) payWinners(due time.Time) error {
 	return nil
 }
 
+const halfAWeek = 84 * time.Hour
+
 func (h *HarbourAI) OnPayout(due time.Time) error {
-	h.NextPayout = payday.Next(due)
-	return errors.Join(h.payWinners(due), h.Payout.Set(h.NextPayout))
+	h.LastPayout = due
+	return errors.Join(h.payWinners(due), h.planPayout())
 }
 
-// planPayout is called by Restore.
+// planPayout is also called by Restore.
 func (h *HarbourAI) planPayout() error {
-	now := h.repo.Now()
-	overdue := !h.NextPayout.IsZero() && !h.NextPayout.After(now)
-	if overdue || h.NextPayout.Equal(payday.Next(now)) {
-		return nil
+	if h.LastPayout.IsZero() {
+		return h.Payout.SetIfUnset(payday.Next(h.repo.Now()))
 	}
-	h.NextPayout = payday.Next(now)
-	return h.Payout.Set(h.NextPayout)
+	return h.Payout.Set(payday.Next(h.LastPayout.Add(halfAWeek)))
 }
 
 // OnSwitchParty is also called by Restore.
@@ -152,9 +151,6 @@ func (w *coast) start() {
 func (w *coast) restore(ctx context.Context, repo *ai.Repository) error {
 	var err error
 	if ai.Find[Harbour](repo, harbourID) == nil {
-		_, err = repo.Activate(ctx, harbourID, ai.Place{})
-	}
-	if errors.Is(err, ai.CodeNoObject) {
 		err = repo.CreateWait(ctx, &HarbourAI{repo: repo}, ai.Place{ID: harbourID})
 	}
 	if err == nil && ai.Find[Fishery](repo, fisheryID) == nil {
@@ -203,20 +199,22 @@ func TestDowntimeLosesNoPayoutAndMovesNoParty(t *testing.T) {
 	require.Equal(t, []string{"Mon 6 00:00", "Mon 13 00:00", "Mon 20 00:00", "Mon 27 00:00"}, w.harbour().Paid)
 }
 
-func TestNewScheduleAppliesAtOnceAndDropsNoOverdueRun(t *testing.T) {
+func TestNewScheduleNeitherDropsNorRepeatsAWeek(t *testing.T) {
 	defer func(before calendar.Schedule) { payday = before }(payday)
 	w := newCoast(t)
+	w.skipTo(6, 1)
+
+	payday = calendar.Weekly(time.Monday, "06:00", berlin)
+	w.downUntil(6, 3)
+	w.skipTo(13, 7)
+
+	payday = calendar.Weekly(time.Monday, "00:00", berlin)
+	w.downUntil(20, 3)
 
 	payday = calendar.Weekly(time.Friday, "12:00", berlin)
-	w.downUntil(2, 12)
-	w.skipTo(7, 12)
-	require.Equal(t, []string{"Fri 3 12:00"}, w.harbour().Paid)
-	require.Len(t, w.paid, 1, "the fishery's alarm has kept its Monday")
-
-	payday = calendar.Weekly(time.Sunday, "20:00", berlin)
-	w.downUntil(13, 12)
-	w.skipTo(19, 20)
-	require.Equal(t, []string{"Fri 3 12:00", "Fri 10 12:00", "Sun 12 20:00", "Sun 19 20:00"}, w.harbour().Paid)
+	w.downUntil(31, 13)
+	want := []string{"Mon 6 00:00", "Mon 13 06:00", "Mon 20 00:00", "Fri 24 12:00", "Fri 31 12:00"}
+	require.Equal(t, want, w.harbour().Paid)
 }
 
 func TestSailorIsPaidOnceADay(t *testing.T) {
