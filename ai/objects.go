@@ -208,7 +208,7 @@ func rowOf[T any](r *Repository, o *wire.DBObject) (Row[T], error) {
 	}
 	class, want := r.Schema().ByNumber(o.Class), r.core.Declared(in)
 	if class == nil || !repository.IsA(class, want.Name()) {
-		return row, fmt.Errorf("ai: load %s: %w: it is of class %d, not %s", o.DO, &wire.Error{Code: wire.CodeNoClass}, o.Class, want)
+		return row, fmt.Errorf("ai: load %s: %w: it is no %s", o.DO, &wire.Error{Code: wire.CodeNoClass}, want)
 	}
 	r.core.AttachCopy(in, o.DO, class)
 	if class.Traits().Persistent {

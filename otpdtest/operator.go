@@ -92,7 +92,7 @@ func (w *World) renameAccount(account do.ID, name string) error {
 	if row == nil || row.Class.Name() != "Account" {
 		return wire.CodeNoObject.Err("there is no such account")
 	}
-	if _, err := accountrow.Spelled(row.Text("Name")); err != nil {
+	if _, err := accountrow.Spelled(accountrow.DisplayName(row.Text("Name"), row.Text("Outside"))); err != nil {
 		return errors.New("a guest or an external login gets its name when its player signs up")
 	}
 	return world.CommitRename(belongings.NameWrite(row, name), name)

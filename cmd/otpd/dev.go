@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"os"
 	"os/signal"
+	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -55,10 +56,15 @@ func (l *lanFlag) Decode(ctx *kong.DecodeContext) error {
 // dateFlag is a time as people type it. A weekday or a time of day means the next one.
 type dateFlag time.Time
 
+var timeOfDay = regexp.MustCompile(`^\d\d?:\d\d`)
+
 func (d *dateFlag) UnmarshalText(text []byte) error {
 	t, err := when.Future(string(text), time.Now())
+	if err != nil {
+		return fmt.Errorf("%.60q is no time from 1970 to 2200, such as 'Sat 18:00', '2027-12-24 17:59' or 3d", text)
+	}
 	*d = dateFlag(t)
-	return err
+	return nil
 }
 
 // percentage is a fraction from 0 to 1 that is written with a percent sign. Without the sign, 0.5 could mean two things.
@@ -81,6 +87,8 @@ func (c devCmd) Validate() error {
 		return fmt.Errorf("--latency: %v is not between 0 and 2s", c.Latency)
 	case c.Bots < 0:
 		return errors.New("--bots must not be negative")
+	case !time.Time(c.Now).IsZero() && len(c.Args) > 0 && timeOfDay.MatchString(c.Args[0]):
+		return fmt.Errorf("--now: put the day and the time %s into one pair of quotes, as in 'Sat 18:00'", c.Args[0])
 	}
 	return nil
 }

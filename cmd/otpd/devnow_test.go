@@ -166,8 +166,9 @@ func TestDevRefusesAnotherDate(t *testing.T) {
 		require.Contains(t, run.errs.String(), why)
 		require.NoDirExists(t, filepath.Join(p.dir, "otpd-data/dev/copy"))
 	}
-	refuses("otpd dev --now someday", `"someday" is neither a time`)
-	refuses("OTPD_DB=postgres:///game?host="+t.TempDir()+" otpd dev --now Sat", "names PostgreSQL")
+	refuses("otpd dev --now someday", `"someday" is no time from 1970 to 2200`)
+	refuses("otpd dev --now Sat 18:00", "into one pair of quotes")
+	refuses("OTPD_DB=postgres:///game?host="+t.TempDir()+" otpd dev --now Sat", "never runs on PostgreSQL")
 
 	production := p.sh("otpd run --listen 127.0.0.1:0 --bus 127.0.0.1:0 --admin 127.0.0.1:0 --proxies 127.0.0.1")
 	production.until(func() bool {

@@ -50,7 +50,10 @@ func TestClanAndFriendsHearOfARenameAndADeletion(t *testing.T) {
 
 		a, err := client.UberDOG[auth.Auth](anna.Repository, auth.ID())
 		require.NoError(t, err)
-		call(anna, &a.SignUp, auth.Login{Name: "annabel", Password: "correct horse battery"})
+		call(anna, &a.SignUp, auth.Login{Name: "zoë", Password: "correct horse battery"})
+		require.Equal(t, "zoë", bert.clan().Members[0].Name)
+		require.NoError(t, w.RenameAccount(anna.Session().Account, "annabel"))
+		w.Advance(time.Second)
 		require.Equal(t, "annabel", bert.clan().Members[0].Name)
 
 		account := anna.Session().Account

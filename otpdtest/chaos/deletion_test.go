@@ -67,7 +67,8 @@ func TestDeletedPlayerGoesOnAndTheGoodsAreAccountedFor(t *testing.T) {
 
 	// The first message is delivered while the deletion begins, and a crash interrupts that.
 	hasty := step{Event: act.Event, Pause: 10 * time.Millisecond}
-	for _, crashAfter := range []time.Duration{20 * time.Millisecond, 110 * time.Millisecond, 160 * time.Millisecond, 5 * time.Second} {
+	const ms = time.Millisecond
+	for _, crashAfter := range []time.Duration{20 * ms, 110 * ms, 160 * ms, 5 * time.Second} {
 		first = do.ID{}
 		deletion := cause(deleteAccount, 0)
 		deletion.Pause = crashAfter

@@ -54,7 +54,8 @@ func (s *store) watchListed(result []byte) {
 
 // get returns a row, which has no class if it does not exist.
 func (s *store) get(id do.ID) classRow {
-	results, err := s.Memory.Do(context.Background(), s.schema, []database.Op{{Kind: database.OpGet, ID: id, All: true}})
+	get := database.Op{Kind: database.OpGet, ID: id, All: true}
+	results, err := s.Memory.Do(context.Background(), s.schema, []database.Op{get})
 	if err != nil || results[0].Err != nil {
 		return classRow{}
 	}

@@ -121,7 +121,8 @@ func explain(t testing.TB, cfg *config, seed uint64, failed result) string {
 	}
 
 	if slices.ContainsFunc(s.failed.steps, step.isDeletion) {
-		b.WriteString("\nThe goods of a deleted player are gone. To add them up, too, call WithDeleted in your check.\n")
+		b.WriteString("\nIf your check adds up goods, call WithDeleted in it. " +
+			"If it has found the id of a deleted player, add OnBeforeErase.\n")
 	}
 	if s.timedOut {
 		b.WriteString("\nThere was no time to look for fewer steps: raise -timeout.\n")

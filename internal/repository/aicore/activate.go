@@ -178,7 +178,8 @@ func (s *State) Arrived(ctx context.Context, id do.ID) (any, error) {
 	}
 	if o, game := s.Objects[id], s.Config.Registry; o != nil && game != nil &&
 		game.Schema().Class(o.Class.Name()) == nil {
-		return nil, fmt.Errorf("repository: await %s: %w: this program has not registered its class %s", id, repository.ErrNoObject, o.Class)
+		return nil, fmt.Errorf("repository: await %s: %w: this program has not registered its class %s",
+			id, repository.ErrNoObject, o.Class)
 	}
 	return nil, fmt.Errorf("repository: await %s: %w", id, repository.ErrNoObject)
 }

@@ -15,8 +15,8 @@ import (
 const (
 	// loadPage is how many rows one handler asks for at once.
 	loadPage = 1000
-	// maxLoading is the number of unanswered rows from which further handlers wait. A crowd that logs in would otherwise
-	// fill the queue of the database role, which then refuses writes, too.
+	// maxLoading is the number of unanswered rows from which further handlers wait. A crowd that logs in would
+	// otherwise fill the queue of the database role, which then refuses writes, too.
 	maxLoading = 2000
 )
 

@@ -24,7 +24,8 @@ type restorer struct {
 	afterFirst func() // nil: nobody waits for the end of the first run, or that is over
 }
 
-// lose notes that an object is gone although nobody has deleted it. Objects that this AI only sees are another one's concern.
+// lose notes that an object is gone although nobody has deleted it. Objects that this AI only sees are another
+// one's concern.
 func (s *State) lose(o *Object) {
 	if o.Runs || o.Owned {
 		if s.restorer.need = true; o.Creating == nil {

@@ -39,7 +39,8 @@ func TestAGuestsObjectsHearOfItsSignUp(t *testing.T) {
 	ann, p := w.member("ann"), w.player()
 	login, err := otpdtest.Call(p, &p.auth.Guest, auth.Resumption{})
 	require.NoError(t, err)
-	heroes := []do.ID{w.insert(&Hero{Account: login.Identity.Account}), w.insert(&Hero{Account: login.Identity.Account})}
+	owner := login.Identity.Account
+	heroes := []do.ID{w.insert(&Hero{Account: owner}), w.insert(&Hero{Account: owner})}
 
 	_, err = otpdtest.Call(p, &p.auth.SignUp, auth.Login{Name: "Ann", Password: password})
 	require.ErrorIs(t, err, wire.CodeUnique)

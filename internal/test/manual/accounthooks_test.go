@@ -58,7 +58,8 @@ func TestADeletedMemberLeavesItsClan(t *testing.T) {
 	var repo *ai.Repository
 	r := do.NewRegistry()
 	require.NoError(t, errors.Join(auth.Register(r), accounts.Register(r),
-		r.Behave(func() *ClansmanAI { return &ClansmanAI{repo: repo} }), r.Behave(func() *ClanAI { return new(ClanAI) })))
+		r.Behave(func() *ClansmanAI { return &ClansmanAI{repo: repo} }),
+		r.Behave(func() *ClanAI { return new(ClanAI) })))
 	w := otpdtest.New(t, r)
 	repo = w.AI("game")
 

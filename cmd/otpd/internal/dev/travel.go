@@ -14,7 +14,8 @@ import (
 // copyDir is the data directory for Config.Now. claimFolder removes it.
 const copyDir = buildDir + "/copy"
 
-var errTravelsWithPostgres = errors.New("--now copies only SQLite, but the setting db names PostgreSQL: " +
+var errTravelsWithPostgres = errors.New("--now copies the SQLite database in " + dataDir +
+	", and never runs on PostgreSQL or another database that the setting db names: " +
 	"take db out of " + configFile + " and of the environment, and set OTPD_DB only in production")
 
 // clockLog matches the line in which the game says that it has taken the world's time.
@@ -31,7 +32,7 @@ func (s *session) travel(ctx context.Context, settings *daemon.Config) (time.Dur
 	settings.BackupEvery, settings.BackupDir, settings.BackupTo, settings.BackupKey = 0, "", "", ""
 
 	// The minutes of a first build must not pass in the world. The next one is quick, and reports any errors.
-	s.say("Compiling the game before the clock starts.")
+	s.say("Compiling the game. The clock starts a few seconds before the game does.")
 	compile(ctx, s.Package, 0, s.Debug)
 
 	s.say("It is %s in a copy of the world, which is thrown away at the end. Commands reach it with --data %s.",
