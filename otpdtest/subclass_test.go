@@ -124,7 +124,7 @@ func TestCopiesByABaseClassHaveTheRightFields(t *testing.T) {
 			id, err := r.CreateStored(ctx, obj, ai.Place{})
 			require.NoError(t, err)
 			_, err = ai.Load[Wall](ctx, r, id)
-			require.ErrorContains(t, err, "not Wall")
+			require.ErrorContains(t, err, "it is no Wall")
 			row, err := ai.Load[Placed](ctx, r, id)
 			require.NoError(t, err)
 			require.EqualValues(t, 4, row.Object.Chunk)

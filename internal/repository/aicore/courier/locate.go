@@ -220,8 +220,8 @@ func (v *visit) placesAbove(ctx context.Context, at do.Location) (chain []do.Loc
 }
 
 // loadsTarget is called when a method has failed with err. It reports whether that ran on a row, and the target is in
-// memory now. Somebody may have loaded it meanwhile. And if the method needs more than the row of an object that is on no
-// map, such as a clan, nothing else might ever load that.
+// memory now. Somebody may have loaded it meanwhile. And if the method needs more than the row of an object that is on
+// no map, such as a clan, nothing else might ever load that.
 func (v *visit) loadsTarget(ctx context.Context, b *batch, err error) bool {
 	if b.at.whereabouts != inRow || b.at.active {
 		return false
