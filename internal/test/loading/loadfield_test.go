@@ -126,6 +126,20 @@ func TestLoadFieldWorksIfAnotherProcessGivesTheMemberItsOwner(t *testing.T) {
 	require.NotNil(t, client.Find[Clan](c, id))
 }
 
+func TestClanGoesToTheProcessThatRunsItsMember(t *testing.T) {
+	w := newWorld(t)
+	id, north := w.storedClan(), w.AI("north")
+	w.SetLink("north", otpdtest.Link{RoundTrip: 100 * time.Millisecond})
+	anna := w.insert(&Member{Clan: id})
+
+	w.Do(w.game, func(ctx context.Context) error { // this process owns the member, and so knows its clan first
+		_, err := w.game.Activate(ctx, anna, ai.Place{AI: north.Channel()})
+		return err
+	})
+	w.Advance(time.Second)
+	require.NotNil(t, ai.Find[Clan](north, id))
+}
+
 func TestPlainWatchLoadsNothing(t *testing.T) {
 	w := newWorld(t)
 	id := w.storedClan()
@@ -219,4 +233,19 @@ func TestLoadNeedsWatchAndIsInNoSchema(t *testing.T) {
 	r := do.NewRegistry()
 	require.NoError(t, r.Class(Member{}))
 	require.NotContains(t, string(r.Schema().Text()), "load")
+}
+
+func TestLoadFieldLeavesAChildToItsParent(t *testing.T) {
+	w := newWorld(t)
+	clan := w.storedClan()
+	var banner do.ID
+	w.Do(w.game, func(ctx context.Context) error {
+		rows, err := ai.Select[Banner](ctx, w.game, ai.Order{}, nil, 1)
+		banner = rows[0].ID
+		return err
+	})
+
+	w.Expect("is loaded with that")
+	w.login("anna", w.game, w.insert(&Member{Clan: banner}))
+	require.False(t, w.isActive(clan))
 }

@@ -123,7 +123,11 @@ func TestHandlerMayGoOnIfARefusedCreateWaitHasUndoneNothingElse(t *testing.T) {
 		"a wait inside Atomic has sent the earlier change": func(ctx context.Context, k *kennels) error {
 			k.pay()
 			_ = ai.Atomic(ctx, func(ctx context.Context) error {
-				return errors.Join(k.adopt(ctx, k.roomy), k.buy(ctx, k.full))
+				if err := k.adopt(ctx, k.roomy); err != nil {
+					return err
+				}
+				k.pay()
+				return k.adopt(ctx, k.full)
 			})
 			return nil
 		},

@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/otpdtest"
 	"github.com/otpd/otpd/server"
 )
@@ -131,6 +132,53 @@ func TestWellKnownObjectIsBackAfterACrash(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestAlarmOfTheShopWaitsForASlowRestore(t *testing.T) {
+	w := otpdtest.New(t, nil)
+	g := startTown(w, "town", func(ctx context.Context, repo *ai.Repository) error {
+		if ai.Find[Shop](repo, shopID) != nil {
+			return nil
+		}
+		return errors.Join(repo.Sleep(ctx, 8*time.Second), createShop(ctx, repo))
+	})
+	w.Advance(10 * time.Second)
+	w.Do(g.repo, func(context.Context) error {
+		return ai.Find[Shop](g.repo, shopID).Restock.Set(g.repo.Now().Add(time.Second))
+	})
+
+	w.RestartDaemon()
+	w.Advance(time.Minute) // the method would fail on the row, and that would be logged
+	require.Len(t, ai.FindAll[Banner](g.repo), 1)
+}
+
+// A whole server lets players in at that moment.
+func TestFirstRestoreEndsWithTheShopLoaded(t *testing.T) {
+	w := newWorld(t)
+	w.Do(w.game, func(context.Context) error { _, err := ai.InsertAs(w.game, &Hall{}, shopID); return err })
+
+	registry := do.NewRegistry()
+	require.NoError(t, classes(registry))
+	var town *ai.Repository
+	var found []bool
+	restored := func() { found = append(found, ai.Find[Hall](town, shopID) != nil) }
+	runs := 0
+	town, err := ai.Connect(repository.WithRestored(w.Context("town"), restored), ai.Config{
+		Registry: registry, RestoreAtStart: true,
+		Restore: func(ctx context.Context, repo *ai.Repository) error {
+			runs++
+			require.Empty(t, found)
+			if ai.Find[Hall](repo, shopID) != nil {
+				return nil
+			}
+			return repo.CreateWait(ctx, &Hall{}, ai.Place{ID: shopID})
+		},
+	})
+	require.NoError(t, err)
+
+	w.Advance(time.Second)
+	require.Equal(t, 2, runs)
+	require.Equal(t, []bool{true}, found)
 }
 
 // What Restore does for a new object must not be done again for the stored one.
