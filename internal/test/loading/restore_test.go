@@ -143,11 +143,11 @@ func TestAlarmOfTheShopWaitsForASlowRestore(t *testing.T) {
 		return errors.Join(repo.Sleep(ctx, 8*time.Second), createShop(ctx, repo))
 	})
 	w.Advance(10 * time.Second)
-	w.Do(g.repo, func(context.Context) error {
-		return ai.Find[Shop](g.repo, shopID).Restock.Set(g.repo.Now().Add(time.Second))
-	})
 
 	w.RestartDaemon()
+	w.Advance(4 * time.Second)
+	require.Nil(t, ai.Find[Shop](g.repo, shopID))
+	w.Do(g.repo, func(context.Context) error { return ai.To[Shop](g.repo, shopID).Restock.Set(g.repo.Now()) })
 	w.Advance(time.Minute) // the method would fail on the row, and that would be logged
 	require.Len(t, ai.FindAll[Banner](g.repo), 1)
 }
