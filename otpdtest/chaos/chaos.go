@@ -99,11 +99,19 @@ func playSeed(t testing.TB, cfg *config, seed uint64) result {
 	if second.knowsDeletions {
 		return first
 	}
-
-	if second.failure == nil {
-		t.Logf("chaos: seed %d fails only when an account is deleted, so the worlds delete none. Call WithDeleted "+
-			"where your check adds up goods, and pass otpdtest.FailOnAdviceOf(%q). The failure: %s",
-			seed, deletionsSince, first.failure.text)
+	if second.failure != nil {
+		return second
 	}
+
+	// A failure that comes and goes by itself must not pass for that of the deletion.
+	for range confirmations {
+		if again := play(t, cfg, seed, first.steps); again.failure == nil || again.failure.kind != first.failure.kind {
+			return first
+		}
+	}
+
+	t.Logf("chaos: seed %d fails only when an account is deleted, so the worlds delete none. Call WithDeleted "+
+		"where your check adds up goods, and pass otpdtest.FailOnAdviceOf(%q). The failure: %s",
+		seed, deletionsSince, first.failure.text)
 	return second
 }
