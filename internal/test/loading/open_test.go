@@ -52,6 +52,33 @@ func TestActivateWaitsForAnObjectAndItsChildren(t *testing.T) {
 	})
 }
 
+func TestActivateReturnsWithoutChildrenThatTakeTooLong(t *testing.T) {
+	w := newWorld(t)
+	id := w.storedClan()
+
+	returned := false
+	require.NoError(t, w.game.Do(func(ctx context.Context) error {
+		_, err := w.game.Activate(ctx, id, ai.Place{})
+		returned = true
+		return err
+	}))
+	for range 100 {
+		if ai.Find[Clan](w.game, id) == nil {
+			w.Advance(time.Millisecond)
+		}
+	}
+
+	w.SetDatabaseLink(otpdtest.Link{Loss: 1})
+	w.Advance(4900 * time.Millisecond)
+	require.False(t, returned)
+	w.Advance(200 * time.Millisecond)
+	require.True(t, returned)
+
+	w.SetDatabaseLink(otpdtest.Link{})
+	w.Advance(time.Second)
+	require.Len(t, ai.In[Banner](w.game, id), 3)
+}
+
 func TestSecondActivateLoadsWhatTheFirstWasRefused(t *testing.T) {
 	w := newWorld(t)
 	full := &Street{Capacity: map[string]uint32{"Ledger": 0}}
