@@ -66,8 +66,7 @@ func (r *Repository) OwnerOf(ctx context.Context, id do.ID) (do.Channel, error) 
 
 // AIOf returns the AI that runs an object, its own or its parent's, or a zero channel.
 func (r *Repository) AIOf(ctx context.Context, id do.ID) (do.Channel, error) {
-	b, err := answer[wire.GetAIResp](ctx, r, id, func(c uint32) wire.Body { return &wire.GetAI{Context: c, DO: id} })
-	return b.AI, err
+	return r.core.AIOf(ctx, id)
 }
 
 // ClassOf returns the class of an object, even if it is only in the database.
