@@ -44,9 +44,15 @@ type emptyServer struct {
 }
 
 func newEmptyServer(t *testing.T) emptyServer {
-	log := slog.New(slog.DiscardHandler)
 	db, err := sqldb.Open(t.Context(), "sqlite:"+filepath.Join(t.TempDir(), "db"))
 	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, db.Close()) })
+	return newEmptyServerOn(t, db)
+}
+
+// newEmptyServerOn is for daemons that share a database. A server reads that in the background from its start.
+func newEmptyServerOn(t *testing.T, db *sqldb.Backend) emptyServer {
+	log := slog.New(slog.DiscardHandler)
 	director, err := messagedirector.New(messagedirector.Config{Log: log})
 	require.NoError(t, err)
 	access := Access{
@@ -56,10 +62,7 @@ func newEmptyServer(t *testing.T) emptyServer {
 		Log: log, Key: testKey, Database: db, Director: director, Patience: time.Minute,
 		States: func() []State { return nil }, Access: access,
 	})
-	t.Cleanup(func() {
-		s.Close()
-		require.NoError(t, db.Close())
-	})
+	t.Cleanup(s.Close)
 	return emptyServer{s, t}
 }
 

@@ -15,8 +15,9 @@ import (
 // During an outage, a daemon goes by the logins that it has accepted lately.
 func TestAnOutageDoesNotBringBackARemovedOrDemotedOperator(t *testing.T) {
 	t.Parallel()
-	first, second := newEmptyServer(t), newEmptyServer(t)
-	first.Cluster, second.Database = pair{second.Server}, first.Database
+	first := newEmptyServer(t)
+	second := newEmptyServerOn(t, first.Database)
+	first.Cluster = pair{second.Server}
 	tokens := map[string]string{}
 	for _, name := range []string{"removed", "demoted", "kept"} {
 		first.add(name, api.RoleDeveloper)
