@@ -73,7 +73,7 @@ func (p *barePort) meet(below *tcpConn) {
 
 // handshake reads the PROXY header of a trusted proxy, and then does the TLS handshake if the endpoint has TLS.
 func (p *barePort) handshake(below *tcpConn) (net.Conn, error) {
-	_ = below.SetDeadline(time.Now().Add(p.l.cfg.StreamTimeout))
+	below.allow(p.l.cfg.StreamTimeout)
 	defer func() { _ = below.SetDeadline(time.Time{}) }()
 	if below.proxied {
 		if err := below.readProxy(); err != nil {
@@ -87,7 +87,7 @@ func (p *barePort) handshake(below *tcpConn) (net.Conn, error) {
 		return below, nil
 	}
 	below.work = p.l.gate
-	below.work.begin()
+	below.takeTurn()
 	defer below.met()
 	conn := tls.Server(below, p.conf)
 	return conn, conn.Handshake()

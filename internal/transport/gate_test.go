@@ -2,6 +2,7 @@ package transport
 
 import (
 	"context"
+	"crypto/tls"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -45,4 +46,26 @@ func TestListenersShareTheirPlaces(t *testing.T) {
 	busy.rest()
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 	require.NoError(t, dial(t.Context()))
+}
+
+func TestAWaitForAPlaceDoesNotUseUpTheClientsTime(t *testing.T) {
+	t.Parallel()
+	const limit = 3 * time.Second
+
+	places := make(Places, 1)
+	l, cert := serveWeb(t, WebConfig{}, func(c *ListenConfig) {
+		c.Places, c.StreamTimeout = places, limit
+		c.TLS.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
+			go func() { // another handshake gets the place that this one has now
+				places <- struct{}{}
+				time.AfterFunc(limit, func() { <-places })
+			}()
+			time.Sleep(50 * time.Millisecond)
+			return nil, nil
+		}
+	})
+
+	conn, err := DialWebSocket(t.Context(), "wss://"+l.Addr().String(), Pinned(Pin(cert)))
+	require.NoError(t, err)
+	require.NoError(t, conn.Close(0, ""))
 }

@@ -477,10 +477,27 @@ type tcpConn struct {
 
 	peeked []byte // Owned by the reader. What was read to find out about the PROXY protocol and TLS, and is read again
 
-	work *gate // has a place for this one until its first request has come. Then nil
+	work *gate     // has a place for this one until its first request has come. Then nil
+	due  time.Time // of that request
 }
 
-// met ends what begin has begun, for good.
+// allow gives the client some time for its handshake and its first request.
+func (c *tcpConn) allow(d time.Duration) {
+	c.due = time.Now().Add(d)
+	_ = c.SetDeadline(c.due)
+}
+
+// takeTurn waits for a place at the gate. The client's time stands still meanwhile: a busy daemon would otherwise drop
+// the handshakes that it has half done.
+func (c *tcpConn) takeTurn() {
+	if c.work != nil {
+		left := time.Until(c.due)
+		c.work.begin()
+		c.allow(left)
+	}
+}
+
+// met ends what takeTurn has begun, for good.
 func (c *tcpConn) met() {
 	if c.work != nil {
 		c.work.rest()
@@ -497,7 +514,7 @@ func (c *tcpConn) Read(p []byte) (int, error) {
 		return c.prompt.Read(p)
 	}
 	c.work.rest()
-	defer c.work.begin()
+	defer c.takeTurn()
 	return c.TCPConn.Read(p)
 }
 
@@ -507,7 +524,7 @@ func (c *tcpConn) Write(p []byte) (int, error) {
 		return c.prompt.Write(p)
 	}
 	c.work.rest()
-	defer c.work.begin()
+	defer c.takeTurn()
 	return c.TCPConn.Write(p)
 }
 

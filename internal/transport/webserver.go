@@ -311,9 +311,9 @@ func (s *webSockets) accept() {
 
 // meet serves a client that asks for a WebSocket, and gives others to the HTTP server.
 func (s *webSockets) meet(below *tcpConn) {
-	_ = below.SetDeadline(time.Now().Add(s.l.cfg.StreamTimeout))
+	below.allow(s.l.cfg.StreamTimeout)
 	below.work = s.l.gate
-	below.work.begin()
+	below.takeTurn()
 	defer below.met()
 	if err := below.greet(); err != nil {
 		s.refuseHeader(below, err)
