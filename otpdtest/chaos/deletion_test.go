@@ -81,6 +81,12 @@ func TestDeletedPlayerGoesOnAndTheGoodsAreAccountedFor(t *testing.T) {
 	}
 }
 
+func TestDeletedPlayerIsBackForTheFirstCheck(t *testing.T) {
+	test := realm{}.test("act")
+	test.Check = func(t testing.TB, s *Snapshot) { require.Len(t, All[Hero](s), 2) }
+	require.Empty(t, failureOf(t, test, cause(deleteAccount, 0)))
+}
+
 func TestDeletionFailsOnlyTestsThatKnowOfIt(t *testing.T) {
 	tier.Integration(t)
 

@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -9,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/rig/tier"
 	"github.com/otpd/otpd/otpdtest"
 )
@@ -23,6 +26,7 @@ func TestWorldsStartAllOverTheWeek(t *testing.T) {
 	}
 	require.Len(t, weekdays, 7)
 	require.Greater(t, len(hours), 5)
+	require.Equal(t, "23:59:58", startOf(4, from).Format(time.TimeOnly))
 
 	test := realm{}.test("act")
 	require.Equal(t, "Mon 2200-02", play(t, configOf(t, test), 1, nil).began.Format("Mon 2006-01"))
@@ -57,11 +61,11 @@ func TestPlayersActWhileAnAlarmBecomesDue(t *testing.T) {
 			return nil
 		}
 		due = h.repo.Now().Add(7 * day)
-		return h.Wake.Set(due)
+		return errors.Join(sendIn(h.realm, day, &h.Gain, 0), sendIn(h.realm, 2*day, &h.Gain, 0), h.Wake.Set(due))
 	}
 
 	leap := cause(leapToMessage, 500*time.Millisecond)
-	leap.Event.seed = 1 // the lottery's draw comes first
+	leap.Event.seed = 2 // the third kind, after the lottery's draw and the gains
 	times := timesOf(t, setAlarm, act, leap, act, act)
 	require.WithinRange(t, times[1], due.Add(-501*time.Millisecond), due)
 	require.WithinRange(t, times[2], due, due.Add(time.Second))
@@ -73,6 +77,23 @@ func TestLeapGivesUpOnAChainThatCatchesUp(t *testing.T) {
 	require.Nil(t, r.failure)
 	require.Regexp(t, `skips \d+m\w*, and no further because of Hero.Relay`, r.journal[1].text)
 	require.Contains(t, strings.Join(r.log, ""), "Hero.Relay repeats too often")
+}
+
+func TestLeapGoesOnPastAStuckMessage(t *testing.T) {
+	test := realm{act: func(h *HeroAI, _ int64) error {
+		return ai.To[Lottery](h.repo, do.WellKnown(99)).Draw.Send(none{}) // nobody creates that root
+	}}.test("act")
+	test.Check, test.Allow = func(testing.TB, *Snapshot) {}, []string{"Lottery.Draw"}
+	r := play(t, configOf(t, test), 1, []step{act, cause(leapDays, 3*day)})
+
+	require.Equal(t, "the clock skips 3d", r.journal[1].text)
+}
+
+func TestLeapWaitsForActionsThatAreUnderWay(t *testing.T) {
+	r := play(t, configOf(t, realm{}.test("act")), 1, []step{{Event: act.Event}, cause(leapDays, day)})
+
+	require.Nil(t, r.failure)
+	require.Equal(t, []error{nil}, r.journal[0].outcomes)
 }
 
 func TestLeapEndsAnOutageFirst(t *testing.T) {
