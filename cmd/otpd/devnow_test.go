@@ -151,7 +151,7 @@ func TestDevPlaysAtAnotherDate(t *testing.T) {
 
 	p.develop("otpd dev")
 	require.NoDirExists(t, throwaway)
-	isAfter(began.Truncate(time.Second), p.gameTime())
+	require.WithinRange(t, p.gameTime(), began.Truncate(time.Second), time.Now())
 	p.interrupt()
 }
 
