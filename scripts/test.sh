@@ -13,9 +13,9 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 # make test. These stages need only Go, and install nothing.
 quick=(format vet short daemon)
-# make test-integration. Its tests mostly wait for processes and timers, so the linters run beside them. The stage race
-# comes last, alone.
-linters=(tidy shellcheck c python pages typescript golangci staticcheck)
+# make test-integration. Its tests mostly wait for processes and timers, so the linters run beside them, and so does the
+# compiler for the stage race. That stage comes last, alone.
+linters=(tidy shellcheck c python pages typescript golangci staticcheck race-build)
 integration=(tests compat native csharp godot panda3d deploy)
 # What make test-all adds to both.
 long=(long workers race-all race-processes systems release sim fuzz mutants)
@@ -250,16 +250,24 @@ with_goroutines() {
 # debug information.
 race_test() { go_test -race -gcflags=all=-dwarf=false -shuffle=on -timeout 30m "$@"; }
 
-# race_short PATTERN FLAG... runs the short tests of the packages with goroutines, except for those that end in a
-# pattern, with the race detector.
-race_short() {
+# race_compile PATTERN compiles the packages with goroutines for the race detector, except for those that end in a
+# pattern. It leaves them in the array packages.
+race_compile() {
 	read_packages without "$1" with_goroutines
 	compile -race -gcflags=all=-dwarf=false "${packages[@]}"
+}
+
+# race_short PATTERN FLAG... runs the short tests of those packages.
+race_short() {
+	race_compile "$1"
 	RAPID_SEED=${RAPID_SEED:-1} race_test -short -p "$processors" "${@:2}" "${packages[@]}"
 }
 
 # These take too long with the detector. The stage race-processes has them.
 slow_in_a_race='cmd/otpd|database/sqldb|otpdtest'
+not_in_the_stage_race="$slow_in_a_race|aicore|otpdtest/chaos|(bench|examples|internal/test|internal/rig)(/.*)?"
+
+stage_race-build() { race_compile "$not_in_the_stage_race"; }
 
 # Only where a race would be one in a server or a client: not in games, measuring tools or the AI's pure core, and not
 # in the slower tests that drive a core from one goroutine, or count allocations. The stage race-all has those, too.
@@ -267,7 +275,7 @@ stage_race() {
 	local pure='Scenarios|StoredScenarios|ExplainAgrees|NothingIsLeftOfSessions|Views.*BecomeExact|SmallValuesSave'
 	pure+='|ASlowLinkFinds|AHealthyClientIsNotThrottled|ABudget|FogKeeps|WaitlistsFollow|LatestValuesAgainst'
 	pure+='|KeptTransactionsAreBounded|.*AllocatesLinearly|Chaos$'
-	race_short "$slow_in_a_race|aicore|otpdtest/chaos|(bench|examples|internal/test|internal/rig)(/.*)?" -skip "^Test($pure)"
+	race_short "$not_in_the_stage_race" -skip "^Test($pure)"
 }
 
 # The stages that make test-all adds.
