@@ -1,4 +1,4 @@
-// The admin API: docs/operations/admin-api.md. This file has every route that the page uses.
+// The admin API: docs/operations/admin-api.md. A view may keep further routes in its own file, with get and change.
 import { signal } from './signal.js'
 
 /** @import * as T from './shapes.js' */
@@ -37,7 +37,7 @@ export const refusal = error => error instanceof Refusal ? error : new Refusal(-
  * @param {number} [patience] in ms
  * @returns {Promise<any>}
  */
-async function request(method, path, query, body, patience = timeout) {
+export async function request(method, path, query, body, patience = timeout) {
   const url = new URL(`../api/v1/${path}`, location.href) // relative, for a proxy that adds a prefix
   for (const [name, value] of Object.entries(query)) {
     if (value !== undefined && value !== '') url.searchParams.set(name, String(value))
@@ -68,10 +68,10 @@ async function request(method, path, query, body, patience = timeout) {
 export let answeredAt = 0
 
 /** @type {(path: string, query?: Query) => Promise<any>} */
-const get = (path, query = {}) => request('GET', path, query)
+export const get = (path, query = {}) => request('GET', path, query)
 
 /** @type {(method: string, path: string, body?: unknown, query?: Query) => Promise<any>} */
-const change = (method, path, body, query = {}) =>
+export const change = (method, path, body, query = {}) =>
   request(method, path, query, body).finally(() => changes.set(changes.value + 1))
 
 const part = encodeURIComponent
