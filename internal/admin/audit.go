@@ -32,6 +32,15 @@ type Change struct {
 	Filing record.Filing // the player in whose record it belongs
 }
 
+// Unchanged is what the function of [Request.Audit] returns if it had nothing to change, and says why. The request
+// succeeds, but its entry has the outcome refused.
+type Unchanged string
+
+func (why Unchanged) Error() string { return "nothing was changed: " + string(why) }
+
+// ErrAlreadySo is for a request that asks for what is in force.
+const ErrAlreadySo Unchanged = "it was so already"
+
 // auditID returns a new id. Such ids are in the order of their times.
 func auditID(now time.Time) do.ID { return keyedAuditID(now, rand.Uint64()) }
 
@@ -57,6 +66,10 @@ func (r *Request) Audit(c Change, apply func(c *Change) error) error {
 	c.fill(&e)
 	if e.Outcome = string(OutcomeOf(err)); err != nil {
 		e.Error = err.Error()
+	}
+	if _, ok := errors.AsType[Unchanged](err); ok {
+		e.Outcome = string(api.OutcomeRefused)
+		err = nil
 	}
 	s.Log.Info("change by an operator", "operator", e.Operator, "action", e.Action, "target", e.Target, "outcome", e.Outcome, "entry", e.ID)
 	if s.backlog.reason() != nil || s.writeAudit(s.ctx, e) != nil {
@@ -219,11 +232,16 @@ func (s *Server) auditLog(r *Request) (any, error) {
 	} else if name, err := accountrow.Spelled(target); err == nil {
 		target = name
 	}
-	rows, more, err := s.Database.Audit(r.Context(), sqldb.AuditFilter{
+	filter := sqldb.AuditFilter{
 		Operator: r.Param("operator"), Action: r.Param("action"), Target: target, Before: r.Param("after"),
 		Limit: limit, Size: MaxPageBytes,
 		Player: r.EntriesOfTarget(r.Param("target")),
-	})
+	}
+	if r.Param("partial") == "true" {
+		return r.searchAudit(filter)
+	}
+
+	rows, more, err := s.Database.Audit(r.Context(), filter)
 	if err != nil {
 		return nil, err
 	}
@@ -231,20 +249,25 @@ func (s *Server) auditLog(r *Request) (any, error) {
 	if more {
 		out.Next = rows[len(rows)-1].ID
 	}
+	for _, e := range rows {
+		out.Entries = append(out.Entries, showAuditEntry(e))
+	}
+	return out, nil
+}
+
+func showAuditEntry(e sqldb.AuditEntry) api.AuditEntry {
 	value := func(text string) json.RawMessage {
 		if text == "" {
 			return nil
 		}
 		return api.JSONOf(text, false)
 	}
-	for _, e := range rows {
-		id, _ := do.ParseID(e.ID) // it is only shown
-		out.Entries = append(out.Entries, api.AuditEntry{
-			ID: id, Time: e.Time, Operator: e.Operator, Address: e.Address, Action: e.Action, Target: e.Target,
-			Old: value(e.Old), New: value(e.New), Outcome: api.Outcome(e.Outcome), Error: e.Error,
-		})
+
+	id, _ := do.ParseID(e.ID) // it is only shown
+	return api.AuditEntry{
+		ID: id, Time: e.Time, Operator: e.Operator, Address: e.Address, Action: e.Action, Target: e.Target,
+		Old: value(e.Old), New: value(e.New), Outcome: api.Outcome(e.Outcome), Error: e.Error,
 	}
-	return out, nil
 }
 
 // ErrPartlyDeleted keeps the audit log from calling a failed deletion refused, as if nothing had changed.

@@ -50,6 +50,7 @@ func parseMessageState(text string) (messagerow.State, error) {
 
 // messageFilter is the parameters of a list. Its zero members select all.
 type messageFilter struct {
+	id     do.ID
 	state  messagerow.State
 	target do.ID
 	kind   string
@@ -66,7 +67,7 @@ func (r *Request) messageFilter() (f messageFilter, err error) {
 		return f, err
 	}
 
-	for name, id := range map[string]*do.ID{"target": &f.target, "after": &f.after} {
+	for name, id := range map[string]*do.ID{"id": &f.id, "target": &f.target, "after": &f.after} {
 		if r.Param(name) == "" {
 			continue
 		}
@@ -102,7 +103,39 @@ func (f *messageFilter) queries(class *do.Class) (ops []database.Op) {
 }
 
 func (f *messageFilter) matches(m *messagerow.Row) bool {
-	return (f.state == "" || m.State == f.state) && (f.kind == "" || m.Name() == f.kind)
+	return (f.state == "" || m.State == f.state) && (f.kind == "" || m.Name() == f.kind) &&
+		(f.target.IsZero() || m.Target == f.target)
+}
+
+// read returns the message with the filter's id, or else the results of its queries.
+func (f *messageFilter) read(r *Request, class *do.Class) (rows []messagerow.Row, err error) {
+	if !f.id.IsZero() {
+		row, of, err := r.Server.LoadRow(r.Context(), f.id)
+		switch {
+		case err == nil && messagerow.Is(of):
+			return []messagerow.Row{messagerow.Read(row)}, nil
+		case IsNotFound(err):
+			return nil, nil
+		}
+		return nil, err
+	}
+
+	for _, op := range f.queries(class) {
+		found, err := r.Server.ReadRows(r.Context(), op)
+		if err != nil {
+			return nil, err
+		}
+		for _, row := range found.Rows {
+			rows = append(rows, messagerow.Read(&wire.DBObject{DO: row.ID, Row: row.Version, Fields: row.Fields}))
+		}
+	}
+	return rows, nil
+}
+
+// seenMessage returns the code of a message as support sees it. A further attempt that fails does not change the code.
+func seenMessage(m *messagerow.Row) string {
+	shown := belongings.ShowMessage(m)
+	return SeenCode(m.ID, m.State, shown.Due.UnixNano(), shown.Args)
 }
 
 func (s *Server) listMessages(r *Request) (any, error) {
@@ -119,15 +152,9 @@ func (s *Server) listMessages(r *Request) (any, error) {
 		return api.Messages{}, nil
 	}
 
-	var rows []messagerow.Row
-	for _, op := range filter.queries(class) {
-		found, err := s.ReadRows(r.Context(), op)
-		if err != nil {
-			return nil, err
-		}
-		for _, row := range found.Rows {
-			rows = append(rows, messagerow.Read(&wire.DBObject{DO: row.ID, Row: row.Version, Fields: row.Fields}))
-		}
+	rows, err := filter.read(r, class)
+	if err != nil {
+		return nil, err
 	}
 
 	// A message whose state has changed between two queries may be there twice.
@@ -141,6 +168,11 @@ func (s *Server) listMessages(r *Request) (any, error) {
 	}
 	rows = slices.DeleteFunc(rows, func(m messagerow.Row) bool { return !filter.matches(&m) })
 	page.Messages = r.ShowMessages(schema, rows)
+	if r.Operator.Role.Includes(api.RoleSupport) {
+		for i := range rows {
+			page.Messages[i].Seen = seenMessage(&rows[i])
+		}
+	}
 	return page, nil
 }
 
@@ -235,7 +267,15 @@ func (r *Request) changeMessages(action string, states []messagerow.State, write
 	if err != nil {
 		return nil, err
 	}
-	wanted := func(s messagerow.State) bool { return slices.Contains(states, s) && (only == "" || s == only) }
+	objection := func(m *messagerow.Row) string {
+		switch {
+		case !slices.Contains(states, m.State), only != "" && m.State != only:
+			return "its state is " + string(m.State)
+		case len(asked.Seen) > 0 && !slices.Contains(asked.Seen, seenMessage(m)):
+			return "it has changed since it was listed"
+		}
+		return ""
+	}
 
 	w, err := r.World()
 	if err != nil {
@@ -249,7 +289,7 @@ func (r *Request) changeMessages(action string, states []messagerow.State, write
 
 	var answer api.ChangedMessages
 	err = r.Audit(Change{Action: action, New: asked.IDs}, func(entry *Change) error {
-		InLanes(r.Context(), len(changes), func(i int) { changes[i].apply(w, wanted, write) })
+		InLanes(r.Context(), len(changes), func(i int) { changes[i].apply(w, objection, write) })
 
 		var done []messagerow.Row
 		var failed error
@@ -266,6 +306,9 @@ func (r *Request) changeMessages(action string, states []messagerow.State, write
 
 		entry.noteMessages(done)
 		answer.Messages = r.ShowMessages(w.Schema, done)
+		if failed == nil && len(done) == 0 {
+			return Unchanged(answer.Skipped[0].Why)
+		}
 		if failed == nil {
 			entry.New = nil
 		} else if len(done) > 0 {
@@ -290,8 +333,9 @@ func (c *Change) noteMessages(done []messagerow.Row) {
 	}
 }
 
-// apply reads the message and writes it. If the game has tried it in between, it looks again.
-func (c *messageChange) apply(w *belongings.World, wanted func(messagerow.State) bool, write messageWrite) {
+// apply reads the message and writes it, unless there is an objection. If the game has tried it in between, it looks
+// again.
+func (c *messageChange) apply(w *belongings.World, objection func(*messagerow.Row) string, write messageWrite) {
 	for range MaxAttempts {
 		row, err := w.Get(c.id)
 		switch {
@@ -307,8 +351,8 @@ func (c *messageChange) apply(w *belongings.World, wanted func(messagerow.State)
 		}
 
 		m := row.Message()
-		if !wanted(m.State) {
-			c.skipped = "its state is " + string(m.State)
+		c.skipped = objection(&m)
+		if c.skipped != "" {
 			return
 		}
 

@@ -101,7 +101,7 @@ func (s *Server) say(r *Request) (any, error) {
 	}
 	reached := api.Reached{Event: event.Class.Name() + "." + event.Name}
 	text := fields.AppendString(nil, say.Text)
-	if say.Text == "" {
+	if IsBlank(say.Text) {
 		return nil, Errorf(http.StatusBadRequest, "the message is empty")
 	} else if err := event.Type.Check(text); err != nil {
 		return nil, Errorf(http.StatusBadRequest, "the message does not fit %s: %v", reached.Event, err)
@@ -122,6 +122,9 @@ func (s *Server) say(r *Request) (any, error) {
 	return reached, r.Audit(change.ofPlayer(p, list), func(*Change) error {
 		for _, c := range to {
 			r.Bus().Send(c, &wire.SendFields{DO: dog, Fields: fields.MapOf(fields.Pair{Number: event.Number, Value: text})})
+		}
+		if list.Online+len(list.Silent) == 0 {
+			return Unchanged("nobody was online")
 		}
 		return nil
 	})

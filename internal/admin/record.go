@@ -159,7 +159,7 @@ func (s *Server) addNote(r *Request) (any, error) {
 		return nil, err
 	}
 	text := strings.TrimSpace(asked.Text)
-	if text == "" || len(text) > maxNote {
+	if IsBlank(text) || len(text) > maxNote {
 		return nil, Errorf(http.StatusBadRequest, "a note has 1 to %d bytes", maxNote)
 	}
 	a, err := r.Account(r.Param("account"))

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 	"unicode"
@@ -32,7 +33,7 @@ func (s *Service) loginSubject() admin.Subject {
 		},
 		{
 			Method: "DELETE", Path: "/accounts/{account}/logins", Role: api.RoleSupport, Handle: s.unlinkLogin,
-			Summary: "Unlinks the login with `issuer` and `subject`." + staff,
+			Summary: "Unlinks the login with `issuer` and `subject`. Takes `seen`." + staff,
 		},
 	}}
 }
@@ -200,7 +201,8 @@ func (s *Service) unlinkLogin(r *admin.Request) (any, error) {
 
 		for _, l := range logins {
 			if l.Issuer == login.Issuer && l.Subject == login.Subject {
-				return nil
+				// The operator may have counted on another login, which is gone by now.
+				return admin.CheckSeen(r.Param("seen"), strconv.Itoa(len(logins)), "the logins of "+a.Name)
 			}
 		}
 		return admin.Errorf(http.StatusNotFound, "%s has no login %.60q of %.60q", a.Name, login.Subject, login.Issuer)

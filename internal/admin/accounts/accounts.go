@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -13,10 +14,8 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/admin"
-	"github.com/otpd/otpd/internal/admin/moderation"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/stored/accountrow"
-	"github.com/otpd/otpd/internal/stored/sanctions"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
 )
@@ -41,11 +40,11 @@ func (s *Service) accountSubject() admin.Subject {
 		},
 		{
 			Method: "PUT", Path: "/accounts/{account}/ban", Role: api.RoleModerator, Handle: s.ban,
-			Summary: "Bans an account, and ends its sessions.",
+			Summary: "Bans an account, and ends its sessions. Takes `seen`.",
 		},
 		{
 			Method: "DELETE", Path: "/accounts/{account}/ban", Role: api.RoleModerator, Handle: s.unban,
-			Summary: "Lifts a ban.",
+			Summary: "Lifts a ban. Takes `seen`.",
 		},
 		{
 			Method: "PATCH", Path: "/accounts/{account}/roles", Role: api.RoleDeveloper, Handle: s.changeRoles,
@@ -217,6 +216,9 @@ func (s *Service) changeAccount(
 		}
 		if a, unread = s.LoadAccount(r.Context(), a.DoID); unread == nil {
 			c.New = part(a.Account)
+			if c.New != nil && reflect.DeepEqual(c.Old, c.New) {
+				return admin.ErrAlreadySo
+			}
 		}
 		return nil
 	})
@@ -227,49 +229,6 @@ func (s *Service) changeAccount(
 		return nil, fmt.Errorf("the change was made, but its result cannot be shown: %w", unread)
 	}
 	return s.countSessions(r, a), nil
-}
-
-func banOf(a api.Account) any {
-	if a.Ban == nil {
-		return nil
-	}
-	return a.Ban
-}
-
-func (s *Service) ban(r *admin.Request) (any, error) {
-	var ban api.NewBan
-	if err := r.Decode(&ban); err != nil {
-		return nil, err
-	}
-	term, err := moderation.ParseTerm(ban.For)
-	if err != nil {
-		return nil, err
-	}
-	if ban.Reason == "" || len(ban.Reason) > admin.MaxReason {
-		return nil, admin.Errorf(http.StatusBadRequest,
-			"a ban needs a reason of 1 to %d bytes, which the player is told", admin.MaxReason)
-	}
-	return s.changeAccount(r, "ban", ban, banOf, func(a admin.Account) error {
-		until := sanctions.End(s.Director.Now(), term)
-		if err := moderation.CheckShortening(r, a.Name, a.Ban, until); err != nil {
-			return err
-		}
-
-		// For an operator, Auth also replaces a ban that ends later.
-		args := fields.AppendString(fields.AppendString(fields.AppendArrayHeader(nil, 3), a.Key), ban.Reason)
-		_, err := s.callAuth(r, "Ban", fields.AppendInt(args, int64(term)))
-		return err
-	})
-}
-
-func (s *Service) unban(r *admin.Request) (any, error) {
-	return s.changeAccount(r, "unban", nil, banOf, func(a admin.Account) error {
-		if a.Ban == nil {
-			return admin.Errorf(http.StatusConflict, "%s is not banned", a.Name)
-		}
-		_, err := s.callAuth(r, "Unban", fields.AppendString(nil, a.Key))
-		return err
-	})
 }
 
 // gameRole matches what Auth.SetRoles takes, and maxRoles is how many.
@@ -311,36 +270,23 @@ func (s *Service) changeRoles(r *admin.Request) (any, error) {
 	if err := checkRoles(slices.Concat(change.Add, change.Remove)); err != nil {
 		return nil, err
 	}
-	class, err := s.AccountClass(r.Context())
-	if err != nil {
-		return nil, err
-	}
 	return s.changeAccount(r, "roles", change, func(a api.Account) any { return a.Roles }, func(a admin.Account) error {
-		for {
-			roles, ban := accountrow.ReadRoles(a.StoredRoles, s.Director.Now())
-			roles = slices.DeleteFunc(append(roles, change.Add...), func(role string) bool {
+		var roles []string
+		err := s.storeRoles(r, a, func(a admin.Account) ([]string, error) {
+			old, ban := accountrow.ReadRoles(a.StoredRoles, s.Director.Now())
+			roles = slices.DeleteFunc(append(old, change.Add...), func(role string) bool {
 				return slices.Contains(change.Remove, role)
 			})
 			roles = slices.Compact(slices.Sorted(slices.Values(roles)))
 			if len(roles) > maxRoles && len(change.Add) > 0 {
-				return errRoles
+				return nil, errRoles
 			}
-			value := fields.Pair{
-				Number: class.FieldByName("Roles").Number, Value: appendStrings(nil, accountrow.WriteRoles(roles, ban)),
-			}
-			_, err := r.Bus().Ask(r.Context(), do.Control(do.RoleDatabase), func(c uint32) wire.Body {
-				return &wire.DBSet{Context: c, DO: a.DoID, Row: a.Version, Fields: fields.MapOf(value)}
-			})
-			if err == nil {
-				return s.moderation.FollowRoles(r, a.DoID, slices.Concat(change.Add, change.Remove), roles)
-			}
-			if !errors.Is(err, wire.CodeConflict) {
-				return err
-			}
-			if a, err = s.LoadAccount(r.Context(), a.DoID); err != nil {
-				return err
-			}
+			return accountrow.WriteRoles(roles, ban), nil
+		})
+		if err != nil {
+			return err
 		}
+		return s.moderation.FollowRoles(r, a.DoID, slices.Concat(change.Add, change.Remove), roles)
 	})
 }
 

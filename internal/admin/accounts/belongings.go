@@ -201,7 +201,9 @@ func (s *Service) deleteAccount(r *admin.Request) (any, error) {
 	}
 	deletion.Scores = len(standings)
 
+	present := seenDeletion(&deletion)
 	if dry == "true" {
+		deletion.Seen = present
 		search, err := findReferences(r, w, a, set.Rows, deletion.Messages)
 		if err != nil {
 			return nil, err
@@ -228,7 +230,24 @@ func (s *Service) deleteAccount(r *admin.Request) (any, error) {
 		change.New = map[string]any{"spared": belongings.IDs(set.Foreign)}
 	}
 
+	if err := admin.CheckSeen(r.Param("seen"), present, "the belongings of "+a.Name); err != nil {
+		return nil, r.Audit(change, func(*admin.Change) error { return err })
+	}
 	return awaitErasure(r, s.startErasure(r, a, set, change), deletion)
+}
+
+// seenDeletion returns the code of a preview. It leaves out what changes all the time, such as zones and messages.
+func seenDeletion(d *api.AccountDeletion) string {
+	ids := []string{d.Account.ID}
+	for _, o := range d.Objects {
+		ids = append(ids, o.ID)
+	}
+	for _, spared := range d.Spared {
+		ids = append(ids, "spared "+spared.Object.ID.String())
+	}
+
+	slices.Sort(ids)
+	return admin.SeenCode(ids)
 }
 
 // listSpared says where a deletion puts the objects of other accounts.

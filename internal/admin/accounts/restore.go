@@ -90,12 +90,17 @@ func (s *Service) restoreAccount(r *admin.Request) (any, error) {
 	}
 
 	report := x.report(plan)
+	present := admin.SeenCode(report.Name, report.Deleted, report.Objects, report.Warnings)
 	if asked.DryRun {
+		report.Seen = present
 		return report, nil
 	}
 
 	change := admin.Change{Action: restoreAction, Target: report.Name, New: x.logged(&report)}
 	err = r.Audit(change.Of(x.id), func(c *admin.Change) error {
+		if err := admin.CheckSeen(asked.Seen, present, "the data of "+report.Name); err != nil {
+			return fmt.Errorf("%w. If the player is online, ban the account first", err)
+		}
 		if err := x.check(&report); err != nil {
 			return err
 		}

@@ -60,6 +60,9 @@ func (s *Service) restoreThings(r *admin.Request) (any, error) {
 	err = r.Audit(change, func(c *admin.Change) error {
 		err := x.putBack(plan, &report)
 		c.New = x.logged(&report)
+		if err == nil && len(x.logged(&report).ids()) == 0 && len(plan.Changes) == 0 {
+			return admin.ErrAlreadySo
+		}
 		return err
 	})
 	return report, err

@@ -153,7 +153,17 @@ func (a *addition) audited(target string, asked *api.AddRequest, apply func() (r
 	return a.r.Audit(change, func(c *admin.Change) error {
 		result, err := apply()
 		c.New = entry{asked, result}
-		return err
+		if err != nil {
+			return err
+		}
+
+		if counts, toMany := result.(api.AddCounts); toMany && counts.Added+counts.Failed == 0 {
+			return admin.Unchanged("no object got it")
+		}
+		if text, _ := result.(string); text == admin.HadAlready {
+			return admin.Unchanged("the object " + text)
+		}
+		return nil
 	})
 }
 

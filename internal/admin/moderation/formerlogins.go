@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/admin"
 	"github.com/otpd/otpd/internal/operator/api"
@@ -54,13 +55,24 @@ func (s *Service) freeLogins(r *admin.Request) (any, error) {
 		return nil, err
 	}
 
+	seen, err := SeenIn(r)
+	if err != nil {
+		return nil, err
+	}
+	if seen.Named && request.Account.IsZero() {
+		return nil, admin.Errorf(http.StatusBadRequest, "seen needs an account, and not one of its logins")
+	}
+
 	// The log must not have the login, of which only a digest was kept.
 	change := admin.Change{
 		Action: "account unban", Target: owner.String(), New: map[string]string{"former_logins": "freed"},
 	}
 	var freed api.FreedLogins
 	err = r.Audit(change.Of(owner), func(*admin.Change) error {
-		answer, err := s.sanctions(r.Context(), request)
+		request.Now = s.Director.Now()
+		answer, err := s.Database.SanctionsIf(r.Context(), request, func(kept *sqldb.Terms) error {
+			return seen.check("the ban of "+owner.String(), s.inForce(kept))
+		})
 		if err != nil {
 			return err
 		}

@@ -61,7 +61,7 @@ func loggedMaintenance(terms *sqldb.Terms, players []string) *api.NewMaintenance
 }
 
 func parseMaintenance(asked api.NewMaintenance, now time.Time) (*sqldb.Terms, error) {
-	if asked.Reason == "" || len(asked.Reason) > admin.MaxReason {
+	if admin.IsBlank(asked.Reason) || len(asked.Reason) > admin.MaxReason {
 		return nil, admin.Errorf(http.StatusBadRequest,
 			"maintenance needs a reason of 1 to %d bytes, which players are told", admin.MaxReason)
 	}
@@ -82,6 +82,10 @@ func (s *Service) startMaintenance(r *admin.Request) (any, error) {
 		return nil, err
 	}
 	terms, err := parseMaintenance(asked, s.Director.Now())
+	if err != nil {
+		return nil, err
+	}
+	seen, err := SeenIn(r)
 	if err != nil {
 		return nil, err
 	}
@@ -119,7 +123,15 @@ func (s *Service) startMaintenance(r *admin.Request) (any, error) {
 		Old: loggedMaintenance(old.Maintenance, nil), New: loggedMaintenance(terms, asked.Players),
 	}
 	silent, err := restrict(r, change, func(ctx context.Context) error {
-		return s.Database.SetMaintenance(ctx, terms, staff)
+		return s.Database.SetMaintenanceIf(ctx, terms, staff, func(stored *sqldb.Terms) error {
+			if err := seen.check("the maintenance", stored); err != nil {
+				return err
+			}
+			if sameTerms(stored, terms) && slices.Equal(old.Staff, staff) {
+				return admin.ErrAlreadySo
+			}
+			return nil
+		})
 	})
 	if err != nil {
 		return nil, err
@@ -136,6 +148,10 @@ func (s *Service) startMaintenance(r *admin.Request) (any, error) {
 }
 
 func (s *Service) endMaintenance(r *admin.Request) (any, error) {
+	seen, err := SeenIn(r)
+	if err != nil {
+		return nil, err
+	}
 	if err := s.refreshRestrictions(r.Context()); err != nil {
 		return nil, err
 	}
@@ -143,10 +159,12 @@ func (s *Service) endMaintenance(r *admin.Request) (any, error) {
 	old := s.enforced.Load().Maintenance
 	change := admin.Change{Action: "maintenance end", Target: admin.Everybody, Old: loggedMaintenance(old, nil)}
 	silent, err := restrict(r, change, func(ctx context.Context) error {
-		if old == nil {
-			return admin.Errorf(http.StatusConflict, "there is no maintenance")
-		}
-		return s.Database.SetMaintenance(ctx, nil, nil)
+		return s.Database.SetMaintenanceIf(ctx, nil, nil, func(stored *sqldb.Terms) error {
+			if stored == nil {
+				return admin.Errorf(http.StatusConflict, "there is no maintenance")
+			}
+			return seen.check("the maintenance", stored)
+		})
 	})
 	return api.Maintenance{Silent: silent}, err
 }

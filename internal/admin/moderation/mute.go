@@ -55,6 +55,17 @@ func restricted(r *admin.Request, text string) (admin.Player, error) {
 	return admin.Player{ID: a.DoID, Name: a.Name}, err
 }
 
+func (s *Service) showMuted(r *admin.Request) (any, error) {
+	p, err := restricted(r, r.Param("account"))
+	if err != nil {
+		return nil, err
+	}
+	if err := s.refreshRestrictions(r.Context()); err != nil {
+		return nil, err
+	}
+	return api.Muted{ID: p.ID.String(), Name: p.Name, Mute: s.MuteOf(p.ID)}, nil
+}
+
 func (s *Service) mute(r *admin.Request) (any, error) {
 	var asked api.NewMute
 	if err := r.Decode(&asked); err != nil {
@@ -65,7 +76,7 @@ func (s *Service) mute(r *admin.Request) (any, error) {
 		return nil, admin.Errorf(http.StatusBadRequest,
 			"%.60q is not how long a mute lasts: write 30m, 12h, 7d or forever", asked.For)
 	}
-	if asked.Reason == "" || len(asked.Reason) > admin.MaxReason {
+	if admin.IsBlank(asked.Reason) || len(asked.Reason) > admin.MaxReason {
 		return nil, admin.Errorf(http.StatusBadRequest,
 			"a mute needs a reason of 1 to %d bytes, which the player is told", admin.MaxReason)
 	}
@@ -90,6 +101,10 @@ func (s *Service) unmute(r *admin.Request) (any, error) { return s.setMute(r, "a
 
 // setMute replaces the mute of the request's player, or lifts it if terms is nil.
 func (s *Service) setMute(r *admin.Request, action string, terms *sqldb.Terms) (any, error) {
+	seen, err := SeenIn(r)
+	if err != nil {
+		return nil, err
+	}
 	p, err := restricted(r, r.Param("account"))
 	if err != nil {
 		return nil, err
@@ -105,30 +120,40 @@ func (s *Service) setMute(r *admin.Request, action string, terms *sqldb.Terms) (
 	}
 
 	change := admin.Change{Action: action, Target: p.Name, Old: old, New: muted.Mute}.Of(p.ID)
-	muted.Silent, err = restrict(r, change, func(context.Context) error { return s.storeMute(r, p, terms) })
+	muted.Silent, err = restrict(r, change, func(context.Context) error { return s.storeMute(r, p, seen, terms) })
 	return muted, err
 }
 
 // storeMute leaves the comparison with the present mute to the database's transaction, because a game may mute the
 // same player at this moment.
-func (s *Service) storeMute(r *admin.Request, p admin.Player, terms *sqldb.Terms) error {
+func (s *Service) storeMute(r *admin.Request, p admin.Player, seen Seen, terms *sqldb.Terms) error {
+	request := sanctions.Request{
+		Op: sanctions.Mute, Now: s.Director.Now(), Account: p.ID, Terms: (*sanctions.Terms)(terms),
+	}
 	if terms != nil {
 		keep, err := keepsLonger(r)
 		if err != nil {
 			return err
 		}
 		if !keep {
-			return s.Database.SetMute(r.Context(), p.ID, terms, s.Director.Now())
+			request.Op = sanctions.SetMute
 		}
 	}
 
-	request := sanctions.Request{Op: sanctions.Mute, Account: p.ID, Terms: (*sanctions.Terms)(terms)}
-	answer, err := s.sanctions(r.Context(), request)
+	answer, err := s.Database.SanctionsIf(r.Context(), request, func(stored *sqldb.Terms) error {
+		if err := seen.check("the mute of "+p.Name, s.inForce(stored)); err != nil {
+			return err
+		}
+		if terms != nil && sameTerms(stored, terms) {
+			return admin.ErrAlreadySo
+		}
+		return nil
+	})
 	switch {
 	case err != nil:
 		return err
 	case answer.Longer != nil:
-		return errLonger(p.Name, "muted", (*api.Ban)(showMute(sqldb.Terms(*answer.Longer))))
+		return errLonger(p.Name, "muted", sqldb.Terms(*answer.Longer))
 	case answer.Muted == nil:
 		return admin.Errorf(http.StatusConflict, "%s is not muted", p.Name)
 	}

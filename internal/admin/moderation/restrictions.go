@@ -27,12 +27,16 @@ const followEvery = 5 * time.Second
 func (s *Service) restrictionSubject() admin.Subject {
 	return admin.Subject{Title: "Moderation", Routes: []admin.Route{
 		{
+			Method: "GET", Path: "/accounts/{account}/mute", Role: api.RoleViewer, Handle: s.showMuted,
+			Summary: "The mute of a player, even of one without an account.",
+		},
+		{
 			Method: "PUT", Path: "/accounts/{account}/mute", Role: api.RoleModerator, Handle: s.mute,
-			Summary: "Keeps a player from sending `chat` fields. Takes `reason` and `for`.",
+			Summary: "Keeps a player from sending `chat` fields. Takes `reason`, `for` and `seen`.",
 		},
 		{
 			Method: "DELETE", Path: "/accounts/{account}/mute", Role: api.RoleModerator, Handle: s.unmute,
-			Summary: "Lifts a mute.",
+			Summary: "Lifts a mute. Takes `seen`.",
 		},
 		{
 			Method: "GET", Path: "/mutes", Role: api.RoleViewer, Handle: s.mutes,
@@ -40,7 +44,7 @@ func (s *Service) restrictionSubject() admin.Subject {
 		},
 		{
 			Method: "DELETE", Path: "/accounts/{account}/ban/logins", Role: api.RoleModerator, Handle: s.freeLogins,
-			Summary: "Frees the former logins of an account, even a deleted one, from its bans.",
+			Summary: "Frees the former logins of an account, even a deleted one, from its bans. Takes `seen`.",
 		},
 		{
 			Method: "GET", Path: "/bans", Role: api.RoleViewer, Handle: s.bans,
@@ -52,11 +56,11 @@ func (s *Service) restrictionSubject() admin.Subject {
 		},
 		{
 			Method: "PUT", Path: "/maintenance", Role: api.RoleDeveloper, Handle: s.startMaintenance,
-			Summary: "Lets only staff play. Takes `reason`, `until` and further `players`.",
+			Summary: "Lets only staff play. Takes `reason`, `until`, further `players` and `seen`.",
 		},
 		{
 			Method: "DELETE", Path: "/maintenance", Role: api.RoleDeveloper, Handle: s.endMaintenance,
-			Summary: "Lets everybody play again.",
+			Summary: "Lets everybody play again. Takes `seen`.",
 		},
 	}, Questions: []admin.Answerer{
 		restrictQuestion.AnsweredBy(s.ownRestrictions),

@@ -42,7 +42,7 @@ func CheckShortening(r *admin.Request, name string, old *api.Ban, until time.Tim
 	if !keep || !shortens(old, until) {
 		return nil
 	}
-	return errLonger(name, "banned", old)
+	return errLonger(name, "banned", *termsOf(old))
 }
 
 // shortens reports whether a ban that lasts until some time would end before an older one. old may be nil.
@@ -51,14 +51,10 @@ func shortens(old *api.Ban, until time.Time) bool {
 }
 
 // errLonger says that a player has a longer sanction. state is "banned" or "muted".
-func errLonger(name, state string, old *api.Ban) error {
-	end := "forever"
-	if old.Until != nil {
-		end = "until " + old.Until.UTC().Format("2006-01-02 15:04:05 MST")
-	}
+func errLonger(name, state string, old sqldb.Terms) error {
 	return admin.Errorf(http.StatusConflict,
-		"%s is already %s %s, for %q: to end that earlier, add --shorten, or check Shorten in the console",
-		name, state, end, old.Reason)
+		"%s is already %s %s: to end that earlier, add --shorten, or check Shorten in the console",
+		name, state, describeTerms(old))
 }
 
 func showSanction(id do.ID, terms sanctions.Terms) api.Sanction {

@@ -129,6 +129,9 @@ type AccountDeletion struct {
 
 	KeptTexts []KeptText        `json:"kept_texts,omitempty"` // only in a dry run
 	Progress  *DeletionProgress `json:"progress,omitempty"`
+
+	// Seen is only in a dry run. With ?seen= and this code, the deletion is refused if the belongings are others.
+	Seen string `json:"seen,omitempty"`
 }
 
 // AccountObjects answers GET /api/v1/accounts/{account}/objects: the account's belongings, also while its player is offline.
@@ -180,6 +183,8 @@ type AuditEntry struct {
 	New      json.RawMessage `json:"new,omitempty"`
 	Outcome  Outcome         `json:"outcome"`
 	Error    string          `json:"error,omitempty"`
+
+	Name string `json:"name,omitempty"` // with ?partial=true, the present name of a stored object that is the target
 }
 
 // Outcome says how a change ended.
@@ -193,6 +198,7 @@ const (
 )
 
 // AuditLog answers GET /audit?operator=&action=&target=&after=&limit=, the newest entry first.
+// With partial=true the first three match parts, in any case, and a page may be short or empty although Next is set.
 type AuditLog struct {
 	Entries []AuditEntry `json:"entries"`
 	Next    string       `json:"next,omitempty"` // the value of after for the next page

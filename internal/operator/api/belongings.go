@@ -58,6 +58,7 @@ type RestoreRequest struct {
 	RestoreOptions
 	From   AccountExport `json:"from"`
 	DryRun bool          `json:"dry_run,omitempty"`
+	Seen   string        `json:"seen,omitempty"` // of the dry run. The restore is refused if it would do something else
 }
 
 // RestoreOptions are the operator's decisions about a restore.
@@ -86,6 +87,7 @@ type Restoration struct {
 	Restored  bool             `json:"restored"`
 
 	Messages []RestoredMessage `json:"messages,omitempty"`
+	Seen     string            `json:"seen,omitempty"` // in the dry run for an account: see RestoreRequest
 }
 
 // RestoredObject says what a restore does to an object.

@@ -28,6 +28,8 @@ type Message struct {
 	Tries int       `json:"tries,omitempty"` // that have failed
 	Next  time.Time `json:"next,omitzero"`   // when it is tried
 	Error string    `json:"error,omitempty"` // of the last attempt
+
+	Seen string `json:"seen,omitempty"` // in a list, for those who may retry: see MessagesRequest
 }
 
 // Messages answers GET /api/v1/messages, in the order of their ids. All parameters that the URL has must match. Without
@@ -35,6 +37,7 @@ type Message struct {
 //
 //	state   waiting, failed, gone or unknown
 //	target  the id of an object, which may have been deleted
+//	id      of one message
 //	kind    as in Hero.Pay
 //	after   Next of the previous page
 //	limit   default and at most 100
@@ -47,6 +50,10 @@ type Messages struct {
 type MessagesRequest struct {
 	IDs   []do.ID `json:"ids"`
 	State string  `json:"state,omitempty"` // leave those alone that are in another state by now
+
+	// Seen, if it is not empty, has the codes from a list. Messages whose state, argument or due time has changed since
+	// are left alone. An alarm keeps its id when it is set again.
+	Seen []string `json:"seen,omitempty"`
 }
 
 // ChangedMessages answers a MessagesRequest.

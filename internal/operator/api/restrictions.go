@@ -14,7 +14,7 @@ type NewMute struct {
 	For    string `json:"for"`    // such as 30m, 12h or 7d; or forever
 }
 
-// Muted is a player whose mute has changed.
+// Muted is a player with the mute that is in force. It also answers GET /api/v1/accounts/{account}/mute.
 type Muted struct {
 	ID     string   `json:"id"` // of the account, or of a session without one
 	Name   string   `json:"name"`

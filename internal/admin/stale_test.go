@@ -1,0 +1,5 @@
+package admin
+
+import "testing"
+
+func TestChangesOfWhatIsStale(t *testing.T) { play(t, "stale") }
