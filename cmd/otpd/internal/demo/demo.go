@@ -51,6 +51,7 @@ type demo struct {
 	opts     Options
 	world    *world
 	page     *page
+	console  *page
 	bots     []*tavern.Bot
 	kills    atomic.Int64 // by Options.Chaos
 	receipts *receipts
@@ -95,10 +96,13 @@ func run(ctx context.Context, d *demo) (Summary, error) {
 	}
 	d.say("world up in %v: clients %v, admin http://%s, data %s, seed %d (password hashes are cheap ones, for the demo only)",
 		time.Since(started).Round(time.Millisecond), d.world.addrs(), d.world.adminAddr(), opts.Data, opts.Seed)
-	d.say("console: %s", d.world.consoleLink())
 	var err error
-	if d.page, err = showPage(d.world); err != nil {
+	if d.console, err = showConsole(d.world, opts.Data); err != nil {
 		return Summary{}, errors.Join(err, d.world.stop())
+	}
+	d.say("console: %s", d.console.url)
+	if d.page, err = showPage(d.world); err != nil {
+		return Summary{}, errors.Join(err, d.console.stop(), d.world.stop())
 	}
 	if d.world.local != nil {
 		d.say("JSON lines: %s (for nc)", d.world.local.Endpoints()[1].HostPort())
@@ -111,7 +115,7 @@ func run(ctx context.Context, d *demo) (Summary, error) {
 	updated := d.update(ctx)
 	d.watch(ctx)
 	if err := updated(); err != nil {
-		return Summary{}, errors.Join(err, d.page.stop(), d.world.stop())
+		return Summary{}, errors.Join(err, d.page.stop(), d.console.stop(), d.world.stop())
 	}
 	summary, failure := d.finish()
 	d.stopBots()
@@ -120,7 +124,7 @@ func run(ctx context.Context, d *demo) (Summary, error) {
 	if d.passing {
 		remember = func([]*tavern.Bot) error { return d.receipts.forget() }
 	}
-	failure = errors.Join(failure, d.page.stop(), d.world.stop(), remember(d.bots))
+	failure = errors.Join(failure, d.page.stop(), d.console.stop(), d.world.stop(), remember(d.bots))
 	d.tidyRecord(failure)
 	return summary, failure
 }
@@ -306,9 +310,14 @@ func showPage(w *world) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &page{url: "http://" + l.Addr().String(), server: &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second}, done: make(chan error, 1)}
+	return servePage(l, "http://"+l.Addr().String(), mux), nil
+}
+
+func servePage(l net.Listener, url string, handler http.Handler) *page {
+	server := &http.Server{Handler: handler, ReadHeaderTimeout: 5 * time.Second}
+	p := &page{url: url, server: server, done: make(chan error, 1)}
 	go func() { p.done <- p.server.Serve(l) }()
-	return p, nil
+	return p
 }
 
 func (p *page) stop() error {

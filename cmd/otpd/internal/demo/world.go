@@ -272,12 +272,6 @@ func (w *world) addrs() (all []string) {
 
 func (w *world) adminAddr() string { return w.all()[0].admin }
 
-func (w *world) consoleLink() string {
-	s := w.all()[0]
-	key, _ := s.text(daemon.AdminKeyFile) // without it, the console asks for a login
-	return daemon.ConsoleLink(s.admin, key)
-}
-
 func (w *world) truth(ctx context.Context) (all []daemon.Object, err error) {
 	for _, s := range w.alive() {
 		var some []daemon.Object
