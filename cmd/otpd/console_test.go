@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -30,8 +31,10 @@ func TestConsoleOnAClusterOfThree(t *testing.T) {
 	page.Shows("main [aria-label=Shards]", "protected")
 
 	t.Log("she finds Bert")
+	page.Click("nav", "Map")
 	searchConsole(page, "ber", "bertsession")
 	page.Shows("aside header", "bertplaying")
+	page.Until(`document.querySelector('canvas').ariaLabel === 'Map with 3 objects, 1 marked'`)
 
 	t.Log("she looks through his eyes: he sees both squires, and not the door")
 	page.Click("aside", "Look through their eyes")
@@ -68,6 +71,7 @@ func TestConsoleOnAClusterOfThree(t *testing.T) {
 	page.Click("main [role=row]", "Put back")
 	page.Shows("dialog", "Squire.Sell")
 	page.Shows("dialog [aria-label^='The same handler']", "Gold 10 → 17")
+	dialogFits(page)
 	page.Click("dialog", "Put back")
 	page.Shows(".toast", "Bag of bert is back")
 	bert.has(all[2], "the sword is back", func(s *Squire) bool { return s.Bag["sword"] == 1 && s.Gold == 17 })
@@ -76,6 +80,7 @@ func TestConsoleOnAClusterOfThree(t *testing.T) {
 	searchConsole(page, "bert", "bertsession")
 	page.Click("aside", "Ban")
 	page.Fill("dialog [name=text]", "sold it on purpose")
+	page.Shows("dialog dl", "none in force")
 	page.Press("Enter")
 	page.Shows(".toast", "Banned bert")
 	page.Shows("aside", "sold it on purpose")
@@ -90,6 +95,14 @@ func TestConsoleOnAClusterOfThree(t *testing.T) {
 		}
 		return err
 	}), "sold it on purpose")
+
+	t.Log("he sees nothing now, and is among the ended sessions")
+	page.Eval(`location.hash = '#/map?eyes=bert'`, nil)
+	page.Until(`document.querySelector('canvas').ariaLabel.endsWith('of which the player sees 0')`)
+	page.Eval(`location.hash = '#/sessions?show=ended&q=nobody'`, nil)
+	page.Shows("main", "ended sessions matches")
+	page.Fill("main [type=search]", "ber")
+	page.Shows("main [role=row]", "bert")
 
 	t.Log("both changes are in the audit log")
 	page.Click("nav", "Audit log")
@@ -199,9 +212,18 @@ func TestConsoleWithBadInput(t *testing.T) {
 	s.kill()
 	page.Shows("main", "The daemon has not answered since")
 	page.Shows("main", "1online")
-	serve(t, s.data, "--admin="+s.admin)
+	again := serve(t, s.data, "--admin="+s.admin)
+	again.says("/console/#token=")
 	page.Shows("main", "0online")
-	page.Until(`!document.querySelector('.away')`)
+	awaitLive(page)
+
+	t.Log("a link ends with its daemon, and a new one in another tab revives the page in its view")
+	page.Eval(`location.href = `+strconv.Quote(printedConsole.FindString(s.out.String())), nil)
+	page.Shows(".login .note", "otpd console")
+	b.Open(printedConsole.FindString(again.out.String())).Shows("nav", "developer")
+	page.DevTools("Page.bringToFront", nil)
+	page.Shows("nav footer", "developer")
+	page.Shows("main h1", "Daemons")
 }
 
 // asOperator sends a request to the admin API, which must succeed.

@@ -1,8 +1,14 @@
 package main
 
 import (
+	"context"
+	"net/http"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/test/browser"
 )
 
@@ -10,8 +16,14 @@ func TestConsoleExportsDeletesAndRestoresAPlayer(t *testing.T) {
 	t.Parallel()
 	b := browser.Start(t)
 	s := serve(t, t.TempDir())
-	runCastle(t, s)
+	game := runCastle(t, s)
 	anna := playSquire(t, s, "anna")
+	squire := anna.me.ID().String()
+	var account do.ID
+	anna.does(func(context.Context) error {
+		account = anna.repo.Session().Account
+		return nil
+	})
 
 	page := openConsole(t, b, s.process)
 	page.Eval(`location.hash = '#/accounts?account=anna'`, nil)
@@ -23,8 +35,18 @@ func TestConsoleExportsDeletesAndRestoresAPlayer(t *testing.T) {
 
 	page.Click("aside", "Delete the account")
 	page.Shows("dialog", "Squire1")
+	dialogFits(page)
+	require.NoError(t, game.DoWait(t.Context(), func(ctx context.Context) error {
+		second := do.New[Squire]()
+		second.Account = account
+		_, err := game.CreateStored(ctx, second, ai.Place{})
+		return err
+	}))
 	page.Click("dialog", "Delete for good")
-	page.Shows("body", "Deleted anna and 1 object.")
+	page.Shows("dialog [role=alert]", "changed after you looked")
+	page.Shows("dialog", "Squire2")
+	page.Click("dialog", "Delete for good")
+	page.Shows("body", "Deleted anna and 2 objects.")
 	<-anna.ended
 
 	choose := func(content string) {
@@ -46,4 +68,16 @@ func TestConsoleExportsDeletesAndRestoresAPlayer(t *testing.T) {
 	page.Click("dialog", "Restore")
 	page.Shows("body", "Restored anna.")
 	page.Shows("aside [aria-label='Stored objects']", "Squire")
+
+	t.Log("a restore does not overwrite what its preview has not shown")
+	s.asOperator(http.MethodPatch, "/objects/"+squire, `{"fields": {"Gold": 20}}`)
+	page.Click("aside", "Restore")
+	page.Until(`(box => (box.click(), true))(document.querySelector('dialog [name=force]'))`)
+	choose(`text`)
+	page.Shows("dialog table", "Gold: 20 → 10")
+	dialogFits(page)
+	s.asOperator(http.MethodPatch, "/objects/"+squire, `{"fields": {"Gold": 5000}}`)
+	page.Click("dialog", "Restore")
+	page.Shows("dialog [role=alert]", "changed after you looked")
+	page.Shows("dialog table", "Gold: 5000 → 10")
 }

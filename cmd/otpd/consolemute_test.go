@@ -68,6 +68,7 @@ func TestAModeratorAnswersAReportOnACluster(t *testing.T) {
 		page.Shows("nav footer", name+role)
 	}
 	submit := func() {
+		page.Shows("dialog dl", "none in force")
 		page.Press("Enter")
 		page.Until(`!document.querySelector('dialog')`)
 	}
@@ -132,7 +133,13 @@ func TestAModeratorAnswersAReportOnACluster(t *testing.T) {
 	require.Equal(t, wire.ReasonMaintenance, eject.Reason)
 	require.WithinDuration(t, time.Now().Add(time.Hour), eject.Until(), 10*time.Minute)
 
-	page.Click("main", "End maintenance")
+	whileBlind(page, func() {
+		all[0].asOperator(http.MethodPut, "/maintenance", `{"reason": "a restore", "until": "5h"}`)
+		page.Click("main", "End maintenance")
+		page.Click("dialog", "Let players in")
+		page.Shows("dialog [role=alert]", "a restore")
+	})
+	page.Click("dialog", "I have read it")
 	page.Click("dialog", "Let players in")
 	page.Shows(".toast", "Everybody can play again")
 	playSquire(t, all[1], "anna")

@@ -131,7 +131,7 @@ func (p *squirePlayer) has(at *server, what string, fits func(*Squire) bool) {
 	}, "%s", what)
 }
 
-var printedConsole = regexp.MustCompile(`http://\S+/console/#token=[\w.~-]+`)
+var printedConsole = regexp.MustCompile(`http://\S+/console/#token=[\w.~&=-]+`)
 
 // openConsole opens the link that a process has printed. The test fails if the page reports an error or breaks its content security policy.
 func openConsole(t testing.TB, b *browser.Browser, p *process) *browser.Page {

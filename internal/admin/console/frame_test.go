@@ -77,6 +77,20 @@ func TestMapOpensOnItsObjects(t *testing.T) {
 	page.Press("0")
 	require.Equal(t, inCamp, zoneAt(50))
 
+	t.Log("with Y up, the later rows are higher")
+	page.Click("main header", "Y ↓")
+	page.Shows("main header", "Y ↑")
+	require.Equal(t, inCamp, zoneAt(50))
+	var rows []float64
+	page.Eval(`import('./map/layout.js').then(({Layout}) => [false, true].map(yUp => {
+		const layout = Object.assign(new Layout(), {yUp}), grid = {start: 0, cols: 1, rows: 2, cell: 10}
+		layout.arrange([{id: '#1', grid, zones: [], doors: []}], new Map())
+		let at
+		layout.place('#1', [{id: '#2', zone: 1, x: 0, y: 5}], (_, x, y) => at = {x, y})
+		return [at.y / layout.bounds.h, layout.cellOf('#1', 1).y / layout.bounds.h, layout.locationAt(at.x, at.y).zone]
+	}).flat())`, &rows)
+	require.Equal(t, []float64{0.75, 0.5, 1, 0.25, 0, 1}, rows)
+
 	t.Log("a second town is no outlier, and an empty map is shown whole")
 	world.zones.Store(&[]api.MapZone{})
 	page = openPage(t, b, world.answer, "map")

@@ -2,6 +2,6 @@
 import htm from 'htm'
 import { h } from 'preact'
 
-export { h, render } from 'preact'
-export { useEffect, useErrorBoundary, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
+export { createContext, h, render } from 'preact'
+export { useContext, useEffect, useErrorBoundary, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 export const html = htm.bind(h)

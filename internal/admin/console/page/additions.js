@@ -1,8 +1,9 @@
 // Adding to one object or to many, and deleting one.
 import * as api from './api.js'
 import { count, counted, title, visible } from './format.js'
+import { askGuarded } from './guarded.js'
 import { h, html, useEffect, useRef, useState } from './lib/preact.js'
-import { Ask, button, dialog, grid, Modal, note, objectLink, sentence, spacer, trouble, typed } from './parts.js'
+import { actions, Ask, button, dialog, grid, Modal, note, objectLink, trouble, typed } from './parts.js'
 import { useAction, usePoll } from './poll.js'
 
 /** @import { Content } from './lib/preact.js' */
@@ -126,45 +127,43 @@ function AddToMany({ search }) {
           onInput=${(/** @type {Event} */ e) => edit({ once: typed(e) })} />
       </label>
       <p class="dim">Closing this dialog stops it. The same name resumes it, and no object gets it twice.</p>
-      <div class="row">
-        ${spacer()}
-        <button type="button" onClick=${() => dialog.set(null)}>Close</button>
-        <button class="primary" disabled=${busy}>${previewed ? 'Add' : 'Dry run'}</button>
-      </div>
-      ${error && note('bad', sentence(error.message))}
       ${result && report(result)}
+      ${actions(error,
+        html`<button type="button" onClick=${() => dialog.set(null)}>Close</button>`,
+        html`<button class="primary" disabled=${busy}>${previewed ? 'Add' : 'Dry run'}</button>`,
+      )}
     </form>`,
   })
 }
 
-/** @param {{object: T.Object}} props */
-function Delete({ object }) {
-  const { data, error } = usePoll([object.id], () => api.deleteObject(object.id, true), 0)
+/** Counts what is below an object, by class. @param {T.ObjectDeletion} deletion */
+function countBelow({ below }) {
+  return [...Map.groupBy(below, o => o.class)].toSorted(([a], [b]) => a < b ? -1 : 1).map(([of, all]) => {
+    const kept = all.filter(o => o.kept).length
+    return [of, count(all.length - kept), count(kept)]
+  })
+}
+
+/** @param {T.Object} object */
+function askDelete(object) {
   const name = visible(title(object))
+  /** @param {T.ObjectDeletion} d */
+  const identity = d => [d.owned, d.more, countBelow(d)]
 
-  /** @type {Map<string, {deleted: number, kept: number}>} */
-  const classes = new Map()
-  for (const o of data?.below ?? []) {
-    const counts = classes.get(o.class) ?? { deleted: 0, kept: 0 }
-    counts[o.kept ? 'kept' : 'deleted']++
-    classes.set(o.class, counts)
-  }
-  const rows = [...classes].map(([of, { deleted, kept }]) => [of, count(deleted), count(kept)])
-
-  return h(Ask, {
+  askGuarded({
+    load: () => api.previewObjectDeletion(object.id),
+    identity,
     heading: `Delete ${name}`,
-    content: [
-      html`<p class="dim">There is no way back.</p>`,
-      trouble(error),
-      data?.owned && note('warn', 'A player owns it. If it is the avatar, that session ends.'),
-      data && grid(['Below it', '#Deleted', '#Kept in the database'], rows, 'Nothing is below it.'),
-      data?.more && note('warn', 'There may be more below it than was counted.'),
+    show: d => [
+      d.owned && note('warn', 'A player owns it. If it is the avatar, that session ends.'),
+      grid(['Below it', '#Deleted', '#Kept in the database'], countBelow(d), 'Nothing is below it.'),
+      d.more && note('warn', 'There may be more below it than was counted.'),
     ],
+    content: html`<p class="dim">There is no way back.</p>`,
     verb: 'Delete',
     danger: true,
-    disabled: !data,
-    async action() {
-      await api.deleteObject(object.id, false)
+    async action(_, seen) {
+      await api.deleteObject(object.id, `${seen.below.length}${seen.owned ? ' owned' : ''}`)
       return `Deleted ${name}.`
     },
   })
@@ -177,4 +176,4 @@ export const addButton = object => button('support', 'Give', () => dialog.set(h(
 export const addToAllButton = search => button('developer', 'Give to all', () => dialog.set(h(AddToMany, { search })))
 
 /** @param {T.Object} object */
-export const deleteButton = object => button('developer', 'Delete', () => dialog.set(h(Delete, { object })), 'danger')
+export const deleteButton = object => button('developer', 'Delete', () => askDelete(object), 'danger')

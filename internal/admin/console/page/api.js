@@ -1,4 +1,5 @@
 // The admin API: docs/operations/admin-api.md. A view may keep further routes in its own file, with get and change.
+import { parseExactly } from './format.js'
 import { signal } from './signal.js'
 
 /** @import * as T from './shapes.js' */
@@ -13,6 +14,10 @@ export const changes = signal(0)
 
 const tokenKey = 'otpd-token'
 const timeout = 30_000 // ms
+/** The daemon is away if a request is so many ms old, and no other has been answered meanwhile. */
+const silence = 4000
+/** The time of the last answer by this browser's clock, in ms. */
+let heardAt = 0
 
 /** An answer with an error status. The status is 0 if there was no answer. */
 export class Refusal extends Error {
@@ -45,6 +50,9 @@ export async function request(method, path, query, body, patience = timeout) {
   const token = localStorage.getItem(tokenKey)
   const headers = new Headers(token ? { Authorization: `Bearer ${token}` } : {})
   if (body !== undefined) headers.set('Content-Type', 'application/json')
+  const sentAt = Date.now()
+  const away = () => awaySince.set(awaySince.value || sentAt)
+  const watchdog = setTimeout(() => heardAt < sentAt && !document.hidden && away(), silence)
   let answer, text
   try {
     answer = await fetch(url, { method, headers, body: JSON.stringify(body), cache: 'no-store', signal: AbortSignal.timeout(patience) })
@@ -52,14 +60,16 @@ export async function request(method, path, query, body, patience = timeout) {
   } catch {
     // The same as a proxy's page of errors, below.
   }
+  clearTimeout(watchdog)
   const fromDaemon = answer?.ok || answer?.headers.get('Content-Type')?.includes('json')
   if (!answer || text === undefined || !fromDaemon && answer.status >= 502) {
-    awaySince.set(awaySince.value || Date.now())
+    away()
     throw new Refusal(0, method === 'GET' ? 'The daemon does not answer.' : 'The daemon did not answer, so the outcome is unknown. The audit log will show it.')
   }
+  heardAt = Date.now()
   awaySince.set(0)
   answeredAt = Date.parse(answer.headers.get('Date') ?? '') || answeredAt
-  if (answer.ok) return text ? JSON.parse(text) : undefined
+  if (answer.ok) return text ? parseExactly(text) : undefined
   if (answer.status === 401 && token === localStorage.getItem(tokenKey)) operator.set(null)
   throw new Refusal(answer.status, fromDaemon ? JSON.parse(text).error : `${answer.status}: ${text.slice(0, 200)}`)
 }
@@ -76,14 +86,27 @@ export const change = (method, path, body, query = {}) =>
 
 const part = encodeURIComponent
 
-/** Takes the token of a printed link out of the address, so that it is not shared with a link to a view. */
-export function takeToken() {
-  const token = /^#token=([\w.~-]+)$/.exec(location.hash)?.[1]
-  if (!token) return
+/**
+ * Takes the token of a printed link out of the address, so that it is not shared with a link to a view.
+ * @param {string} view the address that replaces the link
+ * @returns {URLSearchParams | undefined} all parameters of the link
+ */
+export function takeToken(view) {
+  const link = new URLSearchParams(location.hash.slice(1))
+  const token = location.hash.startsWith('#token=') && link.get('token')
+  if (!token || !/^[\w.~-]+$/.test(token)) return undefined
+
   localStorage.setItem(tokenKey, token)
-  history.replaceState(null, '', '#/map')
+  history.replaceState(null, '', view)
   operator.set(undefined)
+  return link
 }
+
+// All tabs share the token, so a new link or a login in one tab counts for the others.
+addEventListener('storage', e => e.key === tokenKey && operator.set(undefined))
+
+/** Reports whether this browser has come by a printed link, and not by a password. */
+export const hasLink = () => localStorage.getItem(tokenKey)?.startsWith('otpd-login-') === false
 
 /** @param {T.Login} login */
 export async function logIn(login) {
@@ -138,9 +161,10 @@ const add = (path, body) => body.dry_run ? request('POST', path, {}, body) : cha
 export const addToOne = (id, body) => add(`objects/${part(id)}/additions`, body)
 /** @type {(body: T.AddRequest) => Promise<T.AddedToMany>} */
 export const addToMany = body => add('additions', body)
-/** @type {(id: string, dryRun: boolean) => Promise<T.ObjectDeletion>} */
-export const deleteObject = (id, dryRun) =>
-  dryRun ? request('DELETE', `objects/${part(id)}`, { dry_run: true }) : change('DELETE', `objects/${part(id)}`)
+/** @type {(id: string) => Promise<T.ObjectDeletion>} */
+export const previewObjectDeletion = id => request('DELETE', `objects/${part(id)}`, { dry_run: true })
+/** @type {(id: string, seen: string) => Promise<T.ObjectDeletion>} */
+export const deleteObject = (id, seen) => change('DELETE', `objects/${part(id)}`, undefined, { seen })
 
 /** @type {(query: Query) => Promise<T.SessionList>} */
 export const sessions = query => get('sessions', query)
@@ -177,21 +201,29 @@ export const removeNote = (id, note) => change('DELETE', `accounts/${part(id)}/n
 export const resetCode = (id, body) => change('POST', `accounts/${part(id)}/reset`, body)
 /** @type {(id: string, login: T.ExternalLogin) => Promise<T.Account>} */
 export const linkLogin = (id, login) => change('POST', `accounts/${part(id)}/logins`, login)
-/** @type {(id: string, login: T.ExternalLogin) => Promise<T.Account>} */
-export const unlinkLogin = (id, { issuer, subject }) =>
-  change('DELETE', `accounts/${part(id)}/logins?${new URLSearchParams({ issuer, subject })}`)
-/** @type {(id: string, body: T.NewBan, shorten: boolean) => Promise<T.Account>} */
-export const ban = (id, body, shorten) =>
-  change('PUT', `accounts/${part(id)}/ban`, body, { keep_longer: String(!shorten) })
-/** @type {(id: string) => Promise<T.Account>} */
-export const unban = id => change('DELETE', `accounts/${part(id)}/ban`)
-/** @type {(id: string, body: T.NewMute, shorten: boolean) => Promise<T.Muted>} */
-export const mute = (id, body, shorten) =>
-  change('PUT', `accounts/${part(id)}/mute`, body, { keep_longer: String(!shorten) })
+/** @type {(id: string, login: T.ExternalLogin, seen: number) => Promise<T.Account>} seen counts the logins. */
+export const unlinkLogin = (id, { issuer, subject }, seen) =>
+  change('DELETE', `accounts/${part(id)}/logins`, undefined, { issuer, subject, seen })
+
+/** @typedef {{reason: string, until?: string} | null} Terms Of a ban, a mute or a maintenance; null for none. */
+
+/** Names what the operator saw, so that the daemon refuses to change anything else. @param {Terms} terms */
+const saw = terms => ({ seen: terms ? `${terms.until ?? 'forever'} ${terms.reason}` : 'none' })
+
+/** @type {(id: string, body: T.NewBan, shorten: boolean, seen: Terms) => Promise<T.Account>} */
+export const ban = (id, body, shorten, seen) =>
+  change('PUT', `accounts/${part(id)}/ban`, body, { keep_longer: !shorten, ...saw(seen) })
+/** @type {(id: string, seen: Terms) => Promise<T.Account>} */
+export const unban = (id, seen) => change('DELETE', `accounts/${part(id)}/ban`, undefined, saw(seen))
 /** @type {(id: string) => Promise<T.Muted>} */
-export const unmute = id => change('DELETE', `accounts/${part(id)}/mute`)
-/** @type {(id: string) => Promise<T.FreedLogins>} */
-export const freeLogins = id => change('DELETE', `accounts/${part(id)}/ban/logins`)
+export const muted = id => get(`accounts/${part(id)}/mute`)
+/** @type {(id: string, body: T.NewMute, shorten: boolean, seen: Terms) => Promise<T.Muted>} */
+export const mute = (id, body, shorten, seen) =>
+  change('PUT', `accounts/${part(id)}/mute`, body, { keep_longer: !shorten, ...saw(seen) })
+/** @type {(id: string, seen: Terms) => Promise<T.Muted>} */
+export const unmute = (id, seen) => change('DELETE', `accounts/${part(id)}/mute`, undefined, saw(seen))
+/** @type {(id: string, seen: Terms) => Promise<T.FreedLogins>} */
+export const freeLogins = (id, seen) => change('DELETE', `accounts/${part(id)}/ban/logins`, undefined, saw(seen))
 /** @type {(query: Query) => Promise<T.SanctionList>} */
 export const bans = query => get('bans', query)
 /** @type {(query: Query) => Promise<T.SanctionList>} */
@@ -206,10 +238,10 @@ export const dropMessages = body => change('POST', 'messages/drop', body)
 
 /** @type {() => Promise<T.Maintenance>} */
 export const maintenance = () => get('maintenance')
-/** @type {(body: T.NewMaintenance) => Promise<T.Maintenance>} */
-export const startMaintenance = body => change('PUT', 'maintenance', body)
-/** @type {() => Promise<T.Maintenance>} */
-export const endMaintenance = () => change('DELETE', 'maintenance')
+/** @type {(body: T.NewMaintenance, seen: Terms) => Promise<T.Maintenance>} */
+export const startMaintenance = (body, seen) => change('PUT', 'maintenance', body, saw(seen))
+/** @type {(seen: Terms) => Promise<T.Maintenance>} */
+export const endMaintenance = seen => change('DELETE', 'maintenance', undefined, saw(seen))
 
 /** For a request about all belongings of an account. @type {typeof request} */
 const slow = (method, path, query, body) => request(method, `accounts/${path}`, query, body, 150_000)
@@ -218,11 +250,11 @@ const countChange = () => changes.set(changes.value + 1)
 export const exportAccount = id => slow('GET', `${part(id)}/export`, { stored: true })
 /** @type {(id: string) => Promise<T.AccountDeletion>} */
 export const previewDeletion = id => slow('DELETE', part(id), { dry_run: true })
-/** @type {(id: string) => Promise<T.AccountDeletion>} */
-export async function deleteAccount(id) {
+/** @type {(id: string, seen?: string) => Promise<T.AccountDeletion>} */
+export async function deleteAccount(id, seen) {
   try {
     /** @type {T.AccountDeletion} */
-    const first = await slow('DELETE', part(id), { progress: true })
+    const first = await slow('DELETE', part(id), { progress: true, seen })
     let last = first
     while (last.progress) last = await slow('DELETE', part(id), { after: last.progress.next })
     return first

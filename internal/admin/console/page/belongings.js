@@ -1,6 +1,6 @@
 // What developers do with all of a player's data: export, delete and restore it.
 import * as api from './api.js'
-import { count, counted, title } from './format.js'
+import { count, counted, parseExactly, title } from './format.js'
 import { h, html, useState } from './lib/preact.js'
 import { Ask, button, dialog, grid, note, section, sentence, trouble, typed } from './parts.js'
 import { usePoll } from './poll.js'
@@ -56,7 +56,7 @@ function Delete({ account, name }) {
     danger: true,
     disabled: !data,
     async action() {
-      const done = await api.deleteAccount(account)
+      const done = await api.deleteAccount(account, data?.seen)
       return `Deleted ${name} and ${counted(done.objects.length, 'object')}.`
     },
   })
@@ -97,7 +97,7 @@ async function readExport(file) {
 
   let parsed
   try {
-    parsed = JSON.parse(new TextDecoder(encoding, { fatal: true }).decode(await file.arrayBuffer()))
+    parsed = parseExactly(new TextDecoder(encoding, { fatal: true }).decode(await file.arrayBuffer()))
   } catch (error) {
     throw new Error(`That file is not JSON in UTF-8 or UTF-16: ${api.refusal(error).message}`, { cause: error })
   }
@@ -162,7 +162,7 @@ function Restore({ account, name }) {
     disabled: !possible,
     async action() {
       if (!data) throw new Error('Choose a file first.')
-      const done = await api.restoreAccount(data.plan.id, { ...options, from: data.from })
+      const done = await api.restoreAccount(data.plan.id, { ...options, from: data.from, seen: data.plan.seen })
       return `Restored ${done.name}.`
     },
   })

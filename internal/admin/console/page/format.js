@@ -5,8 +5,9 @@ const fine = new Intl.NumberFormat('en', { maximumFractionDigits: 1 })
 const clockTime = new Intl.DateTimeFormat('en-GB', { timeStyle: 'medium' })
 const fullTime = new Intl.DateTimeFormat('sv', { dateStyle: 'short', timeStyle: 'medium' }) // Swedish dates are ISO 8601
 
-/** @param {number} n */
-export const count = n => (Math.abs(n) < 10 ? fine : whole).format(n)
+/** A number that is too large to have all its digits says so. @param {number} n */
+export const count = n =>
+  (Math.abs(n) > Number.MAX_SAFE_INTEGER ? '≈' : '') + (Math.abs(n) < 10 ? fine : whole).format(n)
 
 /** @type {(n: number, noun: string) => string} */
 export const counted = (n, noun) => `${count(n)} ${noun}${n === 1 ? '' : 's'}`
@@ -82,7 +83,21 @@ export function showLines(value) {
  * @param {unknown} value
  * @returns {value is Record<string, unknown>}
  */
-export const isRecord = value => typeof value === 'object' && value !== null && !Array.isArray(value)
+export const isRecord = value =>
+  typeof value === 'object' && value !== null && !Array.isArray(value) && !exact.isRawJSON?.(value)
+
+const exact = /** @type {JSON & {rawJSON(text: string): unknown, isRawJSON(value: unknown): boolean}} */ (JSON)
+
+/**
+ * Parses JSON. An integer that a number would round becomes raw JSON, which show and JSON.stringify write as it was.
+ * @type {(text: string) => any}
+ */
+export const parseExactly = text => JSON.parse(text, /[^\d.]\d{16}/.test(` ${text}`) ? keepInteger : undefined)
+
+/** @type {(key: string, value: unknown, context?: {source?: string}) => unknown} */
+function keepInteger(_, value, { source = '' } = {}) {
+  return /^-?\d{16,}$/.test(source) && String(value) !== source ? exact.rawJSON(source) : value
+}
 
 /** @type {(a: unknown, b: unknown) => boolean} */
 export const same = (a, b) => JSON.stringify(a) === JSON.stringify(b)

@@ -1,11 +1,13 @@
 // The frame of the console: login, navigation, the view and the inspector beside it.
 import * as api from './api.js'
-import { clock, count } from './format.js'
+import { clock, count, same } from './format.js'
+import { refresh, Region } from './freshness.js'
 import { ObjectPanel } from './inspect/object.js'
 import { PlacePanel } from './inspect/place.js'
 import { AccountPanel, SessionPanel } from './inspect/player.js'
 import { h, html, render, useEffect, useErrorBoundary, useLayoutEffect } from './lib/preact.js'
 import { MaintenanceBanner } from './maintenance.js'
+import { yUp } from './map/axis.js'
 import { Palette } from './palette.js'
 import { dialog, icon, note, sentence, tag, toast } from './parts.js'
 import { useAction, usePoll } from './poll.js'
@@ -23,11 +25,17 @@ const search = () => dialog.set(h(Palette, {}))
 function App() {
   const operator = api.operator.use()
   const away = api.awaySince.use()
-  // Polled, so that a change of the role arrives, and a login that has ended is noticed.
-  const { error } = usePoll([operator === undefined, operator === null], () => operator === null ? undefined : api.me().then(me => (api.operator.set(me), me)), 10000)
+  // Polled, so that a change of the role arrives, and a login that has ended or a daemon that hangs is noticed.
+  const { error } = usePoll([operator === undefined, operator === null], () => operator === null ? undefined : whoAmI(), 2000)
   if (operator) return h(Console, { operator, away })
   if (operator === null) return h(Login, {})
-  return error && html`<p class="empty">${sentence(error.message)} Trying again.</p>`
+  return (error || away > 0) && html`<p class="empty">${sentence(error?.message ?? 'The daemon does not answer.')} Trying again.</p>`
+}
+
+async function whoAmI() {
+  const me = await api.me()
+  if (!same(me, api.operator.value)) api.operator.set(me)
+  return me
 }
 
 function Login() {
@@ -44,11 +52,13 @@ function Login() {
   }, [])
   return html`<div class="card login"><form class="stack" aria-label="Log in" onSubmit=${onSubmit}>
     ${brand()}
+    ${api.hasLink() && note('warn', html`Your link has ended, as it does when the daemon restarts. Open the new link${' '}
+      that <code>otpd console</code> prints, here or in another tab, and this page goes on where it was.`)}
     <label class="stack"><span>Operator</span><input name="name" autocomplete="username" required /></label>
     <label class="stack"><span>Password</span><input name="password" type="password" autocomplete="current-password" required /></label>
     ${error && note('bad', sentence(error.message))}
     <button class="primary" aria-busy=${busy}>Log in</button>
-    <p class="dim">On the daemon's machine, the link that it prints needs no password. There, <code>otpd operator add</code> creates a login, and <code>otpd operator password</code> replaces a lost password.</p>
+    <p class="dim">On the daemon's machine, <code>otpd console</code> prints a link that needs no password. There, <code>otpd operator add</code> creates a login, and <code>otpd operator password</code> replaces a lost password.</p>
   </form></div>`
 }
 
@@ -73,8 +83,8 @@ function Console({ operator, away }) {
       ${h(MaintenanceBanner, {})}
       ${h(Guard, { key: name, content: view ? h(view.component, { schema, status }) : html`<p class="empty">There is no such view.</p>` })}
     </main>
-    ${panel && html`<aside class="inspector" aria-label="Inspector" tabindex="-1" key=${panel.key}>${h(Guard, { content: panel })}</aside>`}
-    <div>${dialog.use()}</div>
+    ${panel && html`<aside class="inspector" aria-label="Inspector" tabindex="-1" key=${panel.key}>${h(Region, { content: h(Guard, { content: panel }) })}</aside>`}
+    <div>${h(Region, { content: dialog.use() })}</div>
     <div class="toast" role="status">${toast.use() || null}</div>
   </div>`
 }
@@ -109,7 +119,8 @@ function navigation(operator, status, alarm) {
     <button class="search" onClick=${search}>${icon('M7 2.5a4.5 4.5 0 100 9 4.5 4.5 0 000-9zM10.3 10.3l3.2 3.2')}<span class="label grow">Search</span><kbd>/</kbd></button>
     ${views.map(v => html`
       ${v.group && html`<h3>${v.group}</h3>`}
-      <a href=${link(v.name)} title="${v.title} (g ${v.key})" aria-current=${v.name === route.value.view ? 'page' : undefined}>
+      <a href=${link(v.name)} title="${v.title} (g ${v.key})" aria-current=${v.name === route.value.view ? 'page' : undefined}
+        onClick=${() => location.hash === link(v.name) && refresh()}>
         ${icon(v.icon)}<span class="label grow">${v.title}</span><span class="label">${badges[v.name]}</span>
       </a>`)}
     <footer><div class="row">
@@ -155,6 +166,15 @@ function onKeyDown(e) {
   e.preventDefault()
 }
 
-api.takeToken()
-addEventListener('hashchange', api.takeToken)
+/** Logs in by a printed link, and stays in a view. @param {string} view */
+function openLink(view) {
+  const params = api.takeToken(view.startsWith('#/') ? view : link('map'))
+  if (!params) return
+
+  if (params.get('y') === 'up') yUp.set(true)
+  go(location.hash)
+}
+
+openLink('')
+addEventListener('hashchange', e => openLink(new URL(e.oldURL).hash))
 render(h(App, {}), document.body)

@@ -1,12 +1,22 @@
 // Maintenance: the button that starts it, and the banner that every view has while it lasts.
 import * as api from './api.js'
 import { date } from './format.js'
+import { askGuarded } from './guarded.js'
 import { html } from './lib/preact.js'
-import { ask, late, textInput } from './moderate.js'
+import { late, showTerms, textInput } from './moderate.js'
 import { button, note } from './parts.js'
 import { usePoll } from './poll.js'
 
-export const maintenanceButton = () => button('developer', 'Maintenance', ask({
+/** @type {(m: import('./shapes.js').Maintenance) => api.Terms} */
+const termsOf = ({ on, reason = '', until }) => on ? { reason, until } : null
+
+const guard = {
+  load: async () => termsOf(await api.maintenance()),
+  show: (/** @type {api.Terms} */ terms) => showTerms('Maintenance', terms),
+}
+
+export const maintenanceButton = () => button('developer', 'Maintenance', () => askGuarded({
+  ...guard,
   heading: 'Take the world down for maintenance',
   content: [
     html`<p class="dim">This disconnects all players, and keeps them out until you end it.
@@ -17,17 +27,21 @@ export const maintenanceButton = () => button('developer', 'Maintenance', ask({
   ],
   verb: 'Disconnect all players',
   danger: true,
-  async action(value) {
-    const { silent } = await api.startMaintenance({ reason: value('text'), until: value('for') })
+  async action(value, seen) {
+    const { silent } = await api.startMaintenance({ reason: value('text'), until: value('for') }, seen)
     return `Only staff can play now.${late(silent)}`
   },
 }), 'danger')
 
-const endButton = () => button('developer', 'End maintenance', ask({
+/** @param {api.Terms} seen */
+const endButton = seen => button('developer', 'End maintenance', () => askGuarded({
+  ...guard,
+  seen,
+  possible: terms => !!terms,
   heading: 'End the maintenance',
   content: null,
   verb: 'Let players in',
-  action: async () => `Everybody can play again.${late((await api.endMaintenance()).silent)}`,
+  action: async (_, terms) => `Everybody can play again.${late((await api.endMaintenance(terms)).silent)}`,
 }), 'small')
 
 export function MaintenanceBanner() {
@@ -35,5 +49,5 @@ export function MaintenanceBanner() {
   if (!data?.until) return null
 
   const end = date(data.until)
-  return note('warn', html`Down for maintenance, announced until ${end}: <bdi>${data.reason}</bdi> ${endButton()}`)
+  return note('warn', html`Down for maintenance, announced until ${end}: <bdi>${data.reason}</bdi> ${endButton(termsOf(data))}`)
 }

@@ -1,14 +1,18 @@
 // What moderators do to players.
 import * as api from './api.js'
-import { counted } from './format.js'
+import { counted, date, inOrder } from './format.js'
+import { askGuarded } from './guarded.js'
 import { h, html } from './lib/preact.js'
-import { Ask, button, dialog } from './parts.js'
+import { Ask, button, dialog, facts } from './parts.js'
 
+/** @import { Terms } from './api.js' */
+/** @import { Guard } from './guarded.js' */
 /** @import { Content } from './lib/preact.js' */
-/** @import { Reached, Silent } from './shapes.js' */
+/** @import { NewBan, Reached, Silent } from './shapes.js' */
 
-/** @type {(label: string, required: boolean) => Content} */
-export const textInput = (label, required) => html`<label class="stack"><span>${label}</span><input name="text" autocomplete="off" required=${required} /></label>`
+/** @type {(label: string, required: boolean, text?: string) => Content} */
+export const textInput = (label, required, text = '') => html`<label class="stack"><span>${label}</span>
+  <input name="text" autocomplete="off" autofocus required=${required} defaultValue=${text} /></label>`
 
 /** @param {Reached} r */
 const reached = r => counted(r.sessions, 'session') + (r.silent?.length ? `; no answer from ${r.silent.map(s => s.name).join(', ')}.` : '.')
@@ -35,8 +39,10 @@ export const kickButton = (player, name) => button('moderator', 'Kick', ask({
 
 const banTimes = { '1h': '1 hour', '24h': '1 day', '7d': '7 days', '30d': '30 days', forever: 'Forever' }
 
-const timeInput = () => html`<label class="stack"><span>For</span><select name="for">
-  ${Object.entries(banTimes).map(([value, text]) => html`<option value=${value}>${text}</option>`)}
+/** @param {string} chosen */
+const timeInput = chosen => html`<label class="stack"><span>For, from now on</span><select name="for">
+  ${Object.entries(banTimes).map(([value, text]) => html`
+    <option value=${value} defaultSelected=${value === chosen}>${text}</option>`)}
 </select></label>`
 
 /** @param {string} sanction */
@@ -46,54 +52,98 @@ const shortenInput = sanction => html`<label class="row">
 /** Returns a sentence for each part of the cluster that has not confirmed a change. @param {Silent[]} silent */
 export const late = silent => silent.map(s => ` No answer from ${s.name}: ${s.reason}.`).join('')
 
-/** @type {(player: string, name: string) => Content} */
-export const muteButton = (player, name) => button('moderator', 'Mute', ask({
-  heading: `Mute ${name}`,
-  content: [
-    html`<p class="dim">The player can go on playing, but cannot chat until the mute ends.</p>`,
-    textInput('Reason, which the player is told', true),
-    timeInput(),
-    shortenInput('mute'),
-  ],
-  verb: 'Mute',
-  async action(value) {
-    const { silent } = await api.mute(player, { reason: value('text'), for: value('for') }, !!value('shorten'))
-    return `Muted ${name}.${late(silent)}`
-  },
-}))
+/** Returns only the terms of a ban, a mute or a row of a list. @type {(of: Terms | undefined) => Terms} */
+export const termsOf = of => of ? { reason: of.reason, until: of.until } : null
 
-/** @type {(player: string, name: string) => Content} */
-export const unmuteButton = (player, name) => button('moderator', 'Lift the mute', ask({
-  heading: `Lift the mute of ${name}`,
-  content: null,
-  verb: 'Lift the mute',
-  action: async () => `${name} can chat again.${late((await api.unmute(player)).silent)}`,
-}))
+/** @type {(what: string, terms: Terms) => Content} */
+export const showTerms = (what, terms) => terms
+  ? facts([
+    [what, terms.until ? `until ${date(terms.until)}` : html`<strong class="bad">forever</strong>`],
+    ['Reason', html`<bdi>${inOrder(terms.reason)}</bdi>`],
+  ])
+  : facts([[what, 'none in force']])
 
-/** @type {(account: string, name: string) => Content} */
-export const banButton = (account, name) => button('moderator', 'Ban', ask({
-  heading: `Ban ${name}`,
-  content: [
-    html`<p class="dim">This ends the account's sessions, and refuses its logins until the ban ends.</p>`,
-    textInput('Reason, which the player is told', true),
-    timeInput(),
-    shortenInput('ban'),
-  ],
+/**
+ * What bans and mutes differ in.
+ * @typedef {object} Kind
+ * @property {string} noun
+ * @property {string} verb
+ * @property {string} effect
+ * @property {boolean} danger
+ * @property {(id: string) => Promise<Terms | undefined>} load
+ * @property {(id: string, body: NewBan, shorten: boolean, seen: Terms) => Promise<object>} impose
+ * @property {(id: string, seen: Terms) => Promise<object>} lift
+ * @property {(name: string) => string} imposed
+ * @property {(name: string) => string} lifted
+ */
+
+/** @type {Kind} */
+export const bans = {
+  noun: 'ban',
   verb: 'Ban',
+  effect: 'This ends the account\'s sessions, and refuses its logins until the ban ends.',
   danger: true,
-  async action(value) {
-    await api.ban(account, { reason: value('text'), for: value('for') }, !!value('shorten'))
-    return `Banned ${name}.`
-  },
-}), 'danger')
+  load: async id => (await api.account(id)).ban,
+  impose: api.ban,
+  lift: api.unban,
+  imposed: name => `Banned ${name}.`,
+  lifted: name => `${name} can log in again.`,
+}
 
-/** @type {(account: string, name: string) => Content} */
-export const unbanButton = (account, name) => button('moderator', 'Lift the ban', ask({
-  heading: `Lift the ban of ${name}`,
+/** @type {Kind} */
+export const mutes = {
+  noun: 'mute',
+  verb: 'Mute',
+  effect: 'The player can go on playing, but cannot chat until the mute ends.',
+  danger: false,
+  load: async id => (await api.muted(id)).mute,
+  impose: api.mute,
+  lift: api.unmute,
+  imposed: name => `Muted ${name}.`,
+  lifted: name => `${name} can chat again.`,
+}
+
+/** @param {{silent?: Silent[]}} answer */
+const lateIn = answer => late(answer.silent ?? [])
+
+/** @type {(kind: Kind, id: string, seen: Terms | undefined) => Omit<Guard<Terms>, 'action'>} */
+const guard = (kind, id, seen) => ({
+  seen, load: async () => termsOf(await kind.load(id)), show: terms => showTerms(kind.verb, terms),
+})
+
+/**
+ * The button that bans or mutes a player, or changes the ban or mute in force.
+ * @param {Kind} kind
+ * @param {string} id
+ * @param {string} name
+ * @param {Terms} [seen] missing if the page does not show it
+ * @param {string} [label]
+ */
+export function imposeButton(kind, id, name, seen, label = seen ? `Change the ${kind.noun}` : kind.verb) {
+  return button('moderator', label, () => askGuarded({
+    ...guard(kind, id, seen),
+    heading: seen ? `Change the ${kind.noun} of ${name}` : `${kind.verb} ${name}`,
+    content: [
+      html`<p class="dim">${kind.effect}</p>`,
+      textInput('Reason, which the player is told', true, seen?.reason),
+      timeInput(seen && !seen.until ? 'forever' : '1h'),
+      shortenInput(kind.noun),
+    ],
+    verb: seen ? `Change the ${kind.noun}` : kind.verb,
+    danger: kind.danger,
+    async action(value, terms) {
+      const asked = { reason: value('text').trim(), for: value('for') }
+      return kind.imposed(name) + lateIn(await kind.impose(id, asked, !!value('shorten'), terms))
+    },
+  }), kind.danger && !seen ? 'danger' : '')
+}
+
+/** @type {(kind: Kind, id: string, name: string, seen: Terms) => Content} */
+export const liftButton = (kind, id, name, seen) => button('moderator', `Lift the ${kind.noun}`, () => askGuarded({
+  ...guard(kind, id, seen),
+  heading: `Lift the ${kind.noun} of ${name}`,
   content: null,
-  verb: 'Lift the ban',
-  async action() {
-    await api.unban(account)
-    return `${name} can log in again.`
-  },
+  verb: `Lift the ${kind.noun}`,
+  possible: terms => !!terms,
+  action: async (_, terms) => kind.lifted(name) + lateIn(await kind.lift(id, terms)),
 }))

@@ -1,6 +1,7 @@
 // Small pieces that many views use. Components are made with h, which the type checker follows, and elements with html.
 import { may } from './api.js'
 import { clock, inOrder, short, title } from './format.js'
+import { Freshness } from './freshness.js'
 import { h, html, useLayoutEffect, useRef } from './lib/preact.js'
 import { useAction } from './poll.js'
 import { adjust, inspect, route } from './route.js'
@@ -106,7 +107,7 @@ export function chip(param, label) {
 }
 
 /** @type {(name: string, ...controls: Content[]) => Content} */
-export const bar = (name, ...controls) => html`<header class="bar"><h1>${name}</h1>${controls}</header>`
+export const bar = (name, ...controls) => html`<header class="bar"><h1>${name}</h1>${controls}${h(Freshness, {})}</header>`
 
 /** @type {(load: (() => void) | undefined) => Content} */
 export const more = load => load && html`<button onClick=${load}>Load more</button>`
@@ -143,6 +144,15 @@ export function Modal({ label, classes, content }) {
 }
 
 /**
+ * The end of a dialog, which stays in view while the rest scrolls.
+ * @type {(error: Refusal | undefined, ...buttons: Content[]) => Content}
+ */
+export const actions = (error, ...buttons) => html`<footer class="stack">
+  ${error && note('bad', sentence(error.message))}
+  <div class="row wrap">${spacer()}${buttons}</div>
+</footer>`
+
+/**
  * A dialog that asks before an action, and stays open with the error if that fails.
  * @param {object} props
  * @param {string} props.heading
@@ -169,12 +179,10 @@ export function Ask({ heading, content, verb, danger, disabled, action }) {
     content: html`<form class="stack" onSubmit=${onSubmit}>
       <h2 class="text">${inOrder(heading)}</h2>
       ${content}
-      ${error && note('bad', sentence(error.message))}
-      <div class="row">
-        ${spacer()}
-        <button type="button" onClick=${() => dialog.set(null)}>Cancel</button>
-        <button class="primary ${danger ? 'danger' : ''}" disabled=${busy || disabled}>${verb}</button>
-      </div>
+      ${actions(error,
+        html`<button type="button" onClick=${() => dialog.set(null)}>Cancel</button>`,
+        html`<button class="primary ${danger ? 'danger' : ''}" disabled=${busy || disabled}>${verb}</button>`,
+      )}
     </form>`,
   })
 }

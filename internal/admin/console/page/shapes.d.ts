@@ -70,6 +70,7 @@ export type AccountDeletion = {
   unsearched: string[]
   kept_texts?: KeptText[]
   progress?: DeletionProgress
+  seen?: string
 }
 
 export type AccountExport = {
@@ -97,6 +98,12 @@ export type AccountObjects = {
 export type AccountRef = {
   id: string
   name: string
+}
+
+export type Action = {
+  name: string
+  message?: boolean
+  type: Type | null
 }
 
 export type AddCounts = {
@@ -148,6 +155,7 @@ export type AuditEntry = {
   new?: unknown
   outcome: Outcome
   error?: string
+  name?: string
 }
 
 export type AuditLog = {
@@ -197,10 +205,12 @@ export type Boards = {
 export type CallRequest = {
   field: string
   args?: unknown
+  seen?: string
 }
 
 export type Called = {
   result: Value
+  waiting?: boolean
 }
 
 export type Change = {
@@ -238,6 +248,7 @@ export type Class = {
   stored: boolean
   traits?: string
   fields: ClassField[]
+  actions?: Action[]
 }
 
 export type ClassCount = {
@@ -254,6 +265,7 @@ export type ClassField = {
   reply?: Type
   default?: unknown
   settable?: boolean
+  operator?: Role
 }
 
 export type ClientSchema = {
@@ -506,6 +518,8 @@ export type Listed = ObjectRef & {
   parent?: string
   zone: number
   children: number
+  fields?: Field[]
+  seen?: string
 }
 
 export type LoggedIn = {
@@ -592,6 +606,7 @@ export type Message = {
   tries?: number
   next?: string
   error?: string
+  seen?: string
 }
 
 export type MessageFate = string
@@ -604,6 +619,7 @@ export type Messages = {
 export type MessagesRequest = {
   ids: string[]
   state?: string
+  seen?: string[]
 }
 
 export type Mute = {
@@ -672,6 +688,7 @@ export type Object = ObjectRef & {
   fields: Field[]
   warning?: string
   player?: AccountRef
+  seen?: string
 }
 
 export type ObjectDeletion = {
@@ -823,6 +840,7 @@ export type Restoration = {
   obstacles: string[]
   restored: boolean
   messages?: RestoredMessage[]
+  seen?: string
 }
 
 export type RestoreOptions = {
@@ -838,6 +856,7 @@ export type RestoreOptions = {
 export type RestoreRequest = RestoreOptions & {
   from: AccountExport
   dry_run?: boolean
+  seen?: string
 }
 
 export type RestoreThingsRequest = RestoreOptions & {
@@ -1103,6 +1122,79 @@ export type SumPoint = {
 export type Sums = {
   sums: Sum[]
   silent?: Silent[]
+}
+
+export type Table = {
+  name: string
+  columns: TableColumn[]
+  versions: TableVersion[]
+}
+
+export type TableCell = {
+  column: string
+  old: string
+  new: string
+}
+
+export type TableChange = {
+  table: string
+  applied: boolean
+  seen: string
+  old: number
+  new: number
+  from?: string
+  next?: TableVersion
+  diff: TableDiff
+  problems: TableProblem[]
+  problem_count: number
+}
+
+export type TableColumn = {
+  name: string
+  type: string
+  default?: string
+  clients: boolean
+}
+
+export type TableDiff = {
+  added: number
+  removed: number
+  changed: number
+  reordered: boolean
+  rows: TableRow[]
+}
+
+export type TableProblem = {
+  row?: number
+  letter?: string
+  column?: string
+  text: string
+}
+
+export type TableRow = {
+  kind: TableRowKind
+  key: string
+  row?: number
+  cells: TableCell[]
+}
+
+export type TableRowKind = string
+
+export type TableState = string
+
+export type TableVersion = {
+  number: number
+  state: TableState
+  rows: number
+  from?: string
+  pushed?: string
+  operator?: string
+  file?: string
+}
+
+export type Tables = {
+  tables: Table[]
+  unserved: string[]
 }
 
 export type TendRequest = {

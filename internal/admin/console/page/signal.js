@@ -18,8 +18,10 @@ export function signal(first) {
     },
     use() {
       const [, refresh] = useState({})
+      const rendered = self.value
       useLayoutEffect(() => {
         const listener = () => refresh({})
+        if (self.value !== rendered) listener() // an effect that ran before this one has set the value
         listeners.add(listener)
         return () => void listeners.delete(listener)
       }, [])

@@ -7,7 +7,7 @@ import { go } from './route.js'
 /**
  * @template R
  * @typedef {object} Column
- * @property {string} title
+ * @property {string} title empty for a last column of buttons, which stays in view when the table is too narrow
  * @property {number} width in pixels; the least if the column grows
  * @property {number} [grow] its share of the remaining room
  * @property {boolean} [optional] left out if the table is too narrow for all columns
@@ -20,6 +20,9 @@ const rowHeight = 30
 const columnGap = 14, rowPadding = 32 // as in style.css
 const spareRows = 8
 const collator = new Intl.Collator(undefined, { numeric: true })
+
+/** @param {{title: string, number?: boolean}} c */
+const classOf = c => `${c.number ? 'number' : ''} ${c.title ? '' : 'buttons'}`
 
 /**
  * A table that renders only the rows in view, so its cost does not depend on their number. Arrow keys and Enter open a row.
@@ -84,7 +87,7 @@ export function Table({ label, columns, rows, id, href, selected, empty }) {
   function head(c) {
     const on = order.title === c.title
     const sort = () => setOrder({ title: c.title, sign: on ? -order.sign : c.number ? -1 : 1 })
-    return html`<div role="columnheader" class=${c.number && 'number'} aria-sort=${on ? (order.sign > 0 ? 'ascending' : 'descending') : undefined}>
+    return html`<div role="columnheader" class=${classOf(c)} aria-sort=${on ? (order.sign > 0 ? 'ascending' : 'descending') : undefined}>
       ${c.sort ? html`<button onClick=${sort}>${c.title}${on && (order.sign > 0 ? ' ↑' : ' ↓')}</button>` : c.title}
     </div>`
   }
@@ -105,7 +108,7 @@ export function Table({ label, columns, rows, id, href, selected, empty }) {
             setCursor(id(row))
             if (e.target instanceof Element && !e.target.closest('a, button')) open(row)
           }}>
-          ${shown.map(c => html`<div role="gridcell" class=${c.number && 'number'}>${plain(c.cell(row))}</div>`)}
+          ${shown.map(c => html`<div role="gridcell" class=${classOf(c)}>${plain(c.cell(row))}</div>`)}
         </div>`)}
     </div>
     ${rows?.length === 0 && html`<p class="empty">${empty}</p>`}

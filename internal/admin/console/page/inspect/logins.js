@@ -1,8 +1,9 @@
 // The ways into an account: its external logins, and codes for a forgotten password.
 import * as api from '../api.js'
 import { date } from '../format.js'
+import { askGuarded } from '../guarded.js'
 import { h, html } from '../lib/preact.js'
-import { Ask, Modal, button, dialog, facts, section, spacer } from '../parts.js'
+import { Ask, Modal, actions, button, dialog, facts, note, section } from '../parts.js'
 import { buttons } from './frame.js'
 
 /** @import { Content } from '../lib/preact.js' */
@@ -54,21 +55,28 @@ function askLink(account) {
 
 /** @type {(account: Account, login: ExternalLogin) => void} */
 function askUnlink(account, login) {
-  const last = !account.password && account.logins?.length === 1
+  /** @param {Account} a */
+  const has = a => !!a.logins?.some(l => l.issuer === login.issuer && l.subject === login.subject)
 
-  dialog.set(h(Ask, {
+  askGuarded({
+    seen: account,
+    load: () => api.account(account.id),
+    identity: a => [a.logins, a.password],
+    possible: has,
     heading: `Unlink a login from ${account.name}`,
-    content: [
+    show: a => [
       html`<p class="text"><bdi>${login.issuer}</bdi> <bdi>${login.subject}</bdi></p>`,
-      html`<p class="dim">This ends the account's sessions. ${last && 'It has no other login, and no password.'}</p>`,
+      !has(a) && note('', 'The account no longer has this login.'),
+      has(a) && !a.password && a.logins?.length === 1 && note('warn', 'It has no other login, and no password.'),
     ],
+    content: html`<p class="dim">This ends the account's sessions.</p>`,
     verb: 'Unlink',
     danger: true,
-    async action() {
-      await api.unlinkLogin(account.id, login)
+    async action(_, seen) {
+      await api.unlinkLogin(account.id, login, seen.logins?.length ?? 0)
       return 'Unlinked the login.'
     },
-  }))
+  })
 }
 
 /** @param {Account} account */
@@ -96,7 +104,7 @@ function showCode(reset) {
         ['Expires', date(reset.expires)],
       ])}
       <p class="dim">Send the name and the code to the player. The code works once, and is not shown again.</p>
-      <div class="row">${spacer()}<button type="button" onClick=${() => dialog.set(null)}>Close</button></div>
+      ${actions(undefined, html`<button type="button" onClick=${() => dialog.set(null)}>Close</button>`)}
     </div>`,
   }))
 }

@@ -16,7 +16,7 @@ export function PlacePanel({ id }) {
   const [parent = '', zone = ''] = id.split('/')
   const { at } = route.value.params
   const world = usePoll([], api.map, 2000)
-  const { data, error } = usePoll([id, at], () => api.mapObjects(parent, { zone, at, limit: 100 }), at ? 0 : 1000, { keep: true, delay: 100 })
+  const { data, error } = usePoll([id, at], () => api.mapObjects(parent, { zone, at, limit: 100 }), at ? 0 : 1000, { keep: true, delay: 100, final: !!at })
   const past = usePoll([id, at], () => api.past({ zone: id, since: at, limit: 10 }), 2000, { keep: true, delay: 100 })
   const container = world.data?.containers.find(c => c.id === parent)
   const now = at ? undefined : container?.zones.find(z => String(z.zone) === zone)

@@ -2,7 +2,7 @@ import * as api from '../api.js'
 import { dataButtons } from '../belongings.js'
 import { age, bytes, clock, count, counted, date, duration, short, visible } from '../format.js'
 import { h, html } from '../lib/preact.js'
-import { banButton, kickButton, muteButton, sayButton, unbanButton, unmuteButton } from '../moderate.js'
+import { bans, imposeButton, kickButton, liftButton, mutes, sayButton, termsOf } from '../moderate.js'
 import { facts, note, objectLink, section, sessionLink, shortIDs, tag, trouble } from '../parts.js'
 import { usePoll } from '../poll.js'
 import { inspect, link } from '../route.js'
@@ -19,7 +19,7 @@ export const stateTag = s => tag(s.state, s.state === 'playing' ? 'good' : s.sta
 export function SessionPanel({ id }) {
   const { data, error } = usePoll([id], () => api.eyes(id), 1000)
   const ended = error?.status === 404
-  const ends = usePoll([id, ended], () => ended ? api.sessionEnds({ player: id, limit: 1 }) : undefined, 0)
+  const ends = usePoll([id, ended], () => ended ? api.sessionEnds({ player: id, limit: 1 }) : undefined, 0, { final: true })
   const s = data?.session, end = ends.data?.ends[0]
   const name = (s ?? end)?.name || `Session ${short(id)}`
   const account = (s ?? end)?.account
@@ -29,8 +29,8 @@ export function SessionPanel({ id }) {
     html`<section class="stack">
       ${buttons(
         s && !ended && [linkButton('Look through their eyes', link('map', { eyes: s.id, session: s.id })), sayButton(s.id, name), kickButton(s.id, name)],
-        (account || !ended) && api.may('moderator') && muteButton(account || id, name),
-        account && banButton(account, name),
+        (account || !ended) && api.may('moderator') && imposeButton(mutes, account || id, name),
+        account && imposeButton(bans, account, name),
       )}
       ${facts([['Account', account && html`<a href=${inspect('account', account)}><bdi>${(s ?? end)?.name || short(account)}</bdi></a>`], ...s && !ended ? connection(s) : []])}
     </section>`,
@@ -78,7 +78,7 @@ export function AccountPanel({ id }) {
   const { data: a, error } = usePoll([id], () => api.account(id), 3000)
   const online = usePoll([id], () => api.sessions({ player: id }), 3000)
   const ends = usePoll([id], () => api.sessionEnds({ player: id, limit: 5 }), 3000)
-  const owned = usePoll([id], () => api.may('moderator') ? api.accountObjects(id) : undefined, 0)
+  const owned = usePoll([id], () => api.may('moderator') ? api.accountObjects(id) : undefined, 10_000, { costly: true })
   const name = a?.name || `Account ${short(id)}`
   return [
     heading(name, tag('account'), a?.ban && tag('banned', 'bad')),
@@ -89,8 +89,10 @@ export function AccountPanel({ id }) {
       html`<section class="stack">
         ${buttons(
           a.sessions > 0 && [linkButton('Look through their eyes', link('map', { eyes: a.id, account: a.id })), sayButton(a.id, name), kickButton(a.id, name)],
-          (a.mute ? unmuteButton : muteButton)(a.id, name),
-          (a.ban ? unbanButton : banButton)(a.id, name),
+          imposeButton(mutes, a.id, name, termsOf(a.mute)),
+          a.mute && liftButton(mutes, a.id, name, termsOf(a.mute)),
+          imposeButton(bans, a.id, name, termsOf(a.ban)),
+          a.ban && liftButton(bans, a.id, name, termsOf(a.ban)),
         )}
         ${facts([
           ['ID', html`<code>${a.id}</code>`],

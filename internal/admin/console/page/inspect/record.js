@@ -71,7 +71,7 @@ export function PlayerRecord({ id, name }) {
   const pages = usePages([id, data?.entries[0]], async after => { // a new entry leads back to the first page
     const page = await api.record(id, { after, limit: after ? 50 : 6 })
     return { rows: page.entries, next: page.next }
-  }, 0)
+  }, 5000)
 
   return section('Record',
     trouble(pages.error),

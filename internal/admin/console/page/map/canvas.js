@@ -151,10 +151,10 @@ export function Canvas({ scene, label }) {
       onPointerDown=${onPointerDown} onPointerMove=${onPointerMove} onPointerUp=${onPointerUp} onPointerCancel=${() => drag.current = undefined}
       onPointerLeave=${() => setTip(undefined)} onWheel=${onWheel} onKeyDown=${onKeyDown} />
     ${tip && html`<div class="tip" style=${{ left: `${tip.x}px`, top: `${tip.y}px` }}><div class="cut">${tip.name}</div><div class="dim">${tip.more}</div></div>`}
+    ${unseen > 0 && html`<button class="unseen" title="Show the whole world" onClick=${showWorld}>
+      ${`${counted(unseen, 'object')} out of view`}
+    </button>`}
     <div class="zoom row">
-      ${unseen > 0 && html`<button class="wide" title="Show the whole world" onClick=${showWorld}>
-        ${`${counted(unseen, 'object')} out of view`}
-      </button>`}
       <button aria-label="Zoom in" title="Zoom in (+)" onClick=${() => press('+')}>+</button>
       <button aria-label="Zoom out" title="Zoom out (-)" onClick=${() => press('-')}>−</button>
       <button aria-label="Fit to the objects" title="Fit to the objects (0)" onClick=${() => press('0')}>${icon('M2.5 6V2.5H6M10 2.5h3.5V6M13.5 10v3.5H10M6 13.5H2.5V10')}</button>

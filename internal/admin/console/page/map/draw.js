@@ -175,7 +175,7 @@ function drawDots(pen, scene) {
       if (x < -8 || y < -8 || x > width + 8 || y > height + 8) continue
       const { id } = dot.object, point = { dot, x, y };
       (!eyes || eyes.sees.has(id) ? seen : unseen).push(point)
-      if (id === scene.selected || eyes?.owns.has(id)) marked.push(point)
+      if (id === scene.selected || scene.marked.has(id) || eyes?.owns.has(id)) marked.push(point)
       total++
     }
     return { kind, seen, unseen }

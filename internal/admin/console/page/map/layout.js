@@ -21,6 +21,8 @@ export class Layout {
   byContainer = new Map()
   /** @type {Rect} */
   bounds = { x: 0, y: 0, w: 1, h: 1 }
+  /** Larger values of Y, and so the later rows of a grid, are higher on the screen. */
+  yUp = false
   /** @type {Map<string, {rooms: Set<number>, reach: Map<number, Rect>}>} by container */
   #known = new Map()
 
@@ -81,10 +83,13 @@ export class Layout {
   cellOf(parent, zone) {
     for (const panel of this.byContainer.get(parent) ?? []) {
       const i = panel.grid ? (inGrid(panel.grid, zone) ? zone - panel.grid.start : -1) : panel.rooms.indexOf(zone)
-      if (i >= 0) return { panel, x: panel.x + i % panel.cols * panel.cell, y: panel.y + Math.floor(i / panel.cols) * panel.cell, w: panel.cell, h: panel.cell }
+      if (i >= 0) return { panel, x: panel.x + i % panel.cols * panel.cell, y: panel.y + this.#row(panel, Math.floor(i / panel.cols)) * panel.cell, w: panel.cell, h: panel.cell }
     }
     return undefined
   }
+
+  /** Turns a row of a grid into a row on the screen, and back. @type {(panel: Panel, row: number) => number} */
+  #row({ grid }, row) { return grid && this.yUp ? grid.rows - 1 - row : row }
 
   /**
    * Returns the location at a point of the plane.
@@ -94,7 +99,7 @@ export class Layout {
   locationAt(x, y) {
     const panel = this.panels.find(p => x >= p.x && x < p.x + p.w && y >= p.y && y < p.y + p.h)
     if (!panel) return undefined
-    const i = Math.floor((y - panel.y) / panel.cell) * panel.cols + Math.floor((x - panel.x) / panel.cell)
+    const i = this.#row(panel, Math.floor((y - panel.y) / panel.cell)) * panel.cols + Math.floor((x - panel.x) / panel.cell)
     const zone = panel.grid ? panel.grid.start + i : panel.rooms[i]
     return zone === undefined ? undefined : { panel, zone }
   }
@@ -106,6 +111,7 @@ export class Layout {
    * @param {(object: MapObject, x: number, y: number, exact: boolean) => void} put
    */
   place(parent, objects, put) {
+    const down = this.yUp ? -1 : 1
     for (const [zone, inZone] of Map.groupBy(objects, o => o.zone)) {
       const cell = this.cellOf(parent, zone)
       if (!cell) continue
@@ -113,10 +119,10 @@ export class Layout {
       const reach = grid ? undefined : this.#reach(parent, zone, inZone)
       for (const o of inZone) {
         if (o.x !== undefined && o.y !== undefined && grid) {
-          put(o, x + w / 2 + o.x / grid.cell * cell.w, y + h / 2 + o.y / grid.cell * cell.w, true)
+          put(o, x + w / 2 + o.x / grid.cell * cell.w, y + h / 2 + down * o.y / grid.cell * cell.w, true)
         } else if (o.x !== undefined && o.y !== undefined && reach) {
           const scale = 0.8 * cell.w / Math.max(reach.w, reach.h, 1e-9)
-          put(o, cell.x + cell.w / 2 + (o.x - reach.x - reach.w / 2) * scale, cell.y + cell.h / 2 + (o.y - reach.y - reach.h / 2) * scale, true)
+          put(o, cell.x + cell.w / 2 + (o.x - reach.x - reach.w / 2) * scale, cell.y + cell.h / 2 + down * (o.y - reach.y - reach.h / 2) * scale, true)
         } else {
           const n = hash(o.id)
           put(o, cell.x + cell.w * (0.12 + 0.76 * (n & 0xffff) / 0xffff), cell.y + cell.h * (0.12 + 0.76 * (n >>> 16) / 0xffff), false)

@@ -29,6 +29,8 @@ export class Scene {
   eyes
   /** The id of an object, or PARENT/ZONE. */
   selected = ''
+  /** @type {Set<string>} what the player in the inspector owns */
+  marked = new Set()
   /** It shows a moment of the history, for which there is no traffic. */
   past = false
   /** The most updates per second of any zone, but so many that a quiet world looks quiet. */
@@ -102,7 +104,7 @@ export class Scene {
     })
   }
 
-  /** @param {Eyes | undefined} eyes */
+  /** @param {Pick<Eyes, 'objects' | 'zones'> | undefined} eyes */
   lookThrough(eyes) {
     this.eyes = eyes && {
       sees: new Set(eyes.objects.filter(o => o.in_view || o.owned || o.watched).map(o => o.id)),

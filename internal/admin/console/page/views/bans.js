@@ -2,7 +2,7 @@
 import * as api from '../api.js'
 import { counted, date, inOrder, short } from '../format.js'
 import { h, html } from '../lib/preact.js'
-import { ask, unbanButton, unmuteButton } from '../moderate.js'
+import { ask, bans, imposeButton, liftButton, mutes, showTerms, termsOf } from '../moderate.js'
 import { bar, button, choice, more, spacer, tag, trouble } from '../parts.js'
 import { usePages } from '../poll.js'
 import { inspect, route } from '../route.js'
@@ -17,42 +17,45 @@ const nameOf = s => s.name || short(s.id)
 /** @param {Sanction} s */
 const freeButton = s => button('moderator', 'Free its logins', ask({
   heading: `Free the logins of ${nameOf(s)}`,
-  content: html`<p class="dim">The external logins of this deleted account can then begin a new one.</p>`,
+  content: [
+    showTerms('Ban', termsOf(s)),
+    html`<p class="dim">The external logins of this deleted account can then begin a new one.</p>`,
+  ],
   verb: 'Free the logins',
   async action() {
-    await api.freeLogins(s.id)
+    await api.freeLogins(s.id, termsOf(s))
     return 'The logins are free.'
   },
 }))
 
-/** @type {(lift: (s: Sanction) => Content) => import('../table.js').Column<Sanction>[]} */
-const columnsWith = lift => [
-  {
-    title: 'Account', width: 110, grow: 1, sort: nameOf,
-    cell: s => [inOrder(nameOf(s)), ' ', s.deleted && tag('deleted')],
-  },
-  { title: 'Until', width: 156, cell: s => s.until ? date(s.until) : tag('forever', 'bad'), sort: s => s.until ?? 'z' },
-  { title: 'Reason', width: 120, grow: 4, cell: s => html`<bdi title=${inOrder(s.reason)}>${inOrder(s.reason)}</bdi>` },
-  { title: '', width: 104, number: true, cell: lift },
+/** @type {(kind: typeof bans, s: Sanction) => Content} */
+const buttons = (kind, s) => s.deleted ? freeButton(s) : [
+  imposeButton(kind, s.id, nameOf(s), termsOf(s), 'Change'), ' ', liftButton(kind, s.id, nameOf(s), termsOf(s)),
 ]
 
-const bans = {
-  noun: 'ban',
-  list: api.bans,
-  columns: columnsWith(s => s.deleted ? freeButton(s) : unbanButton(s.id, nameOf(s))),
-}
-
-const mutes = { noun: 'mute', list: api.mutes, columns: columnsWith(s => unmuteButton(s.id, nameOf(s))) }
+/** @type {(kind: typeof bans) => import('../table.js').Column<Sanction>[]} */
+const columnsOf = kind => [
+  {
+    title: 'Account', width: 76, grow: 1, sort: nameOf,
+    cell: s => [inOrder(nameOf(s)), ' ', s.deleted && tag('deleted')],
+  },
+  { title: 'Until', width: 144, cell: s => s.until ? date(s.until) : tag('forever', 'bad'), sort: s => s.until ?? 'z' },
+  {
+    title: 'Reason', width: 120, grow: 4, optional: true,
+    cell: s => html`<bdi title=${inOrder(s.reason)}>${inOrder(s.reason)}</bdi>`,
+  },
+  { title: '', width: 172, number: true, cell: s => buttons(kind, s) },
+]
 
 export function BansView() {
   const { show, account } = route.value.params
   const kind = show === 'mutes' ? mutes : bans
 
-  // The daemon reads all accounts to find the bans, so this is not polled. A change leads back to the first page.
+  // The daemon reads all accounts to find the bans. A change leads back to the first page.
   const pages = usePages([kind.noun, api.changes.use()], async after => {
-    const { sanctions, next } = await kind.list({ after })
+    const { sanctions, next } = await (kind === bans ? api.bans : api.mutes)({ after })
     return { rows: sanctions.map(s => ({ ...s, kind })), next }
-  }, 0)
+  }, 3000, { costly: true })
   const rows = pages.rows?.every(s => s.kind === kind) ? pages.rows : undefined
   const found = rows && `${counted(rows.length, kind.noun)}${pages.more ? ' so far' : ''}`
 
@@ -65,7 +68,7 @@ export function BansView() {
     ),
     trouble(pages.error),
     h(/** @type {typeof Table<Sanction>} */ (Table), {
-      key: kind.noun, label: 'Bans or mutes', columns: kind.columns, rows, selected: account,
+      key: kind.noun, label: 'Bans or mutes', columns: columnsOf(kind), rows, selected: account,
       id: s => s.deleted ? `${s.id} deleted` : s.id, // a restored account may have both
       href: s => s.name ? inspect('account', s.id) : undefined,
       empty: !pages.loading &&

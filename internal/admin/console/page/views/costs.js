@@ -1,11 +1,15 @@
 import * as api from '../api.js'
 import { bytes, count, title } from '../format.js'
 import { html } from '../lib/preact.js'
-import { bar, card, grid, meter, sessionLink, trouble } from '../parts.js'
+import { bar, card, grid, meter, note, sessionLink, trouble } from '../parts.js'
 import { usePoll } from '../poll.js'
 import { inspect, link } from '../route.js'
 
 /** @import { Cost } from '../shapes.js' */
+
+const explanation = `Delivered is the bytes of the written values, times the sessions that watch the zone. Each table has
+  only its ten largest rows. A session's Out also counts the header of each frame, the objects that enter its view,
+  private fields and the answers to its calls, so the sessions can add up to many times as much.`
 
 export function CostsView() {
   const { data, error } = usePoll([], api.costs, 2000)
@@ -15,8 +19,9 @@ export function CostsView() {
   const cells = (cost, top) => [count(cost.updates), `${bytes(cost.bytes)}/s`, `${bytes(cost.delivered)}/s`, meter(cost.delivered / (top?.cost.delivered ?? 0))]
   const idle = data?.seconds ? 'No traffic.' : 'Measuring…'
   return [
-    bar('Costs', html`<span class="dim">Delivered is what is written, times the sessions that watch the zone.</span>`),
+    bar('Costs'),
     trouble(error, data?.silent),
+    note('', explanation),
     html`<div class="scroll cards costs" key="costs">
       ${card('Fields', grid(['Field', ...titles], data?.fields.map(f => [
         html`<a href=${link('messages', { class: f.class, field: f.field })}>${f.class}.${f.field}</a>`, ...cells(f.cost, data.fields[0]),

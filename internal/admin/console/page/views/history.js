@@ -1,8 +1,9 @@
 import * as api from '../api.js'
 import { undoButton, whatChanged, who } from '../changes.js'
 import { clock, counted, date, isRecord, show } from '../format.js'
+import { refresh } from '../freshness.js'
 import { h, html } from '../lib/preact.js'
-import { bar, chip, filter, more, objectLink, shortIDs, spacer, tag, trouble } from '../parts.js'
+import { bar, chip, filter, more, objectLink, plain, shortIDs, spacer, tag, trouble } from '../parts.js'
 import { usePages } from '../poll.js'
 import { adjust, inspect, link, route } from '../route.js'
 import { Table } from '../table.js'
@@ -26,6 +27,13 @@ export function HistoryView() {
     const { changes, more: hasMore, silent } = await api.past({ ...query, before, limit: 300 })
     return { rows: changes, next: hasMore ? changes.at(-1)?.id : undefined, silent }
   }, paused ? 0 : 2000)
+  const stopped = !!paused || pages.extended
+
+  function toggle() {
+    adjust({ paused: stopped ? '' : 'yes' })
+    if (stopped) refresh()
+  }
+
   return [
     bar('History',
       filter('class', 'Class', 10), filter('field', 'Field', 10),
@@ -33,7 +41,7 @@ export function HistoryView() {
       spacer(),
       pages.rows && html`<span class="dim">${counted(pages.rows.length, 'change')}</span>`,
       more(pages.more),
-      html`<button onClick=${() => adjust({ paused: paused ? '' : 'yes' })}><span class="dot ${paused ? 'dim' : 'good'}" />${paused ? 'Resume' : 'Pause'}</button>`,
+      html`<button onClick=${toggle}><span class="dot ${stopped ? 'dim' : 'good'}" />${stopped ? 'Resume' : 'Pause'}</button>`,
     ),
     trouble(pages.error, pages.silent),
     h(/** @type {typeof Table<Change>} */ (Table), {
@@ -58,12 +66,19 @@ function details(e) {
   return html`<span title=${[e.error, text].filter(Boolean).join('\n')}>${e.error && html`<span class="bad">${e.error} </span>`}<code>${text}</code></span>`
 }
 
+/** @param {AuditEntry} e */
+function targetOf({ action, target, name }) {
+  if (name) return html`${objectLink({ id: target, name })} <span class="dim">${shortIDs(target)}</span>`
+  if (/^(object |undo)/.test(action)) return objectLink({ id: target })
+  return html`<span title=${target}>${plain(shortIDs(target))}</span>`
+}
+
 /** @type {import('../table.js').Column<AuditEntry>[]} */
 const auditColumns = [
   { title: 'Time', width: 156, cell: e => date(e.time) },
   { title: 'Operator', width: 80, grow: 1, cell: e => e.operator },
   { title: 'Action', width: 110, cell: e => e.action },
-  { title: 'Target', width: 80, grow: 1, cell: e => /^(object |undo)/.test(e.action) ? objectLink({ id: e.target }) : html`<span title=${e.target}>${shortIDs(e.target)}</span>` },
+  { title: 'Target', width: 110, grow: 3, cell: targetOf },
   { title: 'Outcome', width: 68, cell: e => tag(e.outcome, e.outcome === 'done' ? 'good' : e.outcome === 'refused' ? 'bad' : 'warn') },
   { title: 'Old and new', width: 160, grow: 6, cell: details },
   { title: 'Address', width: 110, cell: e => html`<span class="dim">${e.address}</span>` },
@@ -72,14 +87,17 @@ const auditColumns = [
 export function AuditView() {
   const { operator, action, target } = route.value.params
   const pages = usePages([operator, action, target], async after => {
-    const { entries, next } = await api.audit({ operator, action, target, after, limit: 200 })
+    const { entries, next } = await api.audit({ operator, action, target, partial: true, after, limit: 200 })
     return { rows: entries, next }
-  }, 5000)
+  }, 5000, { costly: true })
+  const none = operator || action || target
+    ? 'No entry matches.' : 'No entries. Every change by an operator is logged here.'
   return [
     bar('Audit log', filter('operator', 'Operator'), filter('action', 'Action'), filter('target', 'Target'), spacer(), more(pages.more)),
     trouble(pages.error),
     h(/** @type {typeof Table<AuditEntry>} */ (Table), {
-      key: 'table', label: 'Audit log', columns: auditColumns, rows: pages.rows, id: e => e.id, empty: 'No entries. Every change by an operator is logged here.',
+      key: 'table', label: 'Audit log', columns: auditColumns, rows: pages.rows, id: e => e.id,
+      empty: pages.more ? 'Nothing so far. Load more to search further.' : none,
     }),
   ]
 }

@@ -91,9 +91,9 @@ const emptyText = signal('')
 const timeHint = '2026-12-25, 2026-12-25 20:14, or a duration before now such as 7d'
 
 export function LedgerView() {
-  const { player, of, zone, class: inClass, field, kind, with: entry, since, until, run } = route.value.params
+  const { player, of, zone, class: inClass, field, kind, with: entry, since, until } = route.value.params
   const query = { player, object: of, zone, class: inClass, field, kind, with: entry, since, until }
-  const pages = usePages([query, run], async after => {
+  const pages = usePages([query], async after => {
     const period = { since: localTime(since), until: localTime(until) }
     const page = await api.ledger({ ...query, ...period, after, limit: pageRows, wait: '2s' })
     emptyText.set(page.reached ? 'Nothing found so far.' : noEntries(page))
@@ -115,7 +115,6 @@ export function LedgerView() {
       chip('class', 'Class'), chip('with', 'Transaction of'),
       spacer(),
       !searching && more(pages.more),
-      html`<button onClick=${() => adjust({ run: Number(run ?? 0) + 1 })}>Refresh</button>`,
     ),
     trouble(pages.error),
     pages.reached && note('', `Searched back to ${date(pages.reached)}${searching ? '…' : '.'}`),

@@ -1,6 +1,7 @@
 import * as api from '../api.js'
 import { clock, count, counted, duration } from '../format.js'
 import { h, html, useEffect, useMemo, useRef, useState } from '../lib/preact.js'
+import { yUp } from '../map/axis.js'
 import { Canvas } from '../map/canvas.js'
 import { stateOf, states } from '../map/phase.js'
 import { Scene } from '../map/scene.js'
@@ -21,9 +22,11 @@ function absent(error) {
 }
 
 export function MapView() {
-  const { eyes: player, at, object, place, focus } = route.value.params
+  const { eyes: player, at, object, place, focus, session, account } = route.value.params
   const [scene] = useState(() => new Scene())
   const arranged = useRef(false)
+  const up = yUp.use()
+  scene.layout.yUp = up
   scene.past = !!at
   scene.selected = object ?? place ?? ''
 
@@ -47,10 +50,15 @@ export function MapView() {
   const name = last.current.player === player ? last.current.name : ''
   useEffect(() => void (offline && name && adjust({ eyes: name })), [offline])
 
-  useMemo(() => data && scene.update(data.world.containers, new Map(data.lists.map(list => [list.parent, list.objects]))), [data])
-  useMemo(() => scene.lookThrough(eyes), [eyes])
+  useMemo(() => data && scene.update(data.world.containers, new Map(data.lists.map(list => [list.parent, list.objects]))), [data, up])
+  useMemo(() => scene.lookThrough(offline ? { objects: [], zones: [] } : eyes), [eyes, offline])
 
-  const target = usePoll([focus], () => focus ? api.object(focus) : undefined, 0).data
+  const inspected = session ?? account
+  const owners = usePoll([inspected], () => inspected ? api.sessions({ player: inspected }) : undefined, 2000).data
+  scene.marked = new Set(owners?.sessions.flatMap(s => s.owns.map(o => o.id)))
+  const marked = [...scene.marked].filter(id => scene.dots.has(id)).length
+
+  const target = usePoll([focus], () => focus ? api.object(focus) : undefined, 0, { final: true }).data
   useEffect(() => {
     if (!target || !data) return
     const cell = target.parent && scene.layout.cellOf(target.parent.id, target.zone)
@@ -62,6 +70,11 @@ export function MapView() {
   const listed = data?.lists.reduce((sum, list) => sum + list.objects.length, 0) ?? 0
   const left = (data?.lists.reduce((sum, list) => sum + list.total, 0) ?? 0) - listed
   const updates = data?.world.containers.flatMap(c => c.zones).reduce((sum, z) => sum + z.updates, 0) ?? 0
+  const label = [
+    `Map with ${counted(listed, 'object')}`,
+    scene.eyes && `of which the player sees ${count(eyes?.objects.length ?? 0)}`,
+    !scene.eyes && marked > 0 && `${count(marked)} marked`,
+  ].filter(Boolean).join(', ')
   return [
     bar('Map',
       data && !at && html`<span class="dim">${counted(data.world.objects, 'object')}${updates > 0 && ` · ${count(updates)} updates/s`}</span>`,
@@ -69,11 +82,13 @@ export function MapView() {
       player && !at && html`<span class="cut">Through the eyes of ${sessionLink(eyes?.session.id ?? player, name || shortIDs(player))}
         <span class="dim">${eyes ? ` · sees ${count(eyes.objects.length)}` : offline && ' · offline'}</span></span>`,
       player && !at && html`<a class="button" href=${here({ eyes: '' })}>Show all</a>`,
+      html`<button title="Which way larger values of Y point"
+        onClick=${() => yUp.set(!up)}>${up ? 'Y ↑' : 'Y ↓'}</button>`,
     ),
     trouble(error, data?.world.silent),
     (left > 0 || !!data?.world.truncated) && note('', `Too many to draw: ${count(left)} objects and ${count(data?.world.truncated ?? 0)} containers are left out.`),
     html`<div class="map" key="map">
-      ${h(Canvas, { scene, label: `Map with ${counted(listed, 'object')}${eyes ? `, of which the player sees ${count(eyes.objects.length)}` : ''}` })}
+      ${h(Canvas, { scene, label })}
       ${data?.world.containers.length === 0 ? html`<p class="empty">No object has a location yet. The map shows objects by parent and zone.</p>` : legend(scene, data?.world.containers ?? [])}
     </div>`,
     h(Timeline, { key: 'timeline', at }),

@@ -1,9 +1,10 @@
 import * as api from '../api.js'
 import { clock, count, counted, show } from '../format.js'
-import { h, html, useMemo, useState } from '../lib/preact.js'
+import { refreshes, useStale } from '../freshness.js'
+import { h, html, useEffect, useMemo, useState } from '../lib/preact.js'
 import { bar, channel, chip, filter, note, objectLink, shortIDs, spacer, tag, trouble } from '../parts.js'
 import { usePoll } from '../poll.js'
-import { here, route } from '../route.js'
+import { adjust, here, route } from '../route.js'
 import { Table } from '../table.js'
 
 /** @import { TraceMessage, TracePart } from '../shapes.js' */
@@ -39,6 +40,13 @@ export function MessagesView() {
   const query = { object: of, session: from, class: inClass, field, zone }
   const log = useMemo(() => ({ cursor: '', rows: /** @type {Row[]} */ ([]), count: 0, dropped: 0, gap: '' }), [JSON.stringify(query)])
   const stopped = paused || !!cause // following a cause must not let its messages scroll out
+  useStale(useMemo(() => stopped ? Date.now() : undefined, [stopped]))
+  const refreshed = refreshes.use(), opened = useMemo(() => refreshed, [])
+  useEffect(() => {
+    if (refreshed === opened) return
+    pause(false)
+    adjust({ cause: '' })
+  }, [refreshed])
   const { data, error } = usePoll([query, stopped], async () => {
     if (stopped) return undefined
     const { cursor } = log

@@ -42,11 +42,13 @@ const endColumns = [
   { title: 'Daemon', width: 70, grow: 1, cell: e => e.daemon, sort: e => e.daemon },
 ]
 
+const mostEnds = 1000
+
 export function SessionsView() {
   const { q, show, session } = route.value.params
   const ended = show === 'ended'
   const online = usePoll([q, ended], () => ended ? undefined : api.sessions({ search: q, sort: 'name', limit: 10000 }), 2000, { keep: true, delay: 150 })
-  const ends = usePoll([ended], () => ended ? api.sessionEnds({ limit: 1000 }) : undefined, 2000)
+  const ends = usePoll([ended], () => ended ? api.sessionEnds({ limit: mostEnds }) : undefined, 2000)
   const list = online.data
   const common = { id: (/** @type {{id: string}} */ s) => s.id, href: (/** @type {{id: string}} */ s) => inspect('session', s.id), selected: session }
   return [
@@ -61,7 +63,8 @@ export function SessionsView() {
     trouble(online.error ?? ends.error, (list ?? ends.data)?.silent),
     ended
       ? h(/** @type {typeof Table<SessionEnd>} */ (Table), {
-        ...common, key: 'ended', label: 'Ended sessions', columns: endColumns, rows: ends.data?.ends.filter(e => matches(q, e.name, e.address, e.id)), empty: 'No session has ended.',
+        ...common, key: 'ended', label: 'Ended sessions', columns: endColumns, rows: ends.data?.ends.filter(e => matches(q?.trim(), e.name, e.address, e.id, e.account)),
+        empty: q ? `None of the last ${count(mostEnds)} ended sessions matches.` : 'No session has ended.',
       })
       : h(/** @type {typeof Table<Session>} */ (Table), {
         ...common, key: 'online', label: 'Sessions', columns: sessionColumns, rows: list?.sessions,
@@ -87,7 +90,7 @@ export function AccountsView() {
   const pages = usePages([q], async after => {
     const { accounts, next, skipped } = await api.accounts({ search: q, after, limit: 200 })
     return { rows: accounts, next, skipped }
-  }, q ? 0 : 10000) // a search reads whole tables
+  }, 10000, { costly: true }) // a search reads whole tables
   const rows = pages.rows && [...new Map(pages.rows.map(a => [a.id, a])).values()] // a later page may repeat one
   return [
     bar('Accounts', filter('q', 'Account or character', 22), spacer(), rows && html`<span class="dim">${counted(rows.length, 'account')}</span>`, more(pages.more), restoreButton('', 'a player')),

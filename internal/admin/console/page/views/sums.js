@@ -48,7 +48,7 @@ function sumCard(sum) {
  * @param {{name: string, jump: string}} props
  */
 function Gains({ name, jump }) {
-  const { data, error } = usePoll([name, jump], () => api.gains(name), 0)
+  const { data, error } = usePoll([name, jump], () => api.gains(name), 0, { final: true })
   const rows = data?.objects.map(({ net, largest: c }) => [objectLink({ ...c, id: c.object }), `${net > 0 ? '+' : ''}${count(net)}`, whatChanged(c), who(c),
     data.source === 'ledger' ? html`<a href=${link('ledger', { of: c.object, since: data.since, until: data.until })}>Entries</a>` : !data.source && undoButton(c)])
   const missing = data?.missing && note('', `Changes of ${data.missing.join(', ')} may be missing: they are not in the ledger.`)

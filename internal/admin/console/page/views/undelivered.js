@@ -1,10 +1,10 @@
 // The durable messages that are still in the database. messages.js is the trace of all traffic.
 import * as api from '../api.js'
 import { count, counted, date, show, title } from '../format.js'
+import { askGuarded } from '../guarded.js'
 import { h, html } from '../lib/preact.js'
-import { ask } from '../moderate.js'
 import {
-  bar, button, chip, choice, dialog, facts, Modal, more, note, objectLink, spacer, tag, trouble,
+  actions, bar, button, chip, choice, dialog, facts, Modal, more, note, objectLink, spacer, tag, trouble,
 } from '../parts.js'
 import { usePages } from '../poll.js'
 import { inspect, route } from '../route.js'
@@ -42,25 +42,41 @@ function checkDone({ skipped: [first] }) {
   if (first) throw new api.Refusal(409, `Nothing was changed: ${first.why}.`)
 }
 
+/** @type {(m: Message) => Omit<import('../guarded.js').Guard<Message | null>, 'action'>} */
+const guard = m => ({
+  seen: m,
+  load: async () => (await api.messages({ id: m.id })).messages[0] ?? null,
+  identity: now => now?.seen,
+  possible: now => !!now,
+  show: now => now
+    ? facts([['State', state(now)], ['Due', date(now.due)], ['Argument', argument(now)]])
+    : note('', 'The message is gone: it was delivered, cancelled or dropped.'),
+})
+
+/** Names a message as it was seen. @param {Message | null} m */
+const selection = m => ({ ids: [m?.id ?? ''], seen: [m?.seen ?? ''] })
+
 /** @param {Message} m */
-const retryButton = m => button('support', 'Retry', ask({
+const retryButton = m => button('support', 'Retry', () => askGuarded({
+  ...guard(m),
   heading: `Retry ${m.kind} to ${title(m.target)}`,
   content: html`<p class="dim">This is safe, because a message takes effect only once.</p>`,
   verb: 'Retry now',
-  async action() {
-    checkDone(await api.retryMessages({ ids: [m.id] }))
+  async action(_, seen) {
+    checkDone(await api.retryMessages(selection(seen)))
     return 'The message is being tried again.'
   },
 }))
 
 /** @param {Message} m */
-const dropButton = m => button('developer', 'Drop', ask({
+const dropButton = m => button('developer', 'Drop', () => askGuarded({
+  ...guard(m),
   heading: `Drop ${m.kind} to ${title(m.target)}`,
-  content: [facts([['Argument', argument(m)]]), note('warn', 'What it carries is lost. Its sender is not refunded.')],
+  content: note('warn', 'What it carries is lost. Its sender is not refunded.'),
   verb: 'Drop for good',
   danger: true,
-  async action() {
-    checkDone(await api.dropMessages({ ids: [m.id], state: m.state }))
+  async action(_, seen) {
+    checkDone(await api.dropMessages(selection(seen)))
     return 'The message is dropped.'
   },
 }), 'danger')
@@ -83,9 +99,8 @@ const details = m => h(Modal, {
       ['Next try', nextTry(m)],
       ['ID', html`<code>${m.id}</code>`],
     ])}
-    <div class="row">
-      ${m.state !== 'waiting' && retryButton(m)}${dropButton(m)}${spacer()}<button autofocus>Close</button>
-    </div>
+    ${actions(undefined, m.state !== 'waiting' && retryButton(m), dropButton(m),
+      html`<button autofocus>Close</button>`)}
   </form>`,
 })
 
