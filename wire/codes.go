@@ -290,38 +290,119 @@ func (a Advice) String() string {
 type ReasonInfo struct {
 	Reason Reason
 	Name   string // in one word, as in scenarios and metrics
-	Text   string // for people, without a full stop
+	Text   string // for developers and operators, without a full stop
 	Fault  Fault
 	Advice Advice
+
+	// Sentence tells a player what has happened. The other clients have copies, which a test compares with it.
+	Sentence string
 }
+
+// sentenceBug is the Sentence for the faults of a client's program, whose details mean nothing to a player.
+const sentenceBug = "The game has run into an error. Please start it again."
 
 // reasons is every reason, ascending.
 var reasons = []ReasonInfo{
-	{ReasonFull, "Full", "the server is full", FaultServer, AdviceRetry},
-	{ReasonLoggedInElsewhere, "LoggedInElsewhere", "the account logged in elsewhere", FaultNobody, AdviceStay},
-	{ReasonOversized, "Oversized", "a frame was too long, or bytes followed its end", FaultClient, AdviceStay},
-	{ReasonNoHello, "NoHello", "the first frame was not a hello", FaultClient, AdviceStay},
-	{ReasonBadType, "BadType", "an unknown frame, or one that the session's state does not allow", FaultClient, AdviceStay},
-	{ReasonTruncated, "Truncated", "a frame or a value did not decode", FaultClient, AdviceStay},
-	{ReasonDenied, "Denied", "login required", FaultClient, AdviceStay},
-	{ReasonInterestDenied, "InterestDenied", "the interest is not allowed", FaultClient, AdviceStay},
-	{ReasonNoObject, "NoObject", "the client named an object that it has never seen", FaultClient, AdviceStay},
-	{ReasonForbiddenField, "ForbiddenField", "the client may not set the field", FaultClient, AdviceStay},
-	{ReasonForbiddenMove, "ForbiddenMove", "the client may not move the object", FaultClient, AdviceStay},
-	{ReasonVersion, "Version", "the server requires a different version of the game", FaultClient, AdviceStay},
-	{ReasonSchema, "Schema", "the schema is incompatible with the server's", FaultClient, AdviceStay},
-	{ReasonNotReady, "NotReady", "the server has no schema yet", FaultServer, AdviceRetry},
-	{ReasonConstraint, "Constraint", "a value broke a constraint of its field", FaultClient, AdviceStay},
-	{ReasonNoSession, "NoSession", "the session to resume has ended", FaultNobody, AdviceSoon},
-	{ReasonSessionObject, "SessionObject", "an object that the session depends on is gone", FaultNobody, AdviceSoon},
-	{ReasonKicked, "Kicked", "the session was ended by the game", FaultNobody, AdviceStay},
-	{ReasonShutdown, "Shutdown", "the server is shutting down", FaultServer, AdviceRetry},
-	{ReasonMaintenance, "Maintenance", "only staff may play at the moment", FaultNobody, AdviceStay},
-	{ReasonHeartbeat, "Heartbeat", "the client was silent for too long", FaultLink, AdviceSoon},
-	{ReasonSlow, "Slow", "the client does not read fast enough", FaultLink, AdviceRetry},
-	{ReasonRate, "Rate", "the client exceeded a rate limit", FaultClient, AdviceRetry},
-	{ReasonInternal, "Internal", "internal server error", FaultServer, AdviceRetry},
-	{ReasonOrigin, "Origin", "pages from this origin may not connect", FaultClient, AdviceStay},
+	{
+		ReasonFull, "Full", "the server is full", FaultServer, AdviceRetry,
+		"The server is full. Please try again later.",
+	},
+	{
+		ReasonLoggedInElsewhere, "LoggedInElsewhere", "the account logged in elsewhere", FaultNobody, AdviceStay,
+		"You are playing in another window, or on another device.",
+	},
+	{
+		ReasonOversized, "Oversized", "a frame was too long, or bytes followed its end", FaultClient, AdviceStay,
+		sentenceBug,
+	},
+	{
+		ReasonNoHello, "NoHello", "the first frame was not a hello", FaultClient, AdviceStay,
+		sentenceBug,
+	},
+	{
+		ReasonBadType, "BadType", "an unknown frame, or one that the session's state does not allow", FaultClient, AdviceStay,
+		sentenceBug,
+	},
+	{
+		ReasonTruncated, "Truncated", "a frame or a value did not decode", FaultClient, AdviceStay,
+		sentenceBug,
+	},
+	{
+		ReasonDenied, "Denied", "login required", FaultClient, AdviceStay,
+		"Please sign in again.",
+	},
+	{
+		ReasonInterestDenied, "InterestDenied", "the interest is not allowed", FaultClient, AdviceStay,
+		sentenceBug,
+	},
+	{
+		ReasonNoObject, "NoObject", "the client named an object that it has never seen", FaultClient, AdviceStay,
+		sentenceBug,
+	},
+	{
+		ReasonForbiddenField, "ForbiddenField", "the client may not set the field", FaultClient, AdviceStay,
+		sentenceBug,
+	},
+	{
+		ReasonForbiddenMove, "ForbiddenMove", "the client may not move the object", FaultClient, AdviceStay,
+		sentenceBug,
+	},
+	{
+		ReasonVersion, "Version", "the server requires a different version of the game", FaultClient, AdviceStay,
+		"The game has been updated. Please load the new version.",
+	},
+	{
+		ReasonSchema, "Schema", "the schema is incompatible with the server's", FaultClient, AdviceStay,
+		"The game has been updated. Please load the new version.",
+	},
+	{
+		ReasonNotReady, "NotReady", "the server has no schema yet", FaultServer, AdviceRetry,
+		"The server is still starting. Please try again in a moment.",
+	},
+	{
+		ReasonConstraint, "Constraint", "a value broke a constraint of its field", FaultClient, AdviceStay,
+		sentenceBug,
+	},
+	{
+		ReasonNoSession, "NoSession", "the session to resume has ended", FaultNobody, AdviceSoon,
+		"The connection to the server was interrupted.",
+	},
+	{
+		ReasonSessionObject, "SessionObject", "an object that the session depends on is gone", FaultNobody, AdviceSoon,
+		"Your session was interrupted.",
+	},
+	{
+		ReasonKicked, "Kicked", "the session was ended by the game", FaultNobody, AdviceStay,
+		"You were removed from the game.",
+	},
+	{
+		ReasonShutdown, "Shutdown", "the server is shutting down", FaultServer, AdviceRetry,
+		"The server is shutting down. Please try again in a moment.",
+	},
+	{
+		ReasonMaintenance, "Maintenance", "only staff may play at the moment", FaultNobody, AdviceStay,
+		"The game is down for maintenance.",
+	},
+	{
+		ReasonHeartbeat, "Heartbeat", "the client was silent for too long", FaultLink, AdviceSoon,
+		"The connection to the server was interrupted.",
+	},
+	{
+		ReasonSlow, "Slow", "the client does not read fast enough", FaultLink, AdviceRetry,
+		"Your connection is too slow for the game at the moment.",
+	},
+	{
+		ReasonRate, "Rate", "the client exceeded a rate limit", FaultClient, AdviceRetry,
+		"You have sent too much at once. Please try again in a moment.",
+	},
+	{
+		ReasonInternal, "Internal", "internal server error", FaultServer, AdviceRetry,
+		"The server has run into an error. Please try again later.",
+	},
+	{
+		ReasonOrigin, "Origin", "pages from this origin may not connect", FaultClient, AdviceStay,
+		"The game cannot be played from this website.",
+	},
 }
 
 // Games can use the reasons from ReasonGame to ReasonGameLast as they like.
@@ -337,10 +418,16 @@ func (r Reason) Info() ReasonInfo {
 			return i
 		}
 	}
+
+	number := strconv.Itoa(int(r))
+	sentence := "The server has ended your session (reason " + number + ")."
 	if r >= ReasonGame && r <= ReasonGameLast {
-		return ReasonInfo{Reason: r, Name: "Game" + strconv.Itoa(int(r)), Text: "the game has ended the session: reason " + strconv.Itoa(int(r))}
+		text := "the game has ended the session: reason " + number
+		return ReasonInfo{Reason: r, Name: "Game" + number, Text: text, Sentence: sentence}
 	}
-	return ReasonInfo{Reason: r, Name: "Reason" + strconv.Itoa(int(r)), Text: "reason " + strconv.Itoa(int(r)), Advice: AdviceRetry}
+	return ReasonInfo{
+		Reason: r, Name: "Reason" + number, Text: "reason " + number, Advice: AdviceRetry, Sentence: sentence,
+	}
 }
 
 // Name returns the reason in one word, as in scenarios and metrics: BadType.

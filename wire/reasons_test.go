@@ -15,13 +15,20 @@ func TestReasonsAreOneTable(t *testing.T) {
 		require.Greater(t, i.Reason, last)
 		last = i.Reason
 		require.NotEmpty(t, i.Text)
+		require.Regexp(t, `^[A-Z][A-Za-z ,.]+\.$`, i.Sentence)
 		require.False(t, names[i.Name], i.Name)
 		names[i.Name] = true
 		require.Equal(t, i, i.Reason.Info())
 		require.Equal(t, i.Text, i.Reason.String())
 	}
-	require.Equal(t, ReasonInfo{Reason: 9999, Name: "Reason9999", Text: "reason 9999", Advice: AdviceRetry}, Reason(9999).Info())
-	require.Equal(t, ReasonInfo{Reason: 501, Name: "Game501", Text: "the game has ended the session: reason 501"}, Reason(501).Info())
+	require.Equal(t, ReasonInfo{
+		Reason: 9999, Name: "Reason9999", Text: "reason 9999", Advice: AdviceRetry,
+		Sentence: "The server has ended your session (reason 9999).",
+	}, Reason(9999).Info())
+	require.Equal(t, ReasonInfo{
+		Reason: 501, Name: "Game501", Text: "the game has ended the session: reason 501",
+		Sentence: "The server has ended your session (reason 501).",
+	}, Reason(501).Info())
 	require.Equal(t, "BadType", ReasonBadType.Name())
 	require.Equal(t, "link", ReasonSlow.Info().Fault.String())
 	require.Equal(t, "retry later", ReasonSlow.Info().Advice.String())

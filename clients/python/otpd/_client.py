@@ -432,7 +432,7 @@ class Client:
         self.connected = False
         self.ready._fail(why)
         for request, _ in self._open.values():
-            request._fail(Closed(str(why), why.code, True, why.reason, why.until))
+            request._fail(Closed(str(why), why.code, True, why.reason, why.until, why.for_player))
         self._open.clear()
         self._report_failures()
 

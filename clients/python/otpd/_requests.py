@@ -41,17 +41,26 @@ class Error(Exception):
     """The server or the library has refused something.
 
     code and reason are those of the protocol, or 0. If unknown is true, the request may have had its effect all the
-    same. until is the expected end of a maintenance in Unix seconds, or 0.
+    same. until is the expected end of a maintenance in Unix seconds, or 0. for_player is what to show to the player,
+    since the error's own text may name a field or a session.
     """
 
     def __init__(
-        self, text: str, code: int = 0, unknown: bool = False, reason: int = 0, until: int = 0, **_newer: object
+        self,
+        text: str,
+        code: int = 0,
+        unknown: bool = False,
+        reason: int = 0,
+        until: int = 0,
+        for_player: str = "That is not possible right now.",
+        **_newer: object,
     ) -> None:
         super().__init__(text)
         self.code = code
         self.unknown = unknown
         self.reason = reason
         self.until = until
+        self.for_player = for_player
 
 
 class Closed(Error):

@@ -4,6 +4,11 @@ export declare class ServerError extends Error {
     readonly reason: number;
     name: string;
     /**
+     * What to show to the player: the game's own words, the text of a kick, ban, mute or maintenance, or else a sentence
+     * in English. `message` is for you, and may name a field or a session.
+     */
+    readonly forPlayer: string;
+    /**
      * @param code why a request failed. 0: the session has ended. 18: the outcome is unknown, for example because the session ended before
      * the answer came.
      * @param reason why the session ended; 0: the connection is lost.

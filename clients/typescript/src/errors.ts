@@ -12,9 +12,61 @@ const codeNames = [
 
 const named = (code: number) => (codeNames[code] ? `${code} (${codeNames[code]})` : code)
 
+/** What a player is told about each reason, as in wire/codes.go. */
+const sentences: Record<number, string> = {
+  1: 'The server is full. Please try again later.',
+  100: 'You are playing in another window, or on another device.',
+  106: 'The game has run into an error. Please start it again.',
+  107: 'The game has run into an error. Please start it again.',
+  108: 'The game has run into an error. Please start it again.',
+  109: 'The game has run into an error. Please start it again.',
+  113: 'Please sign in again.',
+  115: 'The game has run into an error. Please start it again.',
+  117: 'The game has run into an error. Please start it again.',
+  118: 'The game has run into an error. Please start it again.',
+  119: 'The game has run into an error. Please start it again.',
+  124: 'The game has been updated. Please load the new version.',
+  125: 'The game has been updated. Please load the new version.',
+  126: 'The server is still starting. Please try again in a moment.',
+  127: 'The game has run into an error. Please start it again.',
+  128: 'The connection to the server was interrupted.',
+  153: 'Your session was interrupted.',
+  154: 'You were removed from the game.',
+  155: 'The server is shutting down. Please try again in a moment.',
+  156: 'The game is down for maintenance.',
+  345: 'The connection to the server was interrupted.',
+  346: 'Your connection is too slow for the game at the moment.',
+  347: 'You have sent too much at once. Please try again in a moment.',
+  348: 'The server has run into an error. Please try again later.',
+  349: 'The game cannot be played from this website.',
+}
+
+const sentence = (reason: number) =>
+  reason ? sentences[reason] ?? `The server has ended your session (reason ${reason}).` : 'The connection to the server is lost.'
+
+/** Whether the game or an operator has written the text of an error for the player. */
+function isForPlayer(text: string, code: number, reason: number): boolean {
+  if (code === 0) return reason === 154 || reason === maintenance || (reason >= 500 && reason <= 999) // Kicked
+  return code === 22 || (code === 11 && /^(you are muted|this account is banned)/.test(text)) // Handler, Denied
+}
+
+function explain(error: ServerError): string {
+  if (error.code === 0) return sentence(error.reason)
+  if (error.unknown) return 'The connection was interrupted, so that may not have worked.'
+  if (error.code === 29) return 'That was too fast. Please try again in a moment.'
+  if (notReady(error)) return 'The server cannot do that right now. Please try again in a moment.'
+  return 'That is not possible right now.'
+}
+
 /** The server's refusal of a request, or the reason why a session ended. */
 export class ServerError extends Error {
   override name = 'ServerError'
+
+  /**
+   * What to show to the player: the game's own words, the text of a kick, ban, mute or maintenance, or else a sentence
+   * in English. `message` is for you, and may name a field or a session.
+   */
+  readonly forPlayer: string
 
   /**
    * @param code why a request failed. 0: the session has ended. 18: the outcome is unknown, for example because the session ended before
@@ -24,7 +76,8 @@ export class ServerError extends Error {
   constructor(text: string, readonly code: number, readonly reason = 0) {
     super(text || (uncertain.includes(code) ? `No answer came, so the outcome is unknown (code ${code}).`
       : code ? `The server refused the request with code ${named(code)}.`
-      : reason ? `The server ended the session with reason ${reason}.` : 'The connection to the server is lost.'))
+      : sentence(reason)))
+    this.forPlayer = text && isForPlayer(text, code, reason) ? text : explain(this)
   }
 
   /** The request may have been carried out. Check that before you repeat a payment. */

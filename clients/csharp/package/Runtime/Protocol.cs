@@ -47,6 +47,41 @@ namespace Otpd
     internal static class Reasons
     {
         public const int Full = 1, BadType = 108, Denied = 113, Schema = 125, NotReady = 126, NoSession = 128, SessionObject = 153, Shutdown = 155,
-            Maintenance = 156, Heartbeat = 345, Slow = 346, Rate = 347, Internal = 348;
+            Kicked = 154, Maintenance = 156, Heartbeat = 345, Slow = 346, Rate = 347, Internal = 348;
+
+        /// <summary>The reasons that games use as they like.</summary>
+        public const int Game = 500, GameLast = 999;
+
+        /// <summary>Returns what a player is told about a reason, as in wire/codes.go.</summary>
+        public static string Sentence(int reason) => reason switch
+        {
+            0 => "The connection to the server is lost.",
+            1 => "The server is full. Please try again later.",
+            100 => "You are playing in another window, or on another device.",
+            106 => "The game has run into an error. Please start it again.",
+            107 => "The game has run into an error. Please start it again.",
+            108 => "The game has run into an error. Please start it again.",
+            109 => "The game has run into an error. Please start it again.",
+            113 => "Please sign in again.",
+            115 => "The game has run into an error. Please start it again.",
+            117 => "The game has run into an error. Please start it again.",
+            118 => "The game has run into an error. Please start it again.",
+            119 => "The game has run into an error. Please start it again.",
+            124 => "The game has been updated. Please load the new version.",
+            125 => "The game has been updated. Please load the new version.",
+            126 => "The server is still starting. Please try again in a moment.",
+            127 => "The game has run into an error. Please start it again.",
+            128 => "The connection to the server was interrupted.",
+            153 => "Your session was interrupted.",
+            154 => "You were removed from the game.",
+            155 => "The server is shutting down. Please try again in a moment.",
+            156 => "The game is down for maintenance.",
+            345 => "The connection to the server was interrupted.",
+            346 => "Your connection is too slow for the game at the moment.",
+            347 => "You have sent too much at once. Please try again in a moment.",
+            348 => "The server has run into an error. Please try again later.",
+            349 => "The game cannot be played from this website.",
+            _ => $"The server has ended your session (reason {reason}).",
+        };
     }
 }

@@ -11,10 +11,17 @@ namespace Otpd
             : base(text != "" ? text
                 : IsUnknown(code) ? $"No answer came, so the outcome is unknown (code {code})."
                 : code != 0 ? $"The server refused the request with code {Codes.Named(code)}."
-                : reason != 0 ? $"The server ended the session with reason {reason}." : "The connection to the server is lost.", cause)
+                : Reasons.Sentence(reason), cause)
         {
             (Code, Reason) = (code, reason);
+            ForPlayer = text != "" && IsForPlayer(text) ? text : Explain();
         }
+
+        /// <summary>
+        /// What to show to the player: the game's own words, the text of a kick, ban, mute or maintenance, or else a
+        /// sentence in English. Message is for you, and may name a field or a session.
+        /// </summary>
+        public string ForPlayer { get; }
 
         /// <summary>Why a request failed. 0: the session has ended.</summary>
         public int Code { get; }
@@ -56,6 +63,24 @@ namespace Otpd
         /// <summary>It makes sense to log in again. The other reasons say that the client must stay away.</summary>
         internal bool Passes => Refuses || Reason is 0 or Reasons.NoSession or Reasons.SessionObject or Reasons.Heartbeat or Reasons.Slow
             or Reasons.Rate or Reasons.Internal;
+
+        /// <summary>Whether the game or an operator has written the text for the player.</summary>
+        private bool IsForPlayer(string text) => Code switch
+        {
+            0 => Reason is Reasons.Kicked or Reasons.Maintenance or (>= Reasons.Game and <= Reasons.GameLast),
+            Codes.Denied => text.StartsWith("you are muted", StringComparison.Ordinal)
+                || text.StartsWith("this account is banned", StringComparison.Ordinal),
+            _ => Code == Codes.Handler,
+        };
+
+        private string Explain() => Code switch
+        {
+            0 => Reasons.Sentence(Reason),
+            _ when OutcomeUnknown => "The connection was interrupted, so that may not have worked.",
+            Codes.Rate => "That was too fast. Please try again in a moment.",
+            _ when NotReady => "The server cannot do that right now. Please try again in a moment.",
+            _ => "That is not possible right now.",
+        };
 
         private static bool IsUnknown(int code) => code is Codes.Gone or Codes.Unknown or Codes.LinkLost;
     }

@@ -24,8 +24,41 @@ const _CODE_NAMES: Array[String] = [
 	"NoOwner", "Place", "ReadOnly", "DiskFull", "DBError", "Full", "Asleep",
 ]
 
-## A sentence for people. If the game's server has refused a call, it is the text of its error.
+## What a player is told about each reason, as in wire/codes.go.
+const _SENTENCES: Dictionary[int, String] = {
+	1: "The server is full. Please try again later.",
+	100: "You are playing in another window, or on another device.",
+	106: "The game has run into an error. Please start it again.",
+	107: "The game has run into an error. Please start it again.",
+	108: "The game has run into an error. Please start it again.",
+	109: "The game has run into an error. Please start it again.",
+	113: "Please sign in again.",
+	115: "The game has run into an error. Please start it again.",
+	117: "The game has run into an error. Please start it again.",
+	118: "The game has run into an error. Please start it again.",
+	119: "The game has run into an error. Please start it again.",
+	124: "The game has been updated. Please load the new version.",
+	125: "The game has been updated. Please load the new version.",
+	126: "The server is still starting. Please try again in a moment.",
+	127: "The game has run into an error. Please start it again.",
+	128: "The connection to the server was interrupted.",
+	153: "Your session was interrupted.",
+	154: "You were removed from the game.",
+	155: "The server is shutting down. Please try again in a moment.",
+	156: "The game is down for maintenance.",
+	345: "The connection to the server was interrupted.",
+	346: "Your connection is too slow for the game at the moment.",
+	347: "You have sent too much at once. Please try again in a moment.",
+	348: "The server has run into an error. Please try again later.",
+	349: "The game cannot be played from this website.",
+}
+
+## What has happened, for you: it may name a field or a session. If the game's server has refused a call, it is the
+## text of its error.
 var message: String
+## What to show to the player: the game's own words, the text of a kick, ban, mute or maintenance, or else a sentence
+## in English.
+var for_player: String
 ## Why a request failed. 0: the session has ended.
 var code: int
 ## Why the session ended. 0: it has not, or its connection is lost.
@@ -38,6 +71,7 @@ func _init(p_message: String, p_code := 0, p_reason := 0) -> void:
 	message = p_message
 	code = p_code
 	reason = p_reason
+	for_player = message if message and _is_for_player() else _explain()
 	if message:
 		return
 	if is_unknown():
@@ -46,10 +80,8 @@ func _init(p_message: String, p_code := 0, p_reason := 0) -> void:
 		message = "The server refused the request with code %d (%s)." % [code, _CODE_NAMES[code]]
 	elif code:
 		message = "The server refused the request with code %d." % code
-	elif reason:
-		message = "The server ended the session with reason %d." % reason
 	else:
-		message = "The connection to the server is lost."
+		message = for_player
 
 
 ## Whether the request may have been carried out all the same. Check that before you repeat a payment.
@@ -75,6 +107,29 @@ func _not_ready() -> bool:
 ## Whether the cluster is not ready. Overload and Rate do not count: the server works then, and has refused.
 func _is_outage() -> bool:
 	return _not_ready() and code not in [OVERLOAD, 29]
+
+
+## Whether the game or an operator has written the message for the player.
+func _is_for_player() -> bool:
+	if code == 0:
+		return reason in [154, 156] or (reason >= 500 and reason <= 999) # Kicked, Maintenance
+	if code == DENIED:
+		return message.begins_with("you are muted") or message.begins_with("this account is banned")
+	return code == HANDLER
+
+
+func _explain() -> String:
+	if code == 0 and reason == 0:
+		return "The connection to the server is lost."
+	if code == 0:
+		return _SENTENCES.get(reason, "The server has ended your session (reason %d)." % reason)
+	if is_unknown():
+		return "The connection was interrupted, so that may not have worked."
+	if code == 29: # Rate
+		return "That was too fast. Please try again in a moment."
+	if _not_ready():
+		return "The server cannot do that right now. Please try again in a moment."
+	return "That is not possible right now."
 
 
 func _to_string() -> String:

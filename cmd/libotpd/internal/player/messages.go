@@ -119,6 +119,8 @@ type failure struct {
 	Unknown bool   `json:"unknown,omitempty"` // the request may have had its effect
 	Reason  int    `json:"reason,omitempty"`
 	Until   int64  `json:"until,omitempty"` // the end of a maintenance, in Unix seconds
+
+	ForPlayer string `json:"for_player"`
 }
 
 // localCodes gives the library's own refusals the codes that the server would have answered with.
@@ -135,7 +137,7 @@ var localCodes = []struct {
 }
 
 func describe(err error) failure {
-	f := failure{Text: err.Error(), Unknown: errors.Is(err, wire.CodeUnknown)}
+	f := failure{Text: err.Error(), Unknown: errors.Is(err, wire.CodeUnknown), ForPlayer: client.ForPlayer(err)}
 	for _, local := range localCodes {
 		if errors.Is(err, local.err) {
 			f.Code = int(local.code)

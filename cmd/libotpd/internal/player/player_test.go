@@ -180,7 +180,8 @@ func TestSlowLoginDoesNotActInTheNextSession(t *testing.T) {
 	g.ok(`"login":2,"do":"ready","error":{"code":24,"text":"no network"}`)
 	g.next(`"login":3`)
 	g.ok(`"login":3,"do":"ready","error":{"text":"wrong password"}`)
-	require.JSONEq(t, `{"saw":"closed","error":{"code":22,"text":"wrong password"}}`, g.next("closed"))
+	require.JSONEq(t, `{"saw":"closed","error":{"code":22,"text":"wrong password","for_player":"wrong password"}}`,
+		g.next("closed"))
 }
 
 func TestInterestOfALoginWaitsForItsParent(t *testing.T) {
