@@ -43,7 +43,7 @@ colyseus)
 	npm install --no-audit --no-fund --ignore-scripts --prefer-offline
 	;;
 template)
-	# The game of otpd new gets a larger map and lets many guests in from one address. Its avatars all start in the middle, so they are
+	# The game of otpd new gets a larger map and lets many guests in from one address. Its avatars start near the middle, so they are
 	# spread out as by world.Spot with world.TemplateArea.
 	src=$PWD/cmd/otpd/internal/scaffold/templates/world
 	cp "$src/game.go" "$dir/game.go.txt"
@@ -51,6 +51,7 @@ template)
 	change game.go 'edge += [0-9]+' 'edge = 250'
 	change game.go 'coins += [0-9]+' 'coins = 1000'
 	change game.go 'Cols: [0-9]+, Rows: [0-9]+' 'Cols: 33, Rows: 33'
+	change game.go '\) OnGenerate\(' ') stepAside('
 	change main.go 'Guests: true' 'Guests: true, AddressBurst: -1'
 	cat >"$dir/spread.go.txt" <<-'END'
 		package main

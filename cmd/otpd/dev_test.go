@@ -217,7 +217,7 @@ func TestDevSurvivesMistakes(t *testing.T) {
 		page.Until("me.here")
 	}
 
-	p.editUntil("does not start", "game.go", "ownsend,rate=1", "onwsend,rate=1")
+	p.editUntil("does not start", "game.go", "ownsend,rate=5", "onwsend,rate=5")
 	stillPlays("onwsend")
 	p.editUntil(isLive, "game.go", "onwsend", "ownsend")
 	p.editUntil("previous version is running again", "main.go", "g.repo = repo", `g.repo = repo; if repo != nil { panic("at the start") }`)
@@ -231,7 +231,7 @@ func TestDevSurvivesMistakes(t *testing.T) {
 	page.Until(overlay + ".hidden && me.here")
 
 	for mistake, shown := range map[string]string{"const = 1": "main.js:1: Uncaught SyntaxError", "import './no.js'": "cannot load main.js"} {
-		p.edit("page/main.js", "import { connect", mistake+"; import { connect")
+		p.edit("page/main.js", "import { predict", mistake+"; import { predict")
 		page.Until(overlay + "?.textContent.includes('" + shown + "') && !" + overlay + ".hidden")
 		page.Eval(overlay+".click()", nil)
 		page.Until(overlay + ".hidden")

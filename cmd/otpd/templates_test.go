@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -51,35 +52,6 @@ func screenshots(t *testing.T, page *browser.Page, name string) {
 	}
 }
 
-// keepsRegisteredPlayer signs up and loses the token. The page must ask before it makes a new guest.
-func keepsRegisteredPlayer(t *testing.T, page *browser.Page) {
-	submit := func(button, password string) {
-		page.Fill("[name=user]", "flippy")
-		page.Fill("[name=password]", password)
-		page.Click("form", button)
-	}
-	loseToken := func() {
-		page.Eval("world.Auth.Revoke({ Device: '' }).then(() => world.close())", nil)
-		page.DevTools("Page.reload", map[string]any{})
-		page.Shows("p", "Please sign in again")
-		require.Error(t, page.Try("world.account", nil), "nobody is logged in")
-	}
-
-	page.Eval("document.querySelector('header button')?.click()", nil)
-	submit("Sign up", "correct horse")
-	page.Until(ownAvatar + ".Name === 'flippy'")
-
-	loseToken()
-	submit("Sign in", "wrong horse")
-	page.Shows("p", "password")
-	submit("Sign in", "correct horse")
-	page.Until(ownAvatar + ".Name === 'flippy'")
-
-	loseToken()
-	page.Click("form", "Start as a new guest")
-	page.Until(ownAvatar + ".Name.startsWith('guest#')")
-}
-
 // inPortal makes a page behave as in a frame that may store nothing. It also draws few frames.
 const inPortal = `
 	window.requestAnimationFrame = frame => setTimeout(frame, 100)
@@ -122,7 +94,12 @@ func TestTemplateWorldKeepsLanternsAndPlayers(t *testing.T) {
 	var account string
 	page.Eval("world.account", &account)
 	leave(page)
-	openWorld(b, p.url+"?utm_source=friend").Until("world.account === '" + account + "'")
+	page = openPrepared(b, p.url+"?utm_source=friend", fewFrames)
+	page.Until("world.account === '" + account + "'")
+
+	checkSecondPlayers(t, b, page, p.url)
+	checkSecondWindow(t, b, page, p.url)
+	checkSigningIn(t, b, page, p.url)
 	p.interrupt()
 }
 
@@ -145,6 +122,16 @@ func TestTemplateViteBuildsWithoutDev(t *testing.T) {
 	page := openPrepared(browser.Start(t), p.url, inPortal)
 	page.Until(ownAvatar)
 	keepsRegisteredPlayer(t, page)
+
+	// Without otpd dev, nothing reloads the page after a restart.
+	account := accountOf(page)
+	page.Eval("window.same = true", nil)
+	p.interrupt()
+	page.Shows("#curtain", "Reconnecting")
+	page.Until(showsOnlyTheCurtain)
+	p.produce("--proxies 192.0.2.1 --plain-from 127.0.0.1 --listen " + strings.TrimPrefix(p.url, "http://"))
+	require.Equal(t, account, accountOf(page))
+	page.Until("same && " + ownAvatar)
 	p.interrupt()
 
 	p.edit("game.go", "Hat string", "Hat felt")

@@ -124,13 +124,13 @@ func TestTutorial(t *testing.T) {
 	p.follow(steps[4])
 	p.dev.until(func() bool { return strings.Contains(p.read("gen/game.ts"), "Bubble") }, "new types")
 	first.Until("!window.me && " + ownAvatar + ".Say && onkeypress && " + overlay + ".hidden")
-	first.Eval("window.prompt = () => 'hello', onkeypress({ key: 't', target: {} })", nil)
+	first.Eval("window.prompt = () => 'hello', onkeypress({ key: 't' })", nil)
 	second.Until(peerAvatar + ".Bubble === 'hello'")
-	const submit = "(f => { f.user.value = 'Flippy'; f.password.value = 'correct horse'; f.elements[%d].click() })(document.forms[0])"
-	first.Eval(fmt.Sprintf(submit, 2), nil) // signs up
+	signUp(first, "Flippy")
 	second.Until(peerAvatar + ".Name === 'flippy'")
 	second.Until(ownAvatar + " && onkeypress")
-	second.Eval(fmt.Sprintf(submit, 3), nil) // signs in
+	openAccount(second)
+	signIn(second, "Flippy", password)
 	second.Until(ownAvatar + ".Name === 'flippy' && " + ownAvatar + ".Score >= 20")
 	first.Eval("location.href = 'about:blank'", nil)
 	second.Eval("location.href = 'about:blank'", nil)

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -38,10 +39,20 @@ func TestBorrowedSourceNamesItsNewNeighbors(t *testing.T) {
 	}
 }
 
-func TestBorrowedScriptNamesItsNewClass(t *testing.T) {
-	files, err := templateFiles("matches")
+func TestEachPageHasTheOneAccountDialog(t *testing.T) {
+	common, err := templateFiles(commonFolder)
 	require.NoError(t, err)
-	require.Contains(t, string(files["page/account.js"]), "world.own('Player')")
+
+	for name, folder := range map[string]string{
+		"world": "page/", "turns": "page/", "matches": "page/", "vite": "web/", "phaser": "web/",
+	} {
+		files, err := templateFiles(name)
+		require.NoError(t, err)
+		require.Contains(t, string(files[folder+"index.html"]), `href="session.css"`, name)
+
+		dialog := strings.Replace(string(files[folder+"account.js"]), "@otpd/client", "./otpd.js", 1)
+		require.Equal(t, string(common["page/account.js"]), dialog, name)
+	}
 }
 
 func TestGamesNeedTheGoOfOtpd(t *testing.T) {

@@ -58,7 +58,11 @@ func TestChaos(t *testing.T) {
 func lookAtRandom(ctx context.Context, p *chaos.Player, me *Player) error {
 	switch p.Rand.IntN(3) {
 	case 0:
-		return chaos.Call(ctx, &me.Spectate, none{})
+		listings, err := me.Matches.Call(ctx, none{})
+		if err != nil || len(listings) == 0 {
+			return err
+		}
+		return chaos.Call(ctx, &me.Spectate, listings[0].Match)
 	case 1:
 		return chaos.Call(ctx, &me.Dismiss, none{})
 	default:

@@ -145,17 +145,21 @@ func TestPartyPlaysTogetherAgainstBots(t *testing.T) {
 func TestOnlySeatedPlayersSteer(t *testing.T) {
 	w := newWorld(t)
 	fan := w.login("")
-	refused(w, fan, &fan.Spectate, none{}, "nobody is playing")
+	require.Empty(t, call(w, fan, &fan.Matches, none{}))
 
 	ann := w.play()[0]
-	call(w, fan, &fan.Spectate, none{})
+	refused(w, fan, &fan.Spectate, ann.Party, "that match is over")
+	listings := call(w, fan, &fan.Matches, none{})
+	require.Len(t, listings, 1)
+	require.Len(t, listings[0].Names, 4)
+	call(w, fan, &fan.Spectate, listings[0].Match)
 	require.Equal(t, ann.Match, fan.match().ID())
 	refused(w, fan, &fan.match().Steer, up, "only watching")
 	call(w, fan, &fan.Dismiss, none{})
 	require.Nil(t, fan.match())
 
 	refused(w, ann, &ann.Queue, true, "not over")
-	refused(w, ann, &ann.Spectate, none{}, "not over")
+	refused(w, ann, &ann.Spectate, ann.Match, "not over")
 	refused(w, ann, &ann.Dismiss, none{}, "not over")
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/uberdog/auth"
-	"github.com/otpd/otpd/uberdog/auth/accounts"
+	"github.com/otpd/otpd/wire"
 )
 
 // Player is somebody who is logged in. It is always inside a Party, and stays there during a match.
@@ -28,11 +28,15 @@ type Player struct {
 	ReadySince time.Time `do:"required,broadcast"`
 	PlaysUntil time.Time `do:"required,db,broadcast"` // a time and not a flag, so it ends even if the match is lost
 
-	Rename      do.Call[none, string]    `do:"ownsend,rate=1"`
-	Join        do.Call[string, none]    `do:"ownsend,rate=1,max=20"`
-	Leave       do.Call[none, none]      `do:"ownsend,rate=1"`
+	LastPlayed do.ID `do:"required,db,ownrecv"` // the last match in which the player had a seat
+	Cancelled  bool  `do:"required,ownrecv"`    // that match was lost before its end
+
+	Join        do.Call[string, none]    `do:"ownsend,rate=3,max=20"`
+	Leave       do.Call[none, none]      `do:"ownsend,rate=3"`
 	Queue       do.Call[bool, none]      `do:"ownsend,rate=5"`
-	Spectate    do.Call[none, none]      `do:"ownsend,rate=1"`
+	Matches     do.Call[none, []Listing] `do:"ownsend,rate=3"`
+	Spectate    do.Call[do.ID, none]     `do:"ownsend,rate=3"`
+	CheckMatch  do.Call[none, none]      `do:"ownsend,rate=2"`
 	Dismiss     do.Call[none, none]      `do:"ownsend,rate=5"`
 	Leaderboard do.Call[none, Standings] `do:"ownsend,rate=2"`
 
@@ -78,31 +82,31 @@ func (g *game) login(ctx context.Context, who auth.Identity) ([]ai.Place, error)
 // OnGenerate shows the player the party that the login has made.
 func (p *PlayerAI) OnGenerate() { p.Party = p.Location().Parent }
 
-// OnRename takes the name of the account, after a guest has signed up.
-func (p *PlayerAI) OnRename(ctx context.Context, _ none) (string, error) {
-	who, err := accounts.Of(ctx, p.game.repo, p.Account)
-	p.Name = who.Name
-	return p.Name, err
+// OnAccountRenamed runs when a guest has signed up, or an operator has renamed the account.
+func (p *PlayerAI) OnAccountRenamed(name string) error {
+	p.Name = name
+	return p.game.board(seasonAt(p.game.repo.Now())).Rename(p.ID(), name)
 }
 
-// OnSpectate shows the match of the best player who is in one. Only those with a seat can steer there.
-func (p *PlayerAI) OnSpectate(none) (none, error) {
-	now := p.game.repo.Now()
-	if p.isPlaying(now) {
-		return none{}, errPlaying
+// OnCheckMatch frees the player from a match that no longer exists. The page calls it when it does not see the match.
+// Matches are only in memory, so a restart of the server cancels them. One that has ended has left a Record.
+func (p *PlayerAI) OnCheckMatch(ctx context.Context, _ none) (none, error) {
+	match := p.Match
+	if match.IsZero() {
+		return none{}, nil
 	}
 
-	var best *Player
-	for _, other := range ai.FindAll[Player](p.game.repo) {
-		if other.isPlaying(now) && (best == nil || other.Rating > best.Rating) {
-			best = other
-		}
+	if _, err := p.game.repo.LocationOf(ctx, match); !errors.Is(err, wire.CodeNoObject) {
+		return none{}, err
 	}
-	if best == nil {
-		return none{}, errors.New("nobody is playing right now")
+	records, err := ai.Query[Record](ctx, p.game.repo, "Match", match, 1)
+	if err != nil || p.Match != match { // other handlers have run during these waits
+		return none{}, err
 	}
 
-	p.Match = best.Match
+	p.Cancelled = match == p.LastPlayed && len(records) == 0
+	p.Match = do.ID{}
+	p.PlaysUntil = time.Time{}
 	return none{}, nil
 }
 

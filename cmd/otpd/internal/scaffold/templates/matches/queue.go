@@ -25,6 +25,7 @@ func (p *PlayerAI) OnQueue(ready bool) (none, error) {
 		p.ReadySince = now
 	}
 	p.Ready = ready
+	p.Cancelled = false
 	return none{}, nil
 }
 
@@ -111,6 +112,7 @@ func (g *game) begin(ctx context.Context, found matchmaking.Match[do.ID]) error 
 		for _, p := range team {
 			p.Ready = false
 			p.Match = match.ID()
+			p.LastPlayed = match.ID()
 			p.PlaysUntil = match.Ends
 		}
 	}

@@ -94,6 +94,38 @@ func TestWaitingForAFriendIsNoTimeInTheQueue(t *testing.T) {
 	}
 }
 
+func TestOnlyAMatchThatWasLostBeforeItsEndIsCancelled(t *testing.T) {
+	for _, finished := range []bool{false, true} {
+		w := newWorld(t)
+		ann, fan := w.play()[0], w.login("")
+		call(w, fan, &fan.Spectate, ann.Match)
+		call(w, ann, &ann.CheckMatch, none{})
+		require.NotNil(t, ann.match(), "a match that runs is left alone")
+		if finished {
+			w.finish()
+		}
+
+		for i := range w.clients {
+			w.Kill(fmt.Sprint("device", i+1))
+		}
+		w.Advance(time.Second)
+		w.RestartDaemon()
+		w.Advance(10 * time.Second)
+
+		ann, fan = w.login(ann.token), w.login(fan.token)
+		for _, u := range []*user{ann, fan} {
+			call(w, u, &u.CheckMatch, none{})
+			require.Zero(t, u.Match)
+		}
+		require.Equal(t, !finished, ann.Cancelled)
+		require.Equal(t, finished, ann.Rating != 1000)
+		require.False(t, fan.Cancelled)
+
+		call(w, ann, &ann.Queue, true)
+		require.False(t, ann.Cancelled)
+	}
+}
+
 func TestACancelThatComesTooLateFails(t *testing.T) {
 	w := newWorld(t)
 	ann := w.play()[0]

@@ -1,14 +1,14 @@
 package main
 
 import (
-	"context"
 	"errors"
+	"math"
+	"slices"
 	"time"
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/tiles"
-	"github.com/otpd/otpd/uberdog/auth/accounts"
 )
 
 // web/rules.ts has the same numbers. Lengths are in tiles.
@@ -32,7 +32,6 @@ type Avatar struct {
 	Health    int32                     `do:"required,broadcast"`
 	Body      Body                      `do:"required,broadcast,position,predicted,timed"`
 	Stick     do.Input[Stick]           `do:"rate=30"`
-	Rename    do.Call[struct{}, string] `do:"ownsend,rate=1"`
 	Build     do.Call[tiles.Tile, bool] `do:"ownsend,rate=10"`
 }
 
@@ -82,10 +81,28 @@ func (a *AvatarAI) OnGenerate() error {
 
 // respawn puts the avatar at the start. With Teleport, clients draw a jump instead of a slide across the map.
 func (a *AvatarAI) respawn() error {
-	start := a.game.startTile().Center()
+	start := a.freeSpot()
 	a.Body.X, a.Body.Y = start.X, start.Y
 	a.Health = fullHealth
 	return a.game.repo.Teleport(&a.Object)
+}
+
+// freeSpot returns the start, or if somebody stands there, a spot beside it. No wall is between the two.
+func (a *AvatarAI) freeSpot() tiles.Point {
+	start := a.game.startTile().Center()
+	avatars := ai.FindAll[Avatar](a.game.repo)
+
+	for n := 0.0; n < 20; n++ { // the spots form a spiral
+		by := tiles.Point{X: 2 * math.Sqrt(n) * math.Cos(2.4*n), Y: 2 * math.Sqrt(n) * math.Sin(2.4*n)}
+		spot := tiles.Walls(a.game.terrain.Wall).Slide(start, by, halfWidth)
+		isThere := func(o *Avatar) bool {
+			return o.ID() != a.ID() && math.Hypot(o.Body.X-spot.X, o.Body.Y-spot.Y) < 1.5
+		}
+		if !slices.ContainsFunc(avatars, isThere) {
+			return spot
+		}
+	}
+	return start
 }
 
 // OnStick runs for each input, 30 times a second.
@@ -126,9 +143,5 @@ func (a *AvatarAI) OnBuild(at tiles.Tile) (bool, error) {
 	return true, a.game.create(fence, fence.Pos)
 }
 
-// OnRename takes the name of the account, after a guest has signed up.
-func (a *AvatarAI) OnRename(ctx context.Context, _ struct{}) (string, error) {
-	who, err := accounts.Of(ctx, a.game.repo, a.Account)
-	a.Name = who.Name
-	return a.Name, err
-}
+// OnAccountRenamed runs when a guest has signed up, or an operator has renamed the account.
+func (a *AvatarAI) OnAccountRenamed(name string) { a.Name = name }

@@ -79,6 +79,15 @@ func TestTheRealMapLoads(t *testing.T) {
 	require.NoError(t, err)
 }
 
+func TestPlayersStartApartAndNotInWalls(t *testing.T) {
+	w := newWorld(t, testMap)
+	_, first := join(t, w, "first")
+	_, second := join(t, w, "second")
+
+	require.NotEqual(t, first.Body.pos().Tile(), second.Body.pos().Tile())
+	require.Less(t, second.Body.X, 2.0)
+}
+
 func TestAvatarPicksUpWoodAndStopsAtAWall(t *testing.T) {
 	w := newWorld(t, testMap)
 	c, me := join(t, w, "walker")

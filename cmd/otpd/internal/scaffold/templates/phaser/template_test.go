@@ -33,6 +33,7 @@ func TestSlimeHuntsThoseThatItCanReachInItsTerritory(t *testing.T) {
 		<objectgroup><object name="start" x="1" y="1"/> <object name="slime" x="12" y="1"/></objectgroup>
 	</map>`)
 	nearClient, near := join(t, w, "near")
+	walkRight(t, w, nearClient, near, 11) // leaves the start to the next player
 	farClient, far := join(t, w, "far")
 	slime := client.FindAll[Slime](farClient)[0]
 	home := slime.Pos
@@ -41,7 +42,7 @@ func TestSlimeHuntsThoseThatItCanReachInItsTerritory(t *testing.T) {
 	require.Equal(t, home, slime.Pos)
 
 	// The nearer player stands in a fence.
-	walkRight(t, w, nearClient, near, 34)
+	walkRight(t, w, nearClient, near, 23)
 	_, err := otpdtest.Call(nearClient, &near.Build, near.Body.pos().Tile())
 	require.NoError(t, err)
 	walkRight(t, w, farClient, far, 26)

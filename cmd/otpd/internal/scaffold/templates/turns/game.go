@@ -89,6 +89,19 @@ func (p *PlayerAI) OnPush(move string) (bool, error) {
 	return t.Result != "", err
 }
 
+// OnAccountRenamed runs when a guest has signed up, or an operator has renamed the account.
+func (p *PlayerAI) OnAccountRenamed(name string) {
+	p.Name = name
+
+	if t := p.table(); t != nil {
+		for side, seat := range t.Seats {
+			if seat.Player == p.ID() {
+				t.Seats[side].Name = name
+			}
+		}
+	}
+}
+
 // table returns the player's unfinished game, or nil.
 func (p *PlayerAI) table() *Table {
 	for _, t := range ai.FindAll[Table](p.game.repo) {

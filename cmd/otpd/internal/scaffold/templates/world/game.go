@@ -4,12 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/uberdog/auth/accounts"
 )
 
 const (
@@ -47,13 +48,12 @@ type Lantern struct {
 // Avatar is a player. Fields with db are stored, and those with broadcast are sent to all who see it.
 type Avatar struct {
 	do.Object `do:"aimove"`
-	Account   do.ID                     `do:"required,db,unique"`
-	Name      string                    `do:"required,db,broadcast,max=100"`
-	Score     int32                     `do:"required,db,broadcast"`
-	Body      Body                      `do:"required,broadcast,position,predicted,timed"`
-	Stick     do.Input[Stick]           `do:"rate=30"`
-	Rename    do.Call[struct{}, string] `do:"ownsend,rate=1"`
-	Place     do.Call[struct{}, do.ID]  `do:"ownsend,rate=5"`
+	Account   do.ID                    `do:"required,db,unique"`
+	Name      string                   `do:"required,db,broadcast,max=100"`
+	Score     int32                    `do:"required,db,broadcast"`
+	Body      Body                     `do:"required,broadcast,position,predicted,timed"`
+	Stick     do.Input[Stick]          `do:"rate=30"`
+	Place     do.Call[struct{}, do.ID] `do:"ownsend,rate=5"`
 }
 
 // Stick is what the player presses. Clients send inputs, never positions, so they cannot teleport or speed.
@@ -79,6 +79,24 @@ func step(b Body, in Stick) Body {
 	b.X = max(-edge, min(edge, b.X+float32(in.X)*speed/30))
 	b.Y = max(-edge, min(edge, b.Y+float32(in.Y)*speed/30))
 	return b
+}
+
+// OnGenerate runs at a login, and after an update of the game. A player who has just arrived in the middle of the
+// island steps aside if somebody stands there.
+func (a *AvatarAI) OnGenerate() {
+	if a.Body.X != 0 || a.Body.Y != 0 || a.Body.Input != 0 {
+		return
+	}
+
+	others := ai.Near[Avatar](a.game.repo, &a.Object, 16)
+	for n := 0.0; n < 20; n++ { // the spots form a spiral
+		x, y := 3*math.Sqrt(n)*math.Cos(2.4*n), 3*math.Sqrt(n)*math.Sin(2.4*n)
+		isThere := func(o *Avatar) bool { return math.Hypot(float64(o.Body.X)-x, float64(o.Body.Y)-y) < 2.5 }
+		if !slices.ContainsFunc(others, isThere) {
+			a.Body.X, a.Body.Y = float32(x), float32(y)
+			return
+		}
+	}
 }
 
 // OnStick runs for each input, 30 times a second.
@@ -107,12 +125,8 @@ func (a *AvatarAI) OnPlace(struct{}) (do.ID, error) {
 	return lantern.ID(), err
 }
 
-// OnRename takes the name of the account, after a guest has signed up.
-func (a *AvatarAI) OnRename(ctx context.Context, _ struct{}) (string, error) {
-	who, err := accounts.Of(ctx, a.game.repo, a.Account)
-	a.Name = who.Name
-	return a.Name, err
-}
+// OnAccountRenamed runs when a guest has signed up, or an operator has renamed the account.
+func (a *AvatarAI) OnAccountRenamed(name string) { a.Name = name }
 
 // restore creates the world, unless it is there: objects outlive this process.
 func (g *game) restore(ctx context.Context, repo *ai.Repository) error {

@@ -1,34 +1,87 @@
 // The party, the queue and the leaderboard.
 
-import { $ } from './account.js'
-import { clock, showRows, showText } from './show.js'
+import { onClick } from './actions.js'
+import { clearNews } from './news.js'
+import { isPlaying } from './session.js'
+import { $, clock, say, showRows, showText } from './show.js'
 
 /** @typedef {import('./login.js').World} World */
 /** @typedef {import('../gen/game').OwnPlayer} Me */
 
 const teamSize = 2 // as in queue.go
+const maxCode = 20 // as in player.go
 const playButton = /** @type {HTMLButtonElement} */ ($('#play'))
 const invite = /** @type {HTMLInputElement} */ ($('#invite'))
 
 /** @param {World} world */
 export function setUpLobby(world) {
-  /** @param {string} selector @param {(me: Me) => unknown} action */
-  function onClick(selector, action) {
-    $(selector).onclick = async () => action(await world.own('Player')) // a new session has a new Player
+  /** @param {string} selector @param {(me: Me) => unknown} action changes the party or the search. */
+  function onChange(selector, action) {
+    onClick(world, $(selector), async me => {
+      await action(me)
+      clearNews()
+    })
   }
 
-  onClick('#play', me => me.Queue(!me.Ready))
-  onClick('#spectate', me => me.Spectate({}))
-  onClick('#leave', me => me.Leave({}))
-  onClick('#join', async me => {
-    await me.Join(invite.value)
+  onChange('#play', me => me.Queue(!me.Ready))
+  onChange('#leave', me => me.Leave({}))
+  onChange('#join', async me => {
+    const code = invite.value.replace(/\s/g, '').slice(0, maxCode)
+    if (!code) return invite.focus()
+
+    await me.Join(code)
     invite.value = ''
   })
-  invite.onkeydown = e => void (e.key === 'Enter' && $('#join').click())
+  invite.onkeydown = e => void (e.key === 'Enter' && !e.repeat && $('#join').click())
 
-  const refresh = async () => showStandings(world, await world.own('Player'))
-  world.on('Player', { enter: p => p.owned && refresh(), Rating: p => p.owned && refresh() })
-  setInterval(() => document.hidden || $('#lobby').hidden || refresh().catch(console.warn), 10_000)
+  onClick(world, $('#spectate'), me => offerMatches(world, me))
+  world.on('Match', { enter: () => $('#matches').replaceChildren() })
+
+  const refresh = (/** @type {import('../gen/game').Player} */ p) => p.owned && refreshStandings(world, 0)
+  world.on('Player', { enter: refresh, Name: refresh, Rating: refresh, Trophies: refresh })
+}
+
+/** Lets the player choose a match to watch, unless there is only one. @param {World} world @param {Me} me */
+async function offerMatches(world, me) {
+  const listings = await me.Matches({})
+  $('#matches').replaceChildren()
+  if (listings.length === 0) return say('Nobody is playing right now.')
+  if (listings.length === 1) return me.Spectate(listings[0].Match)
+
+  for (const { Match, Names, Rating } of listings) {
+    const button = $('#matches').appendChild(document.createElement('button'))
+    button.textContent = `${Rating} · ${Names.join(', ')}`
+    onClick(world, button, player => {
+      $('#matches').replaceChildren()
+      return player.Spectate(Match)
+    })
+  }
+}
+
+let standingsTimer = 0, nextStandings = 0
+
+/**
+ * Asks for the standings after a delay, and from then on every ten seconds and when the season ends.
+ * @param {World} world
+ * @param {number} delay in milliseconds. The call's rate limit may make it longer.
+ */
+function refreshStandings(world, delay) {
+  clearTimeout(standingsTimer)
+  standingsTimer = setTimeout(async () => {
+    nextStandings = performance.now() + 1000
+    refreshStandings(world, 10_000)
+    if (!isPlaying()) return refreshStandings(world, 0)
+    if (delay && (document.hidden || $('#lobby').hidden)) return
+
+    try {
+      const left = await showStandings(world, await world.own('Player'))
+      if (left < 10_000) refreshStandings(world, Math.max(left, 1))
+    } catch (error) {
+      console.warn(error)
+      showRows('#board', [])
+      showText('#rank', 'The standings are not available right now.')
+    }
+  }, Math.max(delay, nextStandings - performance.now()))
 }
 
 /** @param {World} world @param {Me} me */
@@ -48,11 +101,14 @@ export function showLobby(world, me) {
   else if (members.some(p => !p.Ready)) showText('#play', 'Waiting for your party…')
   else showText('#play', `Searching ${clock(Math.max(0, Math.floor(waited / 1000)))} · Cancel`)
 
-  const shelf = me.Trophies.map(t => `${['🥇', '🥈', '🥉'][t.Rank - 1] ?? t.Rank} ${t.Season.toLocaleDateString()}`)
+  const shelf = me.Trophies.map(t => `${['🥇', '🥈', '🥉'][t.Rank - 1] ?? t.Rank} ${dayOf(t.Season)}`)
   showText('#trophies', shelf.join(' · ') || 'None yet. The best three of each season get one.')
 }
 
-/** @param {World} world @param {Me} me */
+/** @param {Date} season starts at midnight UTC, which may be the day before where the player lives. */
+const dayOf = season => season.toLocaleDateString(undefined, { timeZone: 'UTC' })
+
+/** Returns the milliseconds that are left of the season. @param {World} world @param {Me} me */
 async function showStandings(world, me) {
   const { Top, Around, Total, Ends } = await me.Leaderboard({})
   const entries = [...Top, ...Around.filter(entry => entry.Rank > Top.length)]
@@ -65,6 +121,9 @@ async function showStandings(world, me) {
   const own = entries.find(entry => entry.ID === me.id)
   showText('#rank', own ? `You are number ${own.Rank} of ${Total}.` : 'Finish a match to get a rank.')
 
-  const hours = Math.ceil((+Ends - world.now()) / 3_600_000)
-  showText('#season', hours > 48 ? `ends in ${Math.round(hours / 24)} days` : `ends in ${hours} h`)
+  const left = +Ends - world.now(), minutes = Math.max(1, Math.ceil(left / 60_000))
+  if (minutes > 48 * 60) showText('#season', `ends in ${Math.round(minutes / 60 / 24)} days`)
+  else if (minutes > 90) showText('#season', `ends in ${Math.round(minutes / 60)} h`)
+  else showText('#season', `ends in ${minutes} min`)
+  return left
 }

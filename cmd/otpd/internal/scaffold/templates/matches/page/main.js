@@ -1,60 +1,49 @@
 // Connects, and shows either the lobby or a match.
 
-import { connect } from './otpd.js'
-import { $, askToSignIn, offerAccount } from './account.js'
+import { isBusy } from './actions.js'
 import * as draw from './draw.js'
 import { setUpLobby, showLobby } from './lobby.js'
-import { isRefusal, logIn, server } from './login.js'
 import { setUpMatch, showMatch } from './match.js'
+import { newsFor } from './news.js'
+import { isPlaying, join, openAccount } from './session.js'
+import { $, say, showText } from './show.js'
 
-let statusTimer = 0
-
-/** Shows a text for some seconds, or without them until the next one. @param {string} text */
-function say(text, seconds = 0) {
-  $('#status').textContent = text
-  clearTimeout(statusTimer)
-  if (seconds) statusTimer = setTimeout(() => say(''), seconds * 1000)
-}
-onunhandledrejection = e => say(e.reason.message, 4) // such as the error of a handler
-
-/** @param {Error} error */
-function ended(error) {
-  say(error.message)
-  if (isRefusal(error)) askToSignIn(error)
-}
-
-// The server sends the schema. The type is for your editor.
-const schema = /** @type {import('./otpd.js').Schema<import('../gen/game').Game> | null} */ (null)
-
-const world = await connect(server, schema, {
-  async login(world) {
-    await logIn(world)
-    await world.follow(await world.own('Player')) // shows the other members of the party
-  },
-  connected: yes => say(yes ? '' : 'Reconnecting…'),
-}).catch(error => {
-  ended(error)
-  // Nothing below runs: the page reloads when the player has signed in.
-  return /** @type {Promise<never>} */ (new Promise(() => {}))
+const world = await join({
+  enter: async world => world.follow(await world.own('Player')), // shows the other members of the party
+  say,
+  hasProgress: world => world.all('Player').some(p => p.owned && p.LastPlayed !== ''),
 })
-Object.assign(window, { world }) // for the browser's console
-world.closed.then(ended)
-world.on('Auth', { Notice(_, text) { say(text, 15) } }) // from otpd say
 
-offerAccount(world)
+$('#account').onclick = openAccount
 setUpLobby(world)
 setUpMatch(world)
-say('')
+
+// A match that begins must not be covered.
+world.on('Match', { enter: () => document.querySelector('dialog')?.close() })
+
+let nextCheck = 0
+
+/** The player has a match that is not in view. It may be on its way, or gone. @param {import('./actions.js').Me} me */
+function checkMatch(me) {
+  if (performance.now() < nextCheck) return
+  nextCheck = performance.now() + 1000
+  me.CheckMatch({}).catch(console.warn)
+}
 
 // Each frame shows what the fields say. So a reload or a new login needs no code of its own.
 requestAnimationFrame(function frame() {
   requestAnimationFrame(frame)
-  const me = world.all('Player').find(p => p.owned)
-  const match = world.all('Match').find(m => m.id === me?.Match)
+  const members = world.all('Player')
+  const me = /** @type {import('./actions.js').Me | undefined} */ (members.find(p => p.owned))
+  if (!me || !isPlaying()) return
+
+  const match = world.all('Match').find(m => m.id === me.Match)
+  if (me.Match && !match) checkMatch(me)
+  if (!isBusy()) showText('#news', newsFor(me, members.length > 1))
 
   $('#lobby').hidden = Boolean(match)
   $('#match').hidden = !match
   draw.backdrop()
-  if (me && match) showMatch(world, me, match)
-  else if (me) showLobby(world, me)
+  if (match) showMatch(world, me, match)
+  else showLobby(world, me)
 })

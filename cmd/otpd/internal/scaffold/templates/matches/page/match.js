@@ -1,8 +1,8 @@
 // Steering, the scores and the result of a match.
 
-import { $ } from './account.js'
+import { onClick } from './actions.js'
 import * as draw from './draw.js'
-import { clock, showText } from './show.js'
+import { $, clock, showText } from './show.js'
 
 /** @typedef {import('./login.js').World} World */
 
@@ -19,18 +19,19 @@ export function setUpMatch(world) {
   /** @param {number} heading */
   async function steer(heading) {
     const me = await world.own('Player'), match = world.all('Match').find(m => m.id === me.Match)
-    if (match && !match.Over && match.Seats.some(seat => seat.Player === me.id)) await match.Steer(heading)
+    if (match && !match.Over && match.Seats.some(seat => seat.Player === me.id)) {
+      await match.Steer(heading).catch(console.warn) // the player sees that the roller has not turned
+    }
   }
 
   onkeydown = e => void (e.code in keys && !e.repeat && steer(keys[e.code]))
   onSwipe(steer)
 
-  $('#back').onclick = async () => (await world.own('Player')).Dismiss({})
-  $('#again').onclick = async () => {
-    const me = await world.own('Player')
+  for (const button of [$('#back'), $('#stop')]) onClick(world, button, me => me.Dismiss({}))
+  onClick(world, $('#again'), async me => {
     await me.Dismiss({})
     await me.Queue(true)
-  }
+  })
 }
 
 /** Reports each turn of a finger, which may stay on the screen. @param {(heading: number) => void} turn */
@@ -64,7 +65,7 @@ export function showMatch(world, me, match) {
   showText('#score1', String(scores[1]))
   showText('#clock', clock(secondsTo(match.Ends) - secondsTo(match.Starts)))
   showText('#hint', match.Over ? '' : seat ? 'Swipe, or use the arrow keys or WASD.' : 'You are watching.')
-  $('#back').hidden = Boolean(seat) && !match.Over
+  $('#stop').hidden = Boolean(seat) || match.Over
 
   $('#result').hidden = !match.Over
   $('#again').hidden = $('#gain').hidden = !seat

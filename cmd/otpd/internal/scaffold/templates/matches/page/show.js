@@ -1,6 +1,16 @@
 // Puts text into the page, never as HTML: players choose their names. What is already there is left alone.
 
-import { $ } from './account.js'
+/** @param {string} selector */
+export const $ = selector => /** @type {HTMLElement} */ (document.querySelector(selector))
+
+let statusTimer = 0
+
+/** Shows a text for as long as it takes to read it. @param {string} text */
+export function say(text) {
+  showText('#status', text)
+  clearTimeout(statusTimer)
+  statusTimer = setTimeout(() => showText('#status', ''), 3000 + 60 * text.length)
+}
 
 /** @param {string} selector @param {string} text */
 export function showText(selector, text) {

@@ -3,14 +3,12 @@
 
 import type { World } from '@otpd/client'
 import { useAll, useOwn } from '@otpd/client/react'
-import { useEffect, useState } from 'react'
+import { useEffect } from 'react'
 import type { Game } from '../gen/game'
-import { AccountDialog } from './account'
 import { fullHealth } from './rules'
+import { openAccount } from './session.js'
 
 export function Hud({ world, status, build }: { world: World<Game>; status: string; build: () => void }) {
-  const [accountOpen, setAccountOpen] = useState(false)
-
   return (
     <>
       <header>
@@ -19,13 +17,12 @@ export function Hud({ world, status, build }: { world: World<Game>; status: stri
           <div id="status" role="status">{status}</div>
         </div>
         {/* A click does not take the focus, so that Space keeps building. */}
-        <button onMouseDown={event => event.preventDefault()} onClick={() => setAccountOpen(true)}>Account</button>
+        <button onMouseDown={event => event.preventDefault()} onClick={openAccount}>Account</button>
       </header>
       <footer>
         <BuildButton build={build} />
         <div className="panel">Walk with the arrow keys, WASD or a finger. <Company world={world} /></div>
       </footer>
-      {accountOpen && <AccountDialog world={world} onClose={() => setAccountOpen(false)} />}
     </>
   )
 }
@@ -46,7 +43,7 @@ function Stats({ world }: { world: World<Game> }) {
 
 function Company({ world }: { world: World<Game> }) {
   const players = useAll(world, 'Avatar', all => all.length)
-  return players > 1 ? `${players} players are here.` : <a href="?player=2" target="_blank">Open a second player</a>
+  return players > 1 ? `${players} players are here.` : <a href="?player=next" target="_blank">Open a second player</a>
 }
 
 function BuildButton({ build }: { build: () => void }) {

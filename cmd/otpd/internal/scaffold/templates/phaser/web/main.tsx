@@ -1,63 +1,46 @@
 // Connects to the server, and starts Phaser and the HUD.
 
-import { connect } from '@otpd/client'
 import { loadMap } from '@otpd/client/tiled'
 import Phaser from 'phaser'
 import { createRoot } from 'react-dom/client'
 import { schema } from '../gen/game'
-import { AccountDialog } from './account'
+import { cover } from './curtain.js'
 import { Hud } from './hud'
-import { isRefusal, logIn, server } from './login'
 import { Player } from './player'
+import { firstWood } from './rules'
 import { WorldScene } from './scene'
+import { join } from './session.js'
 
 const mapPath = 'maps/village.tmx' // as in world.go
 const hud = createRoot(document.querySelector('#hud')!)
-let show = showOnly
 
-function showOnly(status: string) {
-  hud.render(<header><div id="status" className="panel" role="status">{status}</div></header>)
+const map = await loadMap(mapPath).catch(error => {
+  cover('The map cannot be loaded.', { 'Try again': () => location.reload() })
+  throw error
+})
+
+const world = await join({
+  schema,
+  enter: async world => world.follow(await world.own('Avatar')),
+  say: show,
+  hasProgress: world => world.all('Avatar').some(a => a.owned && a.Wood !== firstWood),
+})
+
+const player = new Player(world, map)
+const game = new Phaser.Game({
+  parent: 'game',
+  scene: new WorldScene(world, map, player),
+  scale: { mode: Phaser.Scale.RESIZE },
+  backgroundColor: '#24483a',
+  pixelArt: true,
+})
+Object.assign(window, { map, player, game }) // for the browser's console
+show('Gather logs, and fence out the slimes!')
+
+function show(status: string) {
+  hud.render(<Hud world={world} status={status} build={build} />)
 }
 
-/** Plays until the world is closed for good, and returns why. */
-async function play(): Promise<Error> {
-  const map = await loadMap(mapPath)
-  const world = await connect(server, schema, {
-    async login(world) {
-      await logIn(world)
-      await world.follow(await world.own('Avatar'))
-    },
-    connected: yes => show(yes ? 'Connected' : 'Reconnecting…'),
-  })
-
-  const player = new Player(world, map)
-  const game = new Phaser.Game({
-    parent: 'game',
-    scene: new WorldScene(world, map, player),
-    scale: { mode: Phaser.Scale.RESIZE },
-    backgroundColor: '#24483a',
-    pixelArt: true,
-  })
-  Object.assign(window, { world, map, player, game }) // for the browser's console
-
-  const build = () => player.build().then(
-    built => show(built ? 'Your fence stays, even if the server restarts.' : 'You have the wood back.'),
-    error => show(error.message),
-  )
-  show = status => hud.render(<Hud world={world} status={status} build={build} />)
-  show('Gather logs, and fence out the slimes!')
-  world.on('Auth', { Notice: (_, text) => show(text) }) // from otpd say
-
-  return world.closed
+async function build() {
+  show(await player.build() ? 'Your fence stays, even if the server restarts.' : 'You have the wood back.')
 }
-
-function ended(error: Error) {
-  show = () => {}
-  if (isRefusal(error)) {
-    hud.render(<AccountDialog advice={`Please sign in again: ${error.message}`} onClose={() => location.reload()} />)
-  } else {
-    showOnly(error.message)
-  }
-}
-
-play().then(ended, ended)

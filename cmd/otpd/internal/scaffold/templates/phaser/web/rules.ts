@@ -6,6 +6,7 @@ const stride = 0.15
 const diagonalStride = 0.11
 const halfWidth = 0.3
 export const fullHealth = 5
+export const firstWood = 5
 export const hopTime = 500
 
 /** Applies one input, exactly as the server will. */

@@ -70,7 +70,7 @@ export class WorldScene extends Phaser.Scene {
   /** Tracks keys by their place on the keyboard, so that WASD works with any layout. */
   private listen() {
     const listening = new AbortController(), { signal } = listening
-    addEventListener('keydown', e => document.querySelector('dialog[open]') || this.held.add(e.code), { signal })
+    addEventListener('keydown', e => this.held.add(e.code), { signal })
     addEventListener('keyup', e => this.held.delete(e.code), { signal })
     addEventListener('blur', () => this.held.clear(), { signal })
     return () => listening.abort()

@@ -1,32 +1,20 @@
-import { connect } from './otpd.js'
-import { isRefusal, logIn, server, startAsGuest } from './login.js'
+import { join, openAccount } from './session.js'
 
 const $ = selector => document.querySelector(selector)
 const show = text => ($('#status').textContent = text)
-onunhandledrejection = e => show(e.reason.message)
-
-function ended(error) {
-  show(error.message)
-  $('#guest').hidden = !isRefusal(error)
-}
-$('#guest').onclick = startAsGuest
-
-/** @type {import('./login.js').World} */
-const world = window.world = await connect(server, null, {
-  async login(world) {
-    await logIn(world)
-    await world.follow(await world.own('Player'))
-  },
-}).catch(error => {
-  ended(error)
-  return new Promise(() => {}) // nothing below runs
-})
-world.closed.then(ended)
-world.on('Auth', { Notice(_, text) { show(text) } }) // from otpd say
 
 let me, chosen, from
+const isSeated = table => table.Seats.some(seat => seat.Player === me.id)
+
+const world = await join({
+  enter: async world => world.follow(await world.own('Player')),
+  say: show,
+  hasProgress: world => me.Wins > 0 || world.all('Table').some(isSeated),
+})
+$('#account').onclick = openAccount
+
 const table = () => world.find(chosen) ?? world.all('Table')[0]
-world.on('Player', { enter: p => p.owned && (me = p, draw()), Wins: draw })
+world.on('Player', { enter: p => p.owned && (me = p, draw()), Name: draw, Wins: draw })
 world.on('Table', { enter: draw, leave: draw, Seats: draw, Board: draw, Result: draw })
 $('#play').onclick = async () => (chosen = await me.Play({}), draw())
 $('select').onchange = e => (chosen = e.target.value, draw())
@@ -40,7 +28,7 @@ async function click(square) {
 
 function draw() {
   const t = table()
-  show(`${me?.Name}, ${me?.Wins} wins`)
+  show(me ? `${me.Name}, ${me.Wins} wins` : '')
   $('select').replaceChildren(...world.all('Table').map(o => new Option(o.Seats.map(s => s.Name || '…').join(' – '), o.id, false, o === t)))
   const squares = [...t?.Board.split(' ')[0].replace(/\d|\//g, n => ' '.repeat(+n || 0)) ?? []].map((piece, i) => {
     const id = 'abcdefgh'[i % 8] + (8 - (i >> 3)), marked = id === from || t.Legal.some(m => m.startsWith(from + id))

@@ -1,52 +1,17 @@
-import { connect } from '@otpd/client'
 import { predict, timelineOf, type Predictor } from '@otpd/client/predict'
 import { schema, type AvatarBody as Body } from '../gen/game'
-import { isRefusal, logIn, server, signIn, startAsGuest } from './login'
 import { step, type Point } from './rules'
+import { join, openAccount } from './session.js'
 
 const show = (text: string) => (document.querySelector('#status')!.textContent = text)
-onunhandledrejection = e => show(e.reason.message)
 
-const connecting = connect(server, schema, {
-  async login(world) {
-    await logIn(world)
-    await world.follow(await world.own('Avatar'))
-  },
-  connected: yes => show(yes ? 'Connected' : 'Reconnecting…'),
+const world = await join({
+  schema,
+  enter: async world => world.follow(await world.own('Avatar')),
+  say: show,
+  hasProgress: world => world.all('Avatar').some(a => a.owned && a.Score > 0),
 })
-
-// The form also works if the login is refused.
-const form = document.forms[0]
-form.guest.onclick = startAsGuest
-form.onsubmit = async e => {
-  e.preventDefault()
-  const login = { Name: form.user.value, Password: form.password.value }
-  const world = await connecting.catch(() => undefined)
-
-  if (world && e.submitter === form.up && !form.up.hidden) { // the guest becomes an account, and keeps everything
-    await world.Auth.SignUp(login)
-    return show(`You are ${await (await world.own('Avatar')).Rename({})} now.`)
-  }
-
-  await signIn(login)
-  world?.close()
-  location.reload()
-}
-
-function ended(error: Error) {
-  const refused = isRefusal(error)
-  show(refused ? `Please sign in again: ${error.message}` : error.message)
-  form.up.hidden = true
-  form.guest.hidden = !refused
-}
-
-const world = await connecting.catch(error => {
-  ended(error)
-  return new Promise<never>(() => {}) // nothing below runs: the page reloads when the player has signed in
-})
-Object.assign(window, { world }) // for the browser's console
-world.closed.then(ended)
-world.on('Auth', { Notice(_, text) { show(text) } }) // from otpd say
+document.querySelector<HTMLElement>('#account')!.onclick = openAccount
 show('Collect the coins!')
 
 // The own avatar is predicted, so it moves at once. The timeline shows the others a little late, at an even speed.
@@ -59,7 +24,7 @@ world.on('Avatar', {
 })
 
 const keys = new Set<string>(), held = (...codes: string[]) => +codes.some(code => keys.has(code))
-onkeydown = e => void (e.target instanceof HTMLInputElement || keys.add(e.code))
+onkeydown = e => void keys.add(e.code)
 onkeyup = e => void keys.delete(e.code)
 onblur = () => keys.clear()
 document.querySelector<HTMLElement>('#place')!.onclick = async () => (await world.own('Avatar')).Place({})

@@ -1,33 +1,17 @@
-import { connect } from './otpd.js'
 import { predict, timelineOf } from './otpd-predict.js'
-import { $, askToSignIn, offerAccount } from './account.js'
 import * as draw from './draw.js'
-import { isRefusal, logIn, server } from './login.js'
 import { edge, step } from './rules.js'
+import { join, openAccount } from './session.js'
 
+const $ = selector => document.querySelector(selector)
 const show = text => ($('#status').textContent = text)
-onunhandledrejection = e => show(e.reason.message)
 
-function ended(error) {
-  show(error.message)
-  if (isRefusal(error)) askToSignIn(error)
-}
-
-/** @type {import('./login.js').World} */
-const world = await connect(server, null, {
-  async login(world) {
-    await logIn(world)
-    await world.follow(await world.own('Avatar'))
-  },
-  connected: yes => show(yes ? 'Connected' : 'Reconnecting…'),
-}).catch(error => {
-  ended(error)
-  return new Promise(() => {}) // nothing below runs: the page reloads when the player has signed in
+const world = await join({
+  enter: async world => world.follow(await world.own('Avatar')),
+  say: show,
+  hasProgress: world => world.all('Avatar').some(a => a.owned && a.Score > 0),
 })
-window.world = world // for the browser's console
-world.closed.then(ended)
-world.on('Auth', { Notice(_, text) { show(text) } }) // from otpd say
-offerAccount(world)
+$('#account').onclick = openAccount
 show('Collect coins, and light up the island!')
 
 // The own avatar is predicted, so it moves at once. The timeline shows the others a little late, at an even speed.
@@ -54,7 +38,6 @@ $('#place').onclick = placeLantern
 
 const keys = new Set(), held = (...codes) => +codes.some(code => keys.has(code))
 onkeydown = e => {
-  if ($('dialog').open) return
   keys.add(e.code)
   if (e.code === 'Space' && !e.repeat && e.target.tagName !== 'BUTTON') placeLantern()
 }
