@@ -42,6 +42,10 @@ func (private) Guarded(s *Schema) fields.Words     { return s.guarded() }
 func (private) FingerprintedText(s *Schema) []byte { return schemaText(s, false) }
 func (private) FieldLine(f *decl.Field) string     { return fieldLine(f) }
 
+// For packages evolve and rights.
+
+func (private) Rights(c *Class) []decl.Right { return c.rights }
+
 // For package persist.
 
 func (private) RowFields(c *Class) []*Field { return c.rowFields }

@@ -169,6 +169,7 @@ func (s *Schema) add(d *decl.Class) error {
 	if s.fields += len(c.fields); s.fields > maxFields {
 		return fmt.Errorf("%w: with it the schema has more than %d fields, inherited ones counted in each class", ErrSchema, maxFields)
 	}
+	c.rights = c.validRights(d.Rights)
 	c.text = classText(c, false)
 	h := sha256.New()
 	for _, a := range c.linear {

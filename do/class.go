@@ -152,6 +152,7 @@ type Class struct {
 	parents []*Class
 	linear  []*Class // itself and all ancestors, the root first: its C3 linearisation reversed
 	own     []decl.Field
+	rights  []decl.Right // of its own members
 
 	levels    [][]*Field // by level, then index; nil if a field is removed or hidden
 	fields    []*Field

@@ -25,6 +25,7 @@ func ParseSchema(text []byte) (*Schema, error) {
 	if p.Err != nil {
 		return nil, p.Err
 	}
+	decl.AddRights(p.classes, p.Rights)
 	return newSchema(p.classes, p.uberdogs, p.step)
 }
 

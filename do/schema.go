@@ -62,7 +62,7 @@ func (s *Schema) Marks() fields.Keyword { return s.marks }
 // A line at its end names the keywords that daemons enforce, so that a daemon which lacks one refuses the text.
 func (s *Schema) Text() []byte { return s.text }
 
-// Fingerprint returns the SHA-256 of Text, without the marks of secret fields and earlier names.
+// Fingerprint returns the SHA-256 of Text, without the marks of secret fields, earlier names and operator=.
 func (s *Schema) Fingerprint() [32]byte { return s.summary }
 
 // Step returns the number of the last step that converts the game's data, 0 if there is none: see package migrate. In the schema of a

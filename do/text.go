@@ -26,7 +26,8 @@ import (
 // What .dc cannot express is in comments that start with //!, which other parsers skip. If the comment of a field has a type,
 // that is the type of the field, and the .dc type is only the nearest one.
 
-// schemaText returns the canonical text of s, with or without the marks of secret and retired fields and earlier names.
+// schemaText returns the canonical text of s, with or without the marks of secret and retired fields, earlier names
+// and the rights of operators.
 func schemaText(s *Schema, marks bool) []byte {
 	var b strings.Builder
 	for _, c := range s.classes {
@@ -44,6 +45,11 @@ func schemaText(s *Schema, marks bool) []byte {
 		b.WriteString(";\n")
 	}
 	if marks {
+		for _, c := range s.classes {
+			for _, r := range c.rights {
+				b.WriteString(r.Line(c.name))
+			}
+		}
 		b.WriteString(decl.GuardLine(s.guarded()))
 	}
 	return []byte(b.String())

@@ -19,6 +19,8 @@ type walker struct {
 
 	offsets map[string]uintptr // of the first occurrence of each class
 	words   map[string]goWords // by class
+
+	readable int // state fields with operator=
 }
 
 // declared is a field with the class that declares it, because another class may have a field of the same name.
@@ -73,7 +75,7 @@ func (w *walker) class(rt reflect.Type, base uintptr) error {
 			}
 			continue
 		}
-		field, err := w.member(rt, f, base)
+		field, err := w.member(&d, rt, f, base)
 		if err != nil {
 			return fmt.Errorf("do: class %s: field %s: %w", rt.Name(), f.Name, err)
 		}
@@ -142,7 +144,7 @@ func (w *walker) embedded(d *decl.Class, f reflect.StructField, base uintptr, fa
 }
 
 // member reads one member of the class rt.
-func (w *walker) member(rt reflect.Type, f reflect.StructField, base uintptr) (decl.Field, error) {
+func (w *walker) member(class *decl.Class, rt reflect.Type, f reflect.StructField, base uintptr) (decl.Field, error) {
 	text, tagged := f.Tag.Lookup("do")
 	d := decl.Field{Name: f.Name}
 	switch {
@@ -197,6 +199,9 @@ func (w *walker) member(rt reflect.Type, f reflect.StructField, base uintptr) (d
 	d.Indexes.ThenBy = tag.ThenBy
 	d.Was = wasOf(d.Kind, tag, m.Arg, d.Type)
 	if err := setDefault(&d, tag); err != nil {
+		return d, err
+	}
+	if err := w.grantField(class, &d, tag); err != nil {
 		return d, err
 	}
 	w.at[declared{rt.Name(), f.Name}] = m

@@ -311,7 +311,7 @@ func TestWrongClasses(t *testing.T) {
 			`idle secret redefines perclass rowonly load, ` +
 			`and min= max= minlen= maxlen= len= pattern= oneof= as= scale= mod= elem= key= default= ` +
 			`rate= timeout= save= of= ` +
-			`thenby= was=`},
+			`thenby= was= operator=`},
 		{emptyWord{}, `do: class emptyWord: field HP: wrong schema: fields: parse tag "ram,,db": wrong tag: an empty word between commas`},
 		{notStored{}, `do: class notStored: field HP: wrong schema: a state field is required, ram or db: without any it would be an event, which is declared as do.Event`},
 		{eventStored{}, `do: class eventStored: field Say: wrong schema: an event is never stored: it cannot be required, ram or db`},

@@ -31,6 +31,7 @@ import (
 //	thenby=X|Y           an index over this field and X, and one over it and Y; all of them are index or unique
 //	redefines            the field takes the place of the one of that name that an ancestor has
 //	secret               no operator sees the field's values, arguments or results
+//	operator=            the lowest access level that may read the field, make the call or send the message
 //	idle                 of a do.Input: the AI also makes the steps for which no input comes
 //	timed                of a position: AIs set its members At and Teleports, and keep its last half second
 //	was=                 the earlier name of a field or of a struct's member, whose stored values a migration carries over
@@ -67,10 +68,14 @@ type Tag struct {
 	Load       bool // the objects that this watch field names are loaded
 	PerClass   bool // subclasses may inherit this unique field
 	Was        string
+	Operator   string // an access level
 }
 
 // tagWords are the words with a value, for error messages.
-const tagWords = "min= max= minlen= maxlen= len= pattern= oneof= as= scale= mod= elem= key= default= rate= timeout= save= of= thenby= was="
+const tagWords = "min= max= minlen= maxlen= len= pattern= oneof= as= scale= mod= elem= key= default= rate= timeout= save= of= thenby= was= operator="
+
+// operatorLevels are the access levels that operator= can name.
+var operatorLevels = []string{"viewer", "moderator", "support", "developer"}
 
 // ParseTag parses the text between the quotes of do:"...". Every error wraps ErrTag, names the word, and says what is allowed.
 // TypeOf checks whether the words fit the type.
@@ -246,6 +251,11 @@ func (t *Tag) setValue(word, value string, depth int) (err error) {
 		t.Save, err = tagTime(word, value)
 	case "was":
 		t.Was = value
+	case "operator":
+		t.Operator = value
+		if !slices.Contains(operatorLevels, value) {
+			err = fmt.Errorf("%w: operator=%s: allowed are %s", ErrTag, value, strings.Join(operatorLevels, ", "))
+		}
 	case "thenby":
 		t.ThenBy, err = tagList(word, value)
 	case "of":
@@ -343,6 +353,8 @@ func (t *Tag) fieldWord() string {
 		return "load"
 	case t.Secret:
 		return "secret"
+	case t.Operator != "":
+		return "operator"
 	}
 	return ""
 }

@@ -27,6 +27,7 @@ type File struct {
 	byName map[string]any // *class or *typedef
 	fields int            // numbers assigned so far (rule 152)
 	weight int            // of all types, see maxWeight
+	rights []string       // see decl.RightMark
 }
 
 // Import is an import statement. It names Python modules and has no effect here.

@@ -38,6 +38,7 @@ func Read(sources ...Source) (*File, error) {
 		if p.Err != nil {
 			return nil, p.Err
 		}
+		f.rights = append(f.rights, p.Rights...)
 	}
 	return f, nil
 }

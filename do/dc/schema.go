@@ -40,6 +40,7 @@ func (f *File) Schema() (*do.Schema, []Notice, error) {
 		}
 		decls = append(decls, d)
 	}
+	decl.AddRights(decls, f.rights)
 	s, err := evolve.NewSchema(decls, f.bindings)
 	if err != nil {
 		return nil, m.notices, err

@@ -62,6 +62,8 @@ type Parser[P Place] struct {
 	Secret bool
 	// Tightened says the same of TightenedMark.
 	Tightened bool
+	// Rights has the lines so far that begin with decl.RightMark.
+	Rights []string
 
 	wrong     func(at P, format string, args ...any) error
 	rest      string
@@ -220,6 +222,9 @@ func (p *Parser[P]) space() error {
 		p.skip(len(p.rest) - len(strings.TrimLeft(p.rest, " \t\r\n\v\f")))
 		switch {
 		case strings.HasPrefix(p.rest, "//") && !strings.HasPrefix(p.rest, noteMark):
+			if strings.HasPrefix(p.rest, decl.RightMark) {
+				p.Rights = append(p.Rights, p.rest[:p.lineEnd()])
+			}
 			p.skip(p.lineEnd())
 		case strings.HasPrefix(p.rest, "/*!"), strings.HasPrefix(p.rest, "/*2 "), strings.HasPrefix(p.rest, "/*3 "): // keywords that other readers skip
 			p.skip(3)

@@ -19,6 +19,7 @@ type Class struct {
 	Fields  []Field
 	Traits  Traits
 	Was     string   // see do.Class.Was
+	Rights  []Right  // no part of any fingerprint
 	At      Position // for error messages
 }
 

@@ -122,7 +122,7 @@ func uberdog(s *do.Schema, id do.ID) (do.Binding, bool) {
 
 // Merge returns the schema of a cluster after another schema was added to it. The cluster's classes and fields keep
 // their order and numbers, and new ones are appended. The looser limits count, and a field that is secret in either is
-// secret.
+// secret. The rights of operators to a class are those of the offer, so that a release can take one back.
 //
 // The offered schema says which fields are in use. One that it has replaced by Gone stays, as a retired one (see
 // Retired), unless another field needs its name or keyword. One that it declares is in use again. An error wraps
@@ -131,6 +131,7 @@ func uberdog(s *do.Schema, id do.ID) (do.Binding, bool) {
 func Merge(cluster, offered *do.Schema) (*do.Schema, error) { return merge(cluster, offered, true) }
 
 // Extend is Merge for a program that does not run yet: the fields that are in use stay the same, but for new ones.
+// So do the rights of operators.
 func Extend(cluster, offered *do.Schema) (*do.Schema, error) { return merge(cluster, offered, false) }
 
 func merge(cluster, offered *do.Schema, runs bool) (s *do.Schema, err error) {
@@ -163,6 +164,9 @@ func mergeClasses(cluster, offered *do.Schema, runs bool, keep keeper) (decls []
 			d.Fields = mergeFields(cluster, offered, a, b, runs, keep)
 			d.Traits.Subclasses = d.Traits.Subclasses || b.OwnTraits().Subclasses
 			d.Traits.OnMap = d.Traits.OnMap || b.OwnTraits().OnMap
+			if runs {
+				d.Rights = private.Rights(b)
+			}
 		}
 		decls = append(decls, d)
 	}

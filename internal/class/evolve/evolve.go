@@ -15,6 +15,7 @@ import (
 var private = bridge.Do.(interface {
 	NewSchema(classes []decl.Class, uberdogs []do.Binding, step int) (*do.Schema, error)
 	Own(c *do.Class) []decl.Field
+	Rights(c *do.Class) []decl.Right
 	Enforced(s *do.Schema) *do.Schema
 	Guarded(s *do.Schema) fields.Words
 	FingerprintedText(s *do.Schema) []byte
@@ -37,7 +38,7 @@ func Own(c *do.Class) []decl.Field { return private.Own(c) }
 func Declaration(c *do.Class) decl.Class {
 	return decl.Class{
 		Name: c.Name(), Parents: mapped(c.Parents(), (*do.Class).Name), Fields: slices.Clone(Own(c)),
-		Traits: decl.Traits(c.OwnTraits()), Was: c.Was(),
+		Traits: decl.Traits(c.OwnTraits()), Was: c.Was(), Rights: private.Rights(c),
 	}
 }
 

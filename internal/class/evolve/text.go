@@ -27,6 +27,12 @@ func SkippingFingerprints(s *do.Schema) (sums [][32]byte) {
 // Guarded returns the guarded keywords that a schema has. do/guard.go explains the guard.
 func Guarded(s *do.Schema) fields.Words { return private.Guarded(s) }
 
+// rightLines matches the rights of operators in the text of a schema.
+var rightLines = regexp.MustCompile("(?m)^" + regexp.QuoteMeta(decl.RightMark) + ".*\n")
+
+// ForClients returns the text of a cluster's schema as clients are told it: Unguarded, and without operator=.
+func ForClients(s *do.Schema) []byte { return rightLines.ReplaceAll(Unguarded(s), nil) }
+
 // Unguarded returns the text of a cluster's schema as programs are told it. It has no guard, so that those which do not
 // know all keywords can read it.
 func Unguarded(s *do.Schema) []byte {
