@@ -70,8 +70,12 @@ func (v *visit) newBatch(at place, page []messagerow.Row, first route) *batch {
 	return b
 }
 
-// mayShare reports whether the ledger can name the senders of two messages in one transaction.
+// mayShare reports whether two messages can be in one transaction. The ledger has to name the senders of both.
 func (b *batch) mayShare(x, y *messagerow.Row) bool {
+	if x.IsAction() || y.IsAction() { // checkSeen would not see what the earlier method has changed
+		return false
+	}
+
 	sameSender := x.Sender == y.Sender && x.SenderHandler == y.SenderHandler && x.SenderAccount == y.SenderAccount
 	return !persist.HasLedger(b.c.repo.ClusterSchema) || (sameSender && x.Kind == y.Kind)
 }
@@ -110,9 +114,9 @@ func (b *batch) actFor(i int) {
 		name += messagekind.GoneSuffix
 	}
 
-	h.What = name + sentBy + m.SenderHandler
+	h.What = name + sentBy + senderOf(m)
 	h.From = aicore.Caller{Account: m.SenderAccount}
-	if !m.Sender.IsZero() {
+	if !m.Sender.IsZero() && !m.IsAction() {
 		h.From.Channel = do.ObjectChannel(m.Sender)
 	}
 }
@@ -168,6 +172,10 @@ func (b *batch) runMethod(ctx context.Context, target, row *binding.Instance) er
 	b.actFor(b.done)
 	if method.Hook && (b.gone || hasChangedHands(target, m)) {
 		return nil
+	}
+
+	if err := checkSeen(target, m); err != nil {
+		return err
 	}
 
 	run := aicore.MessageRun{Row: row, Gone: b.gone, MayRead: method.Reads}

@@ -24,6 +24,7 @@
 //	row.go       does that on a target that is not in memory
 //	gone.go      does that without a target, or removes a message that carries nothing
 //	hooks.go     leaves out the hook of an account if its target was sold
+//	actions.go   refuses an operator's message if its target has changed, or its method fails
 //	failed.go    records and counts the messages that could not be delivered
 //	suspects.go  runs messages alone that may have crashed a process, and parks those that have
 //	advice.go    warns in dev mode of a message for which no process has a method

@@ -70,6 +70,10 @@ func (f *failures) mayReport(now int64, subject string) bool {
 
 // postpone records a failed attempt, after which the message no longer stands before the others of its target.
 func (c *Courier) postpone(ctx context.Context, m *messagerow.Row, state messagerow.State, cause error) error {
+	if m.IsAction() {
+		return c.refuseAction(ctx, m, state, cause)
+	}
+
 	pauses := backoff.Doubling{First: firstRetry, Max: longestRetry}
 	if state == messagerow.Gone {
 		pauses.Max = longestRetryIfGone

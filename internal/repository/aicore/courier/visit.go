@@ -208,6 +208,9 @@ func (v *visit) deliverSome(
 	ctx context.Context, at place, page []messagerow.Row,
 ) (rest []messagerow.Row, delivered int, err error) {
 	c, first := v.c, &page[0]
+	if first.IsRefused() {
+		return page[1:], 0, v.drop(ctx, first)
+	}
 	if at.whereabouts == asleep {
 		if c.now().Sub(first.Next) < asleepFor {
 			return nil, 0, nil
@@ -218,6 +221,9 @@ func (v *visit) deliverSome(
 	r := c.routeOf(at, first)
 	if passed, err := v.passOn(ctx, at, first, r); passed || err != nil {
 		return nil, 0, err
+	}
+	if r.state == messagerow.Gone && first.IsAction() { // the operator is told, and has sent no goods
+		return page[1:], 0, v.postpone(ctx, first, r.state, r.cause)
 	}
 	drops := at.whereabouts == nowhere && c.mayDrop(first)
 	if wait := c.untilPeersAreKnown(); (r.isUnknown() || drops) && wait > 0 {
