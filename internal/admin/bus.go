@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -14,6 +15,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/class/persist"
+	"github.com/otpd/otpd/internal/class/rights"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/operator/belongings"
 	"github.com/otpd/otpd/internal/rules/secret"
@@ -168,13 +170,16 @@ func (b *Bus) Call(ctx context.Context, to do.Channel, f *do.Field, args []byte)
 	return resultOf(reply)
 }
 
-// callGame is Call for a handler of the game, of whose error nothing is left out.
-func (b *Bus) callGame(ctx context.Context, to do.Channel, f *do.Field, args []byte) ([]byte, error) {
+// callGame is Call for a handler of the game, whose error is as a player would get it. With details, nothing is left
+// out, so it may quote any value.
+func (b *Bus) callGame(ctx context.Context, to do.Channel, f *do.Field, args []byte, details bool) ([]byte, error) {
 	reply, err := b.call(ctx, to, f, args)
 	if err != nil {
 		return nil, err
 	}
-	reply.Text = cmp.Or(reply.Details(), reply.Text)
+	if details {
+		reply.Text = cmp.Or(reply.Details(), reply.Text)
+	}
 	return resultOf(reply)
 }
 
@@ -255,48 +260,105 @@ func (s *Server) call(r *Request) (any, error) {
 	if err := r.Decode(&asked); err != nil {
 		return nil, err
 	}
-	to, class, err := r.callee()
+	to, err := r.callee()
 	if err != nil {
 		return nil, err
 	}
-	f, err := FieldOf(class, asked.Field)
+	action, isAction := rights.ActionNamed(to.class, asked.Field)
+	if err := r.checkCaller(to.class, asked.Field); err != nil {
+		return nil, err
+	}
+
+	var f *do.Field
+	if isAction {
+		f = fieldOfAction(action)
+		asked.Args = signed(action, asked.Args, r.Operator.Name)
+	} else if f, err = FieldOf(to.class, asked.Field); err != nil {
+		return nil, err
+	}
+	isMessage := isAction && action.Call == nil
+	if to.onlyRow && !isMessage {
+		return nil, Errorf(http.StatusUnprocessableEntity,
+			"%s is only in the database, so no AI and no player would hear it", to.ID)
+	}
+	args, err := parseArgs(f, asked.Args)
 	if err != nil {
 		return nil, err
 	}
-	if f.HasValue() {
-		return nil, FieldError(http.StatusBadRequest, f.Name, "%s is no call and no event: set it instead", f.Name)
-	}
-	if len(asked.Args) == 0 && f.Type.Kind() != fields.KindStruct { // a forgotten amount must not become 0
-		return nil, FieldError(http.StatusBadRequest, f.Name, "%s needs an argument of the type %s", f.Name, f.Type)
-	}
-	args, err := ParseValue(f, asked.Args)
-	if err != nil {
-		return nil, err
-	}
-	var result []byte
+
 	logged := map[string]api.Value{f.Name: Show(api.RoleDeveloper, f, args)}
 	change := Change{Action: "object call", Target: to.ID.String(), New: logged}
-	if to == do.ObjectChannel(to.ID) {
+	isObject := to.Channel == do.ObjectChannel(to.ID)
+	if isObject {
 		change.Filing = r.filingByID(to.ID)
 	}
-	err = r.Audit(change, func(*Change) (err error) {
-		if f.Kind == do.FieldCall {
-			result, err = r.Bus().callGame(r.Context(), to, f, args)
-		} else {
-			_, err = r.Bus().Ask(r.Context(), to, func(context uint32) wire.Body { return event(context, to, f, args) })
-		}
-		switch {
-		case errors.Is(err, wire.CodeNoObject):
-			return Errorf(http.StatusNotFound, "object %s is gone", to.ID)
-		case secret.Is(f):
-			return withoutText(err)
-		}
+	if isMessage {
+		return r.sendAction(change, to.ID, action, args, asked.Seen)
+	}
+
+	var result []byte
+	send := func(*Snapshot) (err error) {
+		result, err = r.callOrSend(to.Channel, f, args)
 		return err
+	}
+	err = r.Audit(change, func(*Change) error {
+		if isObject && (isAction || asked.Seen != "") {
+			return r.inTurn(to.ID, asked.Seen, send)
+		}
+		return send(nil)
 	})
 	if err != nil || f.Kind != do.FieldCall {
 		return api.Called{}, err
 	}
 	return api.Called{Result: ShowResult(r.Operator.Role, f, result)}, nil
+}
+
+// checkCaller refuses an operator who may not call or send a member of a class. Developers may use any.
+func (r *Request) checkCaller(c *do.Class, member string) error {
+	role, needed := r.Operator.Role, string(api.RoleDeveloper)
+	a, isAction := rights.ActionNamed(c, member)
+	if role.Includes(api.RoleDeveloper) || (isAction && mayUse(role, a)) {
+		return nil
+	}
+	if isAction && mayUse(api.RoleDeveloper, a) {
+		needed = a.Level
+	}
+
+	text := fmt.Sprintf("this needs the role %s, and %s has the role %s", needed, r.Operator.Name, role)
+	separator := ", whose actions here are "
+	for _, own := range describeActions(role, c) {
+		text += separator + own.Name
+		separator = ", "
+	}
+	return Errorf(http.StatusForbidden, "%s", text)
+}
+
+// parseArgs encodes the argument of a call, an event or a message.
+func parseArgs(f *do.Field, args json.RawMessage) ([]byte, error) {
+	if f.HasValue() {
+		return nil, FieldError(http.StatusBadRequest, f.Name, "%s is no call and no event: set it instead", f.Name)
+	}
+	if len(args) == 0 && f.Type.Kind() != fields.KindStruct { // a forgotten amount must not become 0
+		return nil, FieldError(http.StatusBadRequest, f.Name, "%s needs an argument of the type %s", f.Name, f.Type)
+	}
+	return ParseValue(f, args)
+}
+
+// callOrSend makes a call or sends an event in the operator's name.
+func (r *Request) callOrSend(to do.Channel, f *do.Field, args []byte) (result []byte, err error) {
+	if f.Kind == do.FieldCall {
+		result, err = r.Bus().callGame(r.Context(), to, f, args, r.Operator.Role.Includes(api.RoleDeveloper))
+	} else {
+		_, err = r.Bus().Ask(r.Context(), to, func(context uint32) wire.Body { return event(context, to, f, args) })
+	}
+
+	switch {
+	case errors.Is(err, wire.CodeNoObject):
+		return nil, Errorf(http.StatusNotFound, "object %s is gone", to.ID)
+	case secret.Is(f):
+		return result, withoutText(err)
+	}
+	return result, err
 }
 
 func event(context uint32, to do.Channel, f *do.Field, args []byte) wire.Body {
@@ -307,29 +369,33 @@ func event(context uint32, to do.Channel, f *do.Field, args []byte) wire.Body {
 	return &wire.SetFields{Context: context, DO: to.ID, Fields: set}
 }
 
-// callee returns the UberDOG or live object that the path names.
-func (r *Request) callee() (do.Channel, *do.Class, error) {
+// callee is an UberDOG or an object.
+type callee struct {
+	do.Channel
+	class   *do.Class
+	onlyRow bool // it is not in memory
+}
+
+// callee returns what the path names.
+func (r *Request) callee() (callee, error) {
 	schema, err := r.Server.Schema(r.Context())
 	if err != nil {
-		return do.Channel{}, nil, err
+		return callee{}, err
 	}
 	id, noID := r.ID("id")
 	for _, u := range schema.UberDOGs() {
 		if noID == nil && u.ID == id || u.Class == r.Param("id") {
-			return do.UberDOG(u.ID), schema.Class(u.Class), nil
+			return callee{Channel: do.UberDOG(u.ID), class: schema.Class(u.Class)}, nil
 		}
 	}
 	if noID != nil {
-		return do.Channel{}, nil, noID
+		return callee{}, noID
 	}
 	o, err := r.Read(id)
 	if err != nil {
-		return do.Channel{}, nil, err
+		return callee{}, err
 	}
-	if !o.Live {
-		return do.Channel{}, nil, Errorf(http.StatusUnprocessableEntity, "%s is only in the database, so no AI and no player would hear it", id)
-	}
-	return do.ObjectChannel(id), o.Class, nil
+	return callee{Channel: do.ObjectChannel(id), class: o.Class, onlyRow: !o.Live}, nil
 }
 
 // ForBelongings returns the request with enough time for a large account. It goes on if the operator hangs up.

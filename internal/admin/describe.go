@@ -17,6 +17,7 @@ import (
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/class/decl"
 	"github.com/otpd/otpd/internal/class/fieldset"
+	"github.com/otpd/otpd/internal/class/rights"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/rules/secret"
 	"github.com/otpd/otpd/wire"
@@ -41,6 +42,7 @@ func (s *Server) describeSchema(r *Request) (any, error) {
 			continue
 		}
 		class := api.Class{Name: c.Name(), Stored: c.Traits().Persistent, Traits: c.Traits().String()}
+		class.Actions = describeActions(r.Operator.Role, c)
 		for _, p := range c.Parents() {
 			class.Parents = append(class.Parents, p.Name())
 		}
@@ -58,7 +60,7 @@ func describeField(role api.Role, f *do.Field) api.ClassField {
 	out := api.ClassField{
 		Name: f.Name, Kind: f.Kind.String(), Keywords: strings.Fields(fieldset.Words(f).String()),
 		Hidden: Hides(role, f), Type: describeType(f.Type), Reply: describeType(f.Reply),
-		Settable: f.Kind == do.FieldState && maySet(role, f),
+		Settable: f.Kind == do.FieldState && maySet(role, f), Operator: api.Role(rights.Level(f)),
 	}
 	if f.Default != nil {
 		out.Default = wire.AppendFieldJSON(nil, f, f.Default)
@@ -198,7 +200,7 @@ func Hides(role api.Role, f *do.Field) api.Hidden {
 	switch {
 	case secret.Is(f):
 		return api.Secret
-	case role.Includes(api.RoleSupport), f.Keywords.ToldTo(stranger), f.Keywords.ShownTo(stranger):
+	case role.Includes(api.RoleSupport), f.Keywords.ToldTo(stranger), f.Keywords.ShownTo(stranger), isOpenTo(role, f):
 		return ""
 	}
 	return api.Private

@@ -91,25 +91,39 @@ func (s *Server) find(r *Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	withValues := r.Param("values") == "true"
+	if withValues {
+		q.Limit = min(q.Limit, UsualPage)
+	}
+	err = q.fill(schema)
+	if err == nil && withValues {
+		err = q.addValues()
+	}
+	return q.found, err
+}
+
+// fill finds the objects of the page.
+func (q *search) fill(schema *do.Schema) error {
 	if id, err := ParseID(q.Name); err == nil {
 		if found, err := q.byID(id); found || err != nil {
-			return q.found, err
+			return err
 		}
 	}
 	if q.memory && q.table == "" {
 		if q.inMemory(); q.found.Next != "" {
-			return q.found, nil
+			return nil
 		}
 		q.After = do.ID{}
 	}
 	if !q.stored {
-		return q.found, nil
+		return nil
 	}
-	err = q.inDatabase(schema)
+	err := q.inDatabase(schema)
 	if err != nil && q.memory && ErrorOf(err).Status >= http.StatusInternalServerError && len(q.found.Objects) > 0 {
 		q.found.Silent, err = append(q.found.Silent, api.Silent{Name: "database", Reason: err.Error()}), nil
 	}
-	return q.found, err
+	return err
 }
 
 // narrow reads the parameters that say what is searched.

@@ -98,7 +98,9 @@ var games = map[string]func(r *do.Registry) error{
 	"town": func(r *do.Registry) error {
 		return errors.Join(r.Class(Land{}), r.Class(Forest{}), r.Class(Tree{}), r.Class(Pebble{}), r.Class(Hero{}), r.Class(Knight{}), auth.Register(r))
 	},
-	"mint": registerMint,
+	"mint":   registerMint,
+	"market": registerMarket,
+	"closed": registerClosedMarket,
 	"chat": func(r *do.Registry) error {
 		type Room struct {
 			do.Object

@@ -36,8 +36,9 @@ func (s *Server) objectSubject() Subject {
 			Summary: "Sets `fields`, all or none, if they still have the values in `expect`.",
 		},
 		{
-			Method: "POST", Path: "/objects/{id}/calls", Role: api.RoleDeveloper, Handle: s.call,
-			Summary: "Calls `field` of an object or UberDOG with `args`, or sends it as an event.",
+			Method: "POST", Path: "/objects/{id}/calls", Role: api.RoleModerator, Handle: s.call,
+			Summary: "Calls or sends `field` with `args`, if the object is still as `seen`. " +
+				"Below developer, only what the game's `operator=` allows.",
 		},
 		{
 			Method: "POST", Path: "/objects/{id}/unload", Role: api.RoleDeveloper, Handle: s.unload,
@@ -59,6 +60,7 @@ func (s *Server) objectSubject() Subject {
 		lookQuestion.AnsweredBy(s.look),
 		scanQuestion.AnsweredBy(s.scan),
 		liveQuestion.AnsweredBy(s.live),
+		turnQuestion.AnsweredBy(newTurns().answer),
 		clientSchemaQuestion.AnsweredBy(s.countSchemas),
 	}}
 }
@@ -204,7 +206,7 @@ func (s *Server) object(r *Request) (any, error) {
 	out := api.Object{
 		ObjectRef: Ref(role, id, o.Class, o.Fields), Live: o.Live, Saved: api.SavedYes, Row: o.Row, Zone: o.Location.Zone, Children: o.Children,
 		Owner: UnlessZero(o.Owner), AI: UnlessZero(o.AI), Partition: id.Partition(),
-		Shard: int(id.Partition()) % s.Shards, Daemon: o.Daemon,
+		Shard: int(id.Partition()) % s.Shards, Daemon: o.Daemon, Seen: o.seenBy(role),
 	}
 	if r.Param("player") == "true" {
 		out.Player = r.playerOfObject(o)

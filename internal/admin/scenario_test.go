@@ -66,6 +66,8 @@ func TestDaemonsInTrouble(t *testing.T)        { play(t, "trouble") }
 //	populate                                           runs testdata/town.setup
 //	store NAME Class [at=PLACE] [Field=VALUE...]       writes a row. Here and elsewhere, on=first puts a new object on that daemon
 //	update                                             offers the schema of registerUpdate
+//	race OBJECT BODY                                   the moderator makes a call at two daemons at once
+//	deploy GAME                                        starts another of games, after stop game
 //	connect CLIENT [account=NAME] [on=DAEMON] [old] [new]
 //	CLIENT watches PARENT ZONES, is-shown PARENT ZONES, follows OBJECT, owns OBJECT, sends OBJECT Field=VALUE, leaves, vanishes
 //	mark NAME, wait DURATION, sql STATEMENT, counter DAEMON
@@ -183,6 +185,10 @@ func (w *world) execute(c *scenario.Command) error {
 		return w.store(c)
 	case "update":
 		return w.update(c)
+	case "race":
+		w.race(c)
+	case "deploy":
+		return w.deploy(c)
 	case "connect":
 		return w.connect(c)
 	case "sql":

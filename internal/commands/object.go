@@ -22,7 +22,7 @@ type objectCmd struct {
 	Get    objectGetCmd    `cmd:"" help:"Show a live or stored object."`
 	Set    objectSetCmd    `cmd:"" help:"Set fields of a live or stored object."`
 	Add    objectAddCmd    `cmd:"" help:"Add to fields of one object, or of all of a class, exactly once each."`
-	Call   objectCallCmd   `cmd:"" help:"Call an object or UberDOG, or send it an event."`
+	Call   objectCallCmd   `cmd:"" help:"Call an object or UberDOG, or send it an event or a message."`
 	Unload objectUnloadCmd `cmd:"" help:"Save a stored object, and remove it and everything below it from memory."`
 	Delete objectDeleteCmd `cmd:"" help:"Delete a live or stored object, and what is in it, for good."`
 	Find   objectFindCmd   `cmd:"" help:"Search objects in memory and in the database."`
@@ -78,6 +78,9 @@ func printObject(p *Printer, o *api.Object) {
 	p.Row("  shard", fmt.Sprintf("%d, on %s (partition %d)", o.Shard, o.Daemon, o.Partition))
 	if o.Player != nil {
 		p.Row("  player", o.Player.Name)
+	}
+	if o.Seen != "" {
+		p.Row("  seen", o.Seen)
 	}
 	p.Linef("")
 	p.Row("FIELD", "VALUE")
@@ -144,6 +147,9 @@ func typedFor(ctx context.Context, d *Client, object string) (func(field, text s
 	var all []api.ClassField
 	if i := slices.IndexFunc(schema.Classes, func(c api.Class) bool { return c.Name == o.Class }); i >= 0 {
 		all = schema.Classes[i].Fields
+		for _, a := range schema.Classes[i].Actions {
+			all = append(all, api.ClassField{Name: a.Name, Type: a.Type})
+		}
 	}
 	return func(field, text string) json.RawMessage {
 		return api.JSONOf(text, text != "null" && slices.ContainsFunc(all, func(f api.ClassField) bool { return f.Name == field && f.Type.Kind == "string" }))
@@ -153,26 +159,36 @@ func typedFor(ctx context.Context, d *Client, object string) (func(field, text s
 type objectCallCmd struct {
 	Flags
 	ID    string `arg:"" name:"id" help:"The object's id, or the id or class of an UberDOG."`
-	Field string `arg:"" help:"The call or event."`
+	Field string `arg:"" help:"The call, the event, or a message that has operator=."`
 	Args  string `arg:"" optional:"" help:"Its argument as JSON; a string needs no quotes."`
+	Seen  string `placeholder:"CODE" help:"Do nothing if the object has changed since get or find --values printed this code."`
 }
 
 // Run makes the call, and prints its result.
 func (c *objectCallCmd) Run() error {
-	return show(&c.Flags, request{http.MethodPost, Path("objects", c.ID, "calls"), laterBody(c.body)}, func(p *Printer, called api.Called) {
+	err := show(&c.Flags, request{http.MethodPost, Path("objects", c.ID, "calls"), laterBody(c.body)}, func(p *Printer, called api.Called) {
+		if called.Waiting {
+			p.Linef("stored: the message waits for the game, and takes effect unless the object has changed by then")
+			return
+		}
 		p.Linef("%s", cmp.Or(text(called.Result), "sent"))
 	})
+
+	if r, ok := errors.AsType[*Refusal](err); ok && r.Status == http.StatusConflict && c.Seen != "" && !c.JSON {
+		_ = (&objectGetCmd{Flags: c.Flags, ID: c.ID}).Run() // the refusal matters more than its error
+	}
+	return err
 }
 
 func (c *objectCallCmd) body(ctx context.Context, d *Client) (any, error) {
 	if c.Args == "" {
-		return api.CallRequest{Field: c.Field}, nil
+		return api.CallRequest{Field: c.Field, Seen: c.Seen}, nil
 	}
 	typed, err := typedFor(ctx, d, c.ID)
 	if err != nil {
 		return nil, err
 	}
-	return api.CallRequest{Field: c.Field, Args: typed(c.Field, c.Args)}, nil
+	return api.CallRequest{Field: c.Field, Args: typed(c.Field, c.Args), Seen: c.Seen}, nil
 }
 
 type objectUnloadCmd struct {
@@ -194,6 +210,8 @@ type objectFindCmd struct {
 	In    string   `enum:"memory,database," default:"" help:"Search only memory or only the database."`
 	Limit int      `default:"100" help:"The most objects to print."`
 	After string   `placeholder:"NEXT" help:"Continue an earlier search."`
+
+	Values bool `help:"Also print the fields that have operator=, and the code for call --seen."`
 }
 
 // equality matches FIELD=VALUE, but not Gold>=5, Gold!=5 or Gold==5.
@@ -210,7 +228,11 @@ func (c *objectFindCmd) Run() error {
 	}
 	field, value, _ := strings.Cut(where, "=")
 	return c.With(func(ctx context.Context, d *Client) error {
-		found, err := list(ctx, d, "/objects", query{"q": c.Text, "class": c.Class, "zone": c.Zone, "field": field, "value": value, "in": c.In, "after": c.After}, c.Limit)
+		params := query{"q": c.Text, "class": c.Class, "zone": c.Zone, "field": field, "value": value, "in": c.In, "after": c.After}
+		if c.Values {
+			params["values"] = "true"
+		}
+		found, err := list(ctx, d, "/objects", params, c.Limit)
 		if err != nil {
 			return err
 		}
@@ -220,6 +242,9 @@ func (c *objectFindCmd) Run() error {
 		}
 		if found.Next != "" && !c.JSON {
 			defer Notef("there may be more: continue with --after='%s'", found.Next)
+		}
+		if c.Values {
+			return c.Print(found, func(p *Printer) { printValues(p, found.Objects) })
 		}
 		return c.Print(found, func(p *Printer) {
 			p.Head(len(found.Objects), "no object was found", "ID", "CLASS", "NAME", "IN", "LOCATION")
@@ -235,6 +260,37 @@ func (c *objectFindCmd) Run() error {
 			}
 		})
 	})
+}
+
+// printValues prints objects with a column for each field that one of them has.
+func printValues(p *Printer, objects []api.Listed) {
+	var names []string
+	for _, o := range objects {
+		for _, f := range o.Fields {
+			if !slices.Contains(names, f.Name) {
+				names = append(names, f.Name)
+			}
+		}
+	}
+
+	head := []any{"ID", "CLASS", "SEEN"}
+	for _, name := range names {
+		head = append(head, strings.ToUpper(name))
+	}
+	p.Head(len(objects), "no object was found", head...)
+
+	for _, o := range objects {
+		values := map[string]string{}
+		for _, f := range o.Fields {
+			values[f.Name] = shorten(text(f.Value))
+		}
+
+		row := []any{o.ID, o.Class, o.Seen}
+		for _, name := range names {
+			row = append(row, values[name])
+		}
+		p.Row(row...)
+	}
 }
 
 // list reads pages until it has limit objects, or all.

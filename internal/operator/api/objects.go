@@ -35,6 +35,8 @@ type Object struct {
 	Warning string `json:"warning,omitempty"`
 	// Player is the account that it belongs to, or whose session owns it. It is looked up with ?player=true.
 	Player *AccountRef `json:"player,omitempty"`
+	// Seen stands for the values of the fields that operator= lets the operator read, if they have an action for it.
+	Seen string `json:"seen,omitempty"`
 }
 
 // Saved says whether the database has an object's db fields.
@@ -67,15 +69,20 @@ type Changed struct {
 	New    map[string]Value `json:"new"`
 }
 
-// CallRequest is the body of POST /objects/{id}/calls, which makes a call or sends an event. The id may be that of an UberDOG, or its class.
+// CallRequest is the body of POST /objects/{id}/calls, which makes a call, or sends an event or a message.
+// The id may be that of an UberDOG, or its class.
 type CallRequest struct {
 	Field string          `json:"field"`
 	Args  json.RawMessage `json:"args,omitempty"` // missing: the zero value
+	// Seen is from an Object or a Listed. If the object has changed since, nothing is done, and the status is 409.
+	Seen string `json:"seen,omitempty"`
 }
 
-// Called answers a CallRequest. An event has no result.
+// Called answers a CallRequest. An event and a message have no result.
 type Called struct {
 	Result Value `json:"result"`
+	// Waiting says that a message is stored, but that the game has not taken it yet.
+	Waiting bool `json:"waiting,omitempty"`
 }
 
 // Found answers GET /objects. The parameters narrow the search:
@@ -86,6 +93,7 @@ type Called struct {
 //	field=NAME&value=V  with this value, as JSON or plain text; needs class
 //	zone=PARENT[/ZONE]  in this zone, or below this parent; in the database only persistent objects. It wakes no zone
 //	in=memory|database  only there; by default in both, memory first
+//	values=true         with the fields that have operator=, and with Seen; a page then has 100 objects at most
 //	after=NEXT&limit=N  paging; 100 objects by default and MaxFound at most
 //
 // One request reads a bounded number of rows. So a page may be short or empty although Next is set.
@@ -108,6 +116,10 @@ type Listed struct {
 	Parent   do.ID   `json:"parent,omitzero"` // unless it is live: where a persistent object is stored
 	Zone     do.Zone `json:"zone"`
 	Children int     `json:"children"`
+
+	// Only with values=true: the fields that operator= lets the operator read, and Seen as in Object.
+	Fields []Field `json:"fields,omitempty"`
+	Seen   string  `json:"seen,omitempty"`
 }
 
 // Schema answers GET /schema.
@@ -125,6 +137,15 @@ type Class struct {
 	Stored  bool         `json:"stored"`           // it has db fields, or is persistent
 	Traits  string       `json:"traits,omitempty"` // the tag of its do.Object, such as persistent, with what it inherits
 	Fields  []ClassField `json:"fields"`           // including inherited ones
+
+	Actions []Action `json:"actions,omitempty"` // those that the operator who asks may use
+}
+
+// Action is a call or a durable message that has operator=.
+type Action struct {
+	Name    string `json:"name"`
+	Message bool   `json:"message,omitempty"` // it needs a stored object, but none in memory
+	Type    *Type  `json:"type"`              // of the argument, without a member Operator, which the daemon sets
 }
 
 // UberDOG is a global object that takes calls.
@@ -145,6 +166,7 @@ type ClassField struct {
 	Default  json.RawMessage `json:"default,omitempty"`
 
 	Settable bool `json:"settable,omitempty"` // the role of the operator who asks may set it
+	Operator Role `json:"operator,omitempty"` // its operator=
 }
 
 // Type is a type with its constraints.

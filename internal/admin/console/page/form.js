@@ -1,11 +1,18 @@
 import { draftOf, hasError, valueOf } from './draft.js'
 import { html, useLayoutEffect, useRef, useState } from './lib/preact.js'
-import { sentence, spacer, typed } from './parts.js'
+import { actions, sentence, spacer, typed } from './parts.js'
 import { useAction } from './poll.js'
 
 /** @import { Draft } from './draft.js' */
 /** @import { Content } from './lib/preact.js' */
 /** @import { Type } from './shapes.js' */
+
+/**
+ * Reports whether a click is the second of a double click. By then the first may have been answered, so that the second would
+ * act again, overrule a refusal that nobody has read, or hit what has taken the button's place.
+ * @param {MouseEvent} e
+ */
+export const isRepeatedClick = e => e.detail > 1
 
 /**
  * A form for one value of a type of the schema.
@@ -16,8 +23,9 @@ import { useAction } from './poll.js'
  * @param {string} props.verb
  * @param {(value: unknown) => Promise<void>} props.submit
  * @param {() => void} props.cancel
+ * @param {boolean} [props.inDialog]
  */
-export function ValueForm({ name, type, value, verb, submit, cancel }) {
+export function ValueForm({ name, type, value, verb, submit, cancel, inDialog }) {
   const [draft] = useState(() => draftOf(type, value))
   const [, refresh] = useState({})
   const { busy, error, run } = useAction()
@@ -42,15 +50,20 @@ export function ValueForm({ name, type, value, verb, submit, cancel }) {
 
   /** @param {KeyboardEvent} e */
   function onKeyDown(e) {
+    if (e.key === 'Enter' && e.repeat && !(e.target instanceof HTMLTextAreaElement)) e.preventDefault() // like a double click
     if (e.key !== 'Escape') return
     e.stopPropagation()
     cancel()
   }
 
+  const buttons = html`<button type="button" onClick=${cancel}>Cancel</button>
+    <button class="primary" aria-busy=${busy} onClick=${(/** @type {MouseEvent} */ e) => isRepeatedClick(e) && e.preventDefault()}>${verb}</button>`
   return html`<form class="stack" ref=${form} aria-label=${name} onSubmit=${onSubmit} onKeyDown=${onKeyDown}>
     ${editor(draft, name, () => refresh({}))}
-    ${error && html`<p class="error" role="alert">${sentence(error.message)}</p>`}
-    <div class="row">${spacer()}<button type="button" onClick=${cancel}>Cancel</button><button class="primary" aria-busy=${busy}>${verb}</button></div>
+    ${inDialog ? actions(error, buttons) : [
+      error && html`<p class="error" role="alert">${sentence(error.message)}</p>`,
+      html`<div class="row">${spacer()}${buttons}</div>`,
+    ]}
   </form>`
 }
 
@@ -100,7 +113,7 @@ function input(draft, path, changed) {
   const options = draft.type.kind === 'bool' ? ['false', 'true'] : draft.type.one_of?.map(String)
   if (options) {
     // The value may be none of them, if it is the zero value. The select must show what would be sent.
-    return html`<select ...${common}>${[...new Set([...options, draft.text])].map(o => html`<option value=${o} selected=${o === draft.text}>${o}</option>`)}</select>`
+    return html`<select required=${!options.includes('')} ...${common}>${[...new Set([...options, draft.text])].map(o => html`<option value=${o} selected=${o === draft.text}>${o}</option>`)}</select>`
   }
   if (draft.json || /[\r\n]/.test(draft.text)) return html`<textarea class="mono" rows=${draft.json ? 12 : 3} spellcheck=${false} value=${draft.text} ...${common} />`
   return html`<input class="mono" spellcheck=${false} autocomplete="off" value=${draft.text} ...${common} />`

@@ -1,3 +1,4 @@
+import { ActionsView } from './views/actions.js'
 import { BansView } from './views/bans.js'
 import { AIsView, ClusterView } from './views/cluster.js'
 import { CostsView } from './views/costs.js'
@@ -41,6 +42,10 @@ export const views = [
   {
     name: 'bans', title: 'Bans', key: 'n', component: BansView,
     icon: 'M8 2a6 6 0 100 12A6 6 0 008 2zM3.8 3.8l8.4 8.4',
+  },
+  {
+    name: 'actions', title: 'Actions', key: 'q', component: ActionsView,
+    icon: 'M3.5 14V2.5M3.5 3h9l-2 3 2 3h-9',
   },
   { group: 'Servers', name: 'daemons', title: 'Daemons', key: 'd', component: ClusterView, icon: 'M2.5 2.5h11v4.5h-11zM2.5 9h11v4.5h-11zM5 4.75h.1M5 11.25h.1' },
   { name: 'ais', title: 'AIs', key: 'i', component: AIsView, icon: 'M4 4h8v8H4zM6.5 1.5V4M9.5 1.5V4M6.5 12v2.5M9.5 12v2.5M1.5 6.5H4M1.5 9.5H4M12 6.5h2.5M12 9.5h2.5' },

@@ -55,7 +55,7 @@ function SetForm({ id, field, value, close }) {
 export function Calls({ id, fields }) {
   const [chosen, choose] = useState('')
   const [result, setResult] = useState('')
-  const callable = fields.filter(f => f.kind === 'call' || f.kind === 'event')
+  const callable = fields.filter(f => (f.kind === 'call' || f.kind === 'event') && !f.operator) // the others are actions
   const field = callable.find(f => f.name === chosen)
   /** @param {string} name */
   function open(name) {
@@ -68,7 +68,7 @@ export function Calls({ id, fields }) {
     const { value, hidden } = (await api.call(id, { field: chosen, args })).result
     setResult(field?.kind === 'event' ? 'Sent.' : `Result: ${hidden ?? show(value)}`)
   }
-  return callable.length > 0 && section('Calls and events',
+  return api.may('developer') && callable.length > 0 && section('Calls and events',
     buttons(...callable.map(f => button('developer', f.name, () => open(f.name), f === field ? 'small primary' : 'small'))),
     field?.type && h(ValueForm, { key: chosen, name: chosen, type: field.type, verb: field.kind === 'call' ? 'Call' : 'Send', submit, cancel: () => open('') }),
     result && html`<pre role="status">${result}</pre>`,

@@ -1,3 +1,4 @@
+import { actionButtons } from '../actions.js'
 import { addButton, deleteButton } from '../additions.js'
 import * as api from '../api.js'
 import { changeList } from '../changes.js'
@@ -26,8 +27,12 @@ export function ObjectPanel({ id, schema }) {
   const uberdog = schema?.uberdogs.find(u => u.id === id)
   const { data: o, error } = usePoll([id, !!uberdog], () => uberdog ? undefined : api.object(id), 1000)
   const past = usePoll([id], () => api.past({ object: id, limit: 50 }), 2000)
-  const fields = schema?.classes.find(c => c.name === (uberdog ?? o)?.class)?.fields ?? []
-  if (uberdog) return [heading(uberdog.class, tag('UberDOG')), h(Calls, { id, fields })]
+  const of = schema?.classes.find(c => c.name === (uberdog ?? o)?.class)
+  const fields = of?.fields ?? []
+  if (uberdog) {
+    const target = { id, class: uberdog.class, name: uberdog.class, live: true }
+    return [heading(uberdog.class, tag('UberDOG')), actions(actionButtons(target, of)), h(Calls, { id, fields })]
+  }
 
   const gone = error?.status === 404
   const changes = past.data?.changes.filter(c => c.kind !== 'move') ?? []
@@ -42,12 +47,16 @@ export function ObjectPanel({ id, schema }) {
       ${about(o)}
       ${!gone && !at && buttons(o.saved !== 'never' && addButton(o), deleteButton(o))}
     </section>`,
+    o && !gone && !at && actions(actionButtons(o, of)),
     at ? h(PastFields, { id, at }) : o && h(Fields, { object: o, fields, gone, changes }),
     o?.live && !gone && !at && h(Viewers, { id }),
     changes.length > 0 && section('Recent changes', changeList(changes.slice(0, 5), { undo: true })),
     o?.live && !gone && h(Calls, { id, fields }),
   ]
 }
+
+/** @type {(all: Content[]) => Content} */
+const actions = all => all.length > 0 && section('Actions', buttons(...all))
 
 /** @param {T.Object} o */
 function about(o) {

@@ -28,7 +28,7 @@ export function ObjectsView({ schema }) {
   const pages = usePages([q, of, byField, where, parent, zone], async after => {
     const found = await (parent ? api.tree({ parent, after, limit: 1000 }) : api.objects({ q, class: of, ...byField, zone, in: where, after, limit: 1000 }))
     return { ...found, rows: found.objects }
-  }, 0)
+  }, 5000, { costly: true })
   /** @type {(all: {name: string}[]) => [string, string][]} */
   const names = all => all.map(({ name }) => [name, name])
   return [
