@@ -67,7 +67,7 @@ clients/...         :                                   # carry files
 
 # The programs.
 examples/...        : link server calendar do migrate tiles/... ai ai/boards ai/jobs ai/groups client clients/typescript uberdog/...  # a game needs only what games import
-cmd/otpd/internal/scaffold/templates/... : calendar do ai ai/boards ai/matchmaking server tiles/... uberdog/... # a game needs only what games import
+cmd/otpd/internal/scaffold/templates/... : calendar do ai ai/boards ai/matchmaking server tiles/... uberdog/... wire # a game needs only what games import
 cmd/...             : *                                 # the commands
 bench/...           : *                                 # the comparison with Colyseus
 `
