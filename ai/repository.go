@@ -290,21 +290,27 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 		r.watchdog.start(r, &cfg)
 	}
 	r.core.Start(r.loop.Now())
+	services := r.loadServices(cfg.Registry)
 	told := false
 	r.loop.Until(ctx, func() bool {
-		if !told && r.core.Waits() {
+		if !told && r.core.Waits() && services.loaded() {
 			told = true
 			r.log.Info("ai: another process has the role; this one takes its place when it ends", "role", cfg.Role)
 		}
-		return r.core.Ready() || r.core.Err() != nil
+		return (r.core.Ready() && services.loaded()) || r.core.Err() != nil || services.err != nil
 	})
-	if err := r.core.Err(); err != nil {
+	if told && r.core.Ready() {
+		services.refresh(ctx)
+	}
+	if err := cmp.Or(r.core.Err(), services.err); err != nil {
 		r.Close()
 		return nil, fmt.Errorf("ai: connect: %w", err)
 	}
-	if !r.core.Ready() {
+	if !r.core.Ready() || !services.loaded() {
 		why := "no schema record yet"
-		if r.core.Loads() {
+		if r.core.Schema() != nil && !services.loaded() {
+			why = "the game's tables are not loaded yet"
+		} else if r.core.Loads() {
 			why = "the objects of the role " + cfg.Role + " are still arriving"
 		} else if told {
 			why = "another process has the role " + cfg.Role
@@ -317,6 +323,7 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 	r.loop.Post(r.beginRoutes)
 	r.loop.Post(r.courier.Start)
 	r.loop.Post(scores.Start)
+	r.loop.Post(func() { services.begin(cfg.Guest) })
 	if cfg.RestoreAtStart {
 		r.loop.Post(func() {
 			if !r.closed.Load() { // Close runs what was posted, also for a game that has failed to start

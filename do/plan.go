@@ -73,7 +73,7 @@ func makePlan(rt, subclass reflect.Type) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	w.plan.class = s.byName[class.Name()]
+	w.plan.class = s.byName[className(class)]
 	w.plan.Class = w.plan.class
 	w.plan.NoSubclasses = w.words[class.Name()].noSubclasses
 	for _, words := range w.words {
@@ -189,7 +189,7 @@ func (w *walker) compile() error {
 			m.Codec, err = fields.CodecOf(m.Arg, f.Type.Bare()) // the limits of the cluster's class apply
 		}
 		if err == nil && f.Kind == FieldCall {
-			m.Reply, err = fields.CodecOf(m.Res, f.Reply.Bare())
+			m.Reply, err = fields.CodecOf(sentAs(m.Res), f.Reply.Bare())
 		}
 		if err == nil {
 			err = compileInput(&m)

@@ -74,7 +74,7 @@ func (r *Registry) UberDOG(id ID, v any, anonymous bool) error {
 	if rt == nil {
 		return fmt.Errorf("do: register %T: %w: want a class, like Auth{}", v, ErrSchema)
 	}
-	return r.class(rt, Binding{ID: id, Class: rt.Name(), Anonymous: anonymous})
+	return r.class(rt, Binding{ID: id, Class: className(rt), Anonymous: anonymous})
 }
 
 // structOf returns the struct type of a value or pointer, nil if it is neither.

@@ -28,7 +28,7 @@ type declared struct{ class, name string }
 
 // class reads the struct rt, which is at offset base in the plan's type. Parents come first.
 func (w *walker) class(rt reflect.Type, base uintptr) error {
-	d := decl.Class{Name: rt.Name()}
+	d := decl.Class{Name: className(rt)}
 	fail := func(format string, args ...any) error {
 		return fmt.Errorf("do: class %s: %w: "+format, append([]any{rt.Name(), ErrSchema}, args...)...)
 	}
@@ -39,7 +39,7 @@ func (w *walker) class(rt reflect.Type, base uintptr) error {
 	switch other := w.plan.types[d.Name]; {
 	case rt.Name() == "":
 		return fmt.Errorf("do: class %v: %w: a class is a named struct", rt, ErrSchema)
-	case typeName(rt) != rt.Name():
+	case typeName(rt) != rt.Name() && d.Name == rt.Name():
 		return fail("a class cannot have type parameters")
 	case other == rt:
 		return fail(`it is embedded twice in %v: if the fields of the first are to count, `+
@@ -192,7 +192,7 @@ func (w *walker) member(class *decl.Class, rt reflect.Type, f reflect.StructFiel
 		}
 	}
 	if d.Kind == FieldCall {
-		if d.Reply, err = fields.TypeOf(m.Res, fields.Tag{}); err != nil {
+		if d.Reply, err = fields.TypeOf(sentAs(m.Res), fields.Tag{}); err != nil {
 			return d, fmt.Errorf("%w: reply: %w", ErrSchema, err)
 		}
 	}
@@ -204,7 +204,7 @@ func (w *walker) member(class *decl.Class, rt reflect.Type, f reflect.StructFiel
 	if err := w.grantField(class, &d, tag); err != nil {
 		return d, err
 	}
-	w.at[declared{rt.Name(), f.Name}] = m
+	w.at[declared{className(rt), f.Name}] = m
 	if w.names[f.Name] == "" {
 		w.names[f.Name] = rt.Name()
 	}

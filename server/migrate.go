@@ -17,6 +17,7 @@ import (
 	"github.com/otpd/otpd/internal/commands"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/daemon/migrate"
+	"github.com/otpd/otpd/internal/operator/tablestore"
 	"github.com/otpd/otpd/internal/stored/migration"
 )
 
@@ -169,6 +170,7 @@ func (g Game) runMigration(subcommand string, o *migrateOptions) error {
 func migrationOf(game *do.Registry, db, data string) *migrate.Command {
 	return &migrate.Command{
 		DB: db, Data: data, Schema: game.Schema(), Steps: migration.StepsOf(game), Out: os.Stdout, Notices: os.Stderr,
+		Tables: tablestore.DeclaredIn(game),
 	}
 }
 

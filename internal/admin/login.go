@@ -327,11 +327,11 @@ func (s *Server) operatorSubject() Subject {
 			Summary: "Takes `name` and `password`, and returns a token that all daemons accept for 12 hours.",
 		},
 		{
-			Method: "POST", Path: "/logout", Role: api.RoleViewer, Handle: s.logout,
+			Method: "POST", Path: "/logout", Role: api.RoleOperator, Handle: s.logout,
 			Summary: "Ends the login whose token is sent.",
 		},
 		{
-			Method: "GET", Path: "/me", Role: api.RoleViewer, Handle: s.me,
+			Method: "GET", Path: "/me", Role: api.RoleOperator, Handle: s.me,
 			Summary: "The name and role of the operator who asks.",
 		},
 		{
@@ -392,9 +392,9 @@ func parseOperator(c api.OperatorChange) (o sqldb.Operator, facts operatorFacts,
 	switch {
 	case !operatorName.MatchString(c.Name):
 		return o, facts, Errorf(http.StatusBadRequest, "%.70q is not an operator's name: use up to 64 of a to z, 0 to 9, and . _ @ - after the first", c.Name)
-	case c.Role != "" && !c.Role.Includes(api.RoleViewer):
+	case c.Role != "" && !c.Role.IsValid():
 		return o, facts, Errorf(http.StatusBadRequest,
-			"%.60q is not a role: the roles are viewer, moderator, support and developer", c.Role)
+			"%.60q is not a role: the roles are viewer, moderator, support, developer and designer", c.Role)
 	case c.Password == "":
 		return sqldb.Operator{Name: c.Name, Role: string(c.Role)}, operatorFacts{Role: c.Role}, nil
 	case len(c.Password) < minPassword || len(c.Password) > maxPassword:

@@ -242,7 +242,7 @@ type oneOperator struct {
 
 type operatorWithRole struct {
 	oneOperator
-	Role api.Role `arg:"" enum:"viewer,moderator,developer,support" help:"viewer, moderator, support or developer."`
+	Role api.Role `arg:"" enum:"viewer,moderator,developer,support,designer" help:"viewer, moderator, support, developer or designer."`
 }
 
 type operatorAddCmd struct{ operatorWithRole }

@@ -144,11 +144,14 @@ func (c *Client) Get(ctx context.Context, path string, params query, answer any)
 	return c.Do(ctx, http.MethodGet, path+params.String(), nil, answer)
 }
 
-// request is what a command asks of the admin API. Its body is nil, a value to be sent as JSON, or a laterBody.
+// request is what a command asks of the admin API. Its body is nil, a value to be sent as JSON, a rawBody or a laterBody.
 type request struct {
 	method, path string
 	body         any
 }
+
+// rawBody is a body that is sent as it is.
+type rawBody []byte
 
 // laterBody makes a body once the daemon is found, and the operator has logged in.
 type laterBody func(ctx context.Context, d *Client) (any, error)
@@ -189,8 +192,8 @@ func show[A any](f *Flags, r request, forPeople func(*Printer, A)) error {
 func (c *Client) Do(ctx context.Context, method, path string, body, answer any) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, answerTime+c.extraTime)
 	defer cancel()
-	var text []byte
-	if body != nil {
+	text, raw := body.(rawBody)
+	if body != nil && !raw {
 		if text, err = json.Marshal(body); err != nil {
 			return err
 		}

@@ -52,6 +52,7 @@ type Commands struct {
 	AIs     aisCmd     `cmd:"" name:"ais" help:"Show what each AI runs, and its slow handlers and panics."`
 
 	Messages messagesCmd `cmd:"" help:"List, retry or drop durable messages."`
+	Table    tableCmd    `cmd:"" help:"Push, export or take back the game's tables, such as its prices."`
 	Scores   scoresCmd   `cmd:"" help:"Show leaderboards, or remove a cheater's scores."`
 
 	// The operators.

@@ -10,6 +10,7 @@ import (
 	"github.com/otpd/otpd/internal/admin/history"
 	"github.com/otpd/otpd/internal/admin/leaderboards"
 	"github.com/otpd/otpd/internal/admin/moderation"
+	"github.com/otpd/otpd/internal/admin/tables"
 )
 
 // API is the whole admin API of one daemon.
@@ -38,7 +39,7 @@ func (a *API) added() []admin.Subject {
 	return slices.Concat(
 		a.accounts.Subjects(),
 		a.Moderation.Subjects(),
-		[]admin.Subject{gifts.Subject(), leaderboards.Subject()},
+		[]admin.Subject{gifts.Subject(), leaderboards.Subject(), tables.Subject()},
 		a.History.Subjects(),
 	)
 }

@@ -53,7 +53,8 @@ type Registry struct {
 	ByType     map[reflect.Type]*Behaviour
 	Clients    atomic.Bool // clients use the registry, too
 
-	Steps any // the game's migration.Steps; nil if it has none
+	Steps    any   // the game's migration.Steps; nil if it has none
+	Services []any // see binding.AddService
 }
 
 // BehaviourKey names the behaviour of a class on one do.Side.

@@ -22,6 +22,7 @@ import (
 	"github.com/otpd/otpd/internal/class/decl"
 	"github.com/otpd/otpd/internal/class/evolve"
 	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/operator/tablestore"
 	"github.com/otpd/otpd/internal/stored/migration"
 	"github.com/otpd/otpd/internal/sys/disk"
 	"github.com/otpd/otpd/wire"
@@ -37,6 +38,9 @@ type Command struct {
 	Replace bool            // accept an incompatible schema
 	Grow    bool            // accept longer structs and arrays
 	Tighten bool            // with Replace: see migration.Options
+
+	// Tables are those of the game, whose pushed versions have to fit. A schema alone does not have them.
+	Tables []tablestore.Declared
 
 	// AllTables also creates the tables that a daemon would create at their first use. Daemons need that if their
 	// database user may not create tables.
@@ -77,6 +81,7 @@ type state struct {
 	RaisesLevel wire.Level `json:"raises_level,omitempty"`
 
 	Tighter    []string          `json:"tighter_limits,omitempty"` // each with who enforces it
+	Pushed     []string          `json:"pushed_tables,omitempty"`  // what becomes of each pushed version
 	Conversion *migration.Result `json:"conversion,omitempty"`
 }
 
@@ -292,6 +297,9 @@ func (c *Command) Status(ctx context.Context) error {
 // Plan prints what Up would do, and changes nothing.
 func (c *Command) Plan(ctx context.Context) error {
 	return c.with(ctx, false, func(s *session) error {
+		if err := s.reviewPushed(ctx); err != nil {
+			return err
+		}
 		if s.convert {
 			return s.conversion(ctx, true)
 		}
@@ -343,6 +351,9 @@ func (c *Command) Up(ctx context.Context) error {
 			// Scripts rely on success at their first deployment, so the warning can only have the last word.
 			defer c.log().Warn("this database is new, so there is nothing to convert: check --data or --db, "+
 				"and that the game's disk is mounted", "db", s.state.Address)
+		}
+		if err := s.reviewPushed(ctx); err != nil {
+			return err
 		}
 		if err := s.backUp(ctx); err != nil {
 			return err

@@ -286,6 +286,8 @@ func beforeSchema(b wire.Body) bool {
 	switch b.(type) {
 	case *wire.Tick, *wire.SchemaRecord, *wire.Done, *wire.DoneEach, *wire.Failed, *wire.ChannelsAdded, *wire.StateDone:
 		return true
+	case *wire.DBObject: // a game's tables are loaded before the process has its role
+		return true
 	}
 	return false
 }

@@ -3,7 +3,6 @@ package aicore
 import (
 	"cmp"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/otpd/otpd/do"
@@ -25,11 +24,27 @@ func (s *State) AddFeature(f Feature) { s.features = append(s.features, f) }
 
 // FeatureOf returns the feature with the type F, which must have been added.
 func FeatureOf[F Feature](s *State) F {
-	i := slices.IndexFunc(s.features, func(f Feature) bool {
-		_, ok := f.(F)
-		return ok
-	})
-	return s.features[i].(F)
+	f, _ := FindFeature[F](s)
+	return f
+}
+
+// FindFeature is FeatureOf for a feature that may be missing.
+func FindFeature[F Feature](s *State) (f F, ok bool) {
+	for _, added := range s.features {
+		if f, ok = added.(F); ok {
+			break
+		}
+	}
+	return f, ok
+}
+
+// Pinned returns where the running handler keeps the versions of the game's tables until its run ends. It returns nil
+// outside of handlers.
+func (s *State) Pinned() *any {
+	if a := s.running(); a != nil {
+		return &a.pinned
+	}
+	return nil
 }
 
 // Courier is what the engine calls of package courier, which is on top of it and sends durable messages.

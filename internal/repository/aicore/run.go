@@ -25,6 +25,7 @@ type run struct {
 	copies  copies    // the rows that it has loaded or inserted
 	listed  bool      // it has asked for a list of objects, and so may rely on having seen all
 	queried bool      // it has read the database, or asked another process
+	pinned  any       // see State.Pinned
 	looks   int       // how often its events have looked at an object: see maxLooks
 
 	withdrawalLooks int          // the same for saveWithdrawals

@@ -21,7 +21,7 @@ func Read(path string, kind userfile.Kind) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return decode(raw)
+	return Decode(raw)
 }
 
 // IsLegacy reports whether a text that Read returned has letters of a legacy code page.
@@ -30,7 +30,8 @@ func IsLegacy(text []byte) bool { return !utf8.Valid(text) }
 // SaveAsUTF8 says what to do about such letters.
 const SaveAsUTF8 = "the file has letters of a legacy code page: save it as UTF-8"
 
-func decode(raw []byte) ([]byte, error) {
+// Decode is Read for the contents of a file.
+func Decode(raw []byte) ([]byte, error) {
 	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), raw)
 	if err != nil || bytes.IndexByte(text, '\r') < 0 {
 		return text, err

@@ -54,11 +54,12 @@ ai/matchmaking      :                                   # one pure function
 tracing             : ai internal/repository/aicore internal/rules/... wire do # OpenTelemetry, for otpd and the games that import it
 client              : internal/repository/... internal/transport internal/class/... internal/sys/... wire do fields # a game client carries no bus and no server
 uberdog/...         : ai internal/operator/... internal/repository internal/repository/aicore internal/repository/loop internal/stored/... internal/class/... internal/sys/... wire do fields # global objects, served by an AI process
+tables              : ai client internal/operator/... internal/repository/... internal/web/devlink internal/class/... wire do # a game's data from spreadsheets; operators share the code of its files and rows
 calendar            :                                   # dates, for a game's classes and its server
 tiles               :                                   # geometry, for a game's server and its Go clients
 tiles/tiled         : internal/tiledmap tiles           # what games need of a map
 migrate             : internal/stored/... do            # a game's steps: links no database
-server              : ai messagedirector internal/commands internal/daemon/... internal/repository internal/web/... internal/stored/... internal/sys/... do # a game's main, and the daemon in its process
+server              : ai messagedirector internal/operator/tablestore internal/commands internal/daemon/... internal/repository internal/web/... internal/stored/... internal/sys/... do # a game's main, and the daemon in its process
 otpdtest/internal/... : internal/repository/loop wire do # what chaos needs of a world
 otpdtest/chaos      : otpdtest/... server ai ai/jobs client database uberdog/auth internal/operator/when internal/rules/secret internal/rig/shrink internal/repository/... internal/stored/... internal/messagekind internal/class/... wire do fields # apart from otpdtest, which must not link the server
 otpdtest/steptest   : clients/typescript internal/rig/tier do do/dc fields # runs a client's step beside the server's
@@ -66,8 +67,8 @@ otpdtest            : uberdog/auth ai client clientagent database stateserver in
 clients/...         :                                   # carry files
 
 # The programs.
-examples/...        : link server calendar do migrate tiles/... ai ai/boards ai/jobs ai/groups client clients/typescript uberdog/...  # a game needs only what games import
-cmd/otpd/internal/scaffold/templates/... : calendar do ai ai/boards ai/matchmaking server tiles/... uberdog/... wire # a game needs only what games import
+examples/...        : link server calendar tables do migrate tiles/... ai ai/boards ai/jobs ai/groups client clients/typescript uberdog/...  # a game needs only what games import
+cmd/otpd/internal/scaffold/templates/... : calendar tables do ai ai/boards ai/matchmaking server tiles/... uberdog/... wire # a game needs only what games import
 cmd/...             : *                                 # the commands
 bench/...           : *                                 # the comparison with Colyseus
 `

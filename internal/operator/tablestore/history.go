@@ -1,0 +1,116 @@
+package tablestore
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/otpd/otpd/internal/operator/api"
+)
+
+// The limits of a history. docs/games/limits.md states them.
+const (
+	// MaxWaiting is how many versions may wait for their start. Each process has all of them in memory.
+	MaxWaiting = 10
+	// MaxKept is how many versions are stored.
+	MaxKept = 50
+)
+
+// Version is a pushed version, as its JSON is stored. The zero Version stands for the file that the game ships.
+type Version struct {
+	Number    int       `json:"number"` // from 1. No number is used twice
+	From      time.Time `json:"from"`
+	TakenBack bool      `json:"taken_back,omitempty"`
+
+	Rows  int    `json:"rows"`
+	Parts int    `json:"parts"`
+	Sum   string `json:"sum"` // of the stored form. After a restore, a number may stand for other cells
+
+	Pushed   time.Time `json:"pushed"`
+	Operator string    `json:"operator"`
+	File     string    `json:"file"`
+	Shipped  string    `json:"shipped"` // the Sum of the sheet that the game shipped at the time
+}
+
+// History has the versions of a table, by ascending number.
+type History struct {
+	Table    string
+	Revision uint64 // of its row; 0: nothing was ever pushed
+	Versions []Version
+}
+
+// timeline returns the versions that are not taken back, in the order of their starts, after version 0.
+func (h *History) timeline() []Version {
+	line := slices.DeleteFunc(slices.Clone(h.Versions), func(v Version) bool { return v.TakenBack })
+	slices.SortFunc(line, func(a, b Version) int { return cmp.Or(a.From.Compare(b.From), a.Number-b.Number) })
+	return append([]Version{{}}, line...)
+}
+
+// Since returns the version that is in force at a time, and after it those that start later.
+func (h *History) Since(t time.Time) []Version {
+	line := h.timeline()
+	for len(line) > 1 && !line[1].From.After(t) {
+		line = line[1:]
+	}
+	return line
+}
+
+// Find returns the version with a number.
+func (h *History) Find(number int) (_ Version, ok bool) {
+	i := slices.IndexFunc(h.Versions, func(v Version) bool { return v.Number == number })
+	if i < 0 {
+		return Version{}, number == 0
+	}
+	return h.Versions[i], true
+}
+
+// NextNumber returns the number of the next push. The newest version is never forgotten, so no earlier one has it.
+func (h *History) NextNumber() int {
+	if len(h.Versions) == 0 {
+		return 1
+	}
+	return h.Versions[len(h.Versions)-1].Number + 1
+}
+
+// Without returns the history in which some versions are taken back.
+func (h *History) Without(taken func(Version) bool) History {
+	next := History{h.Table, h.Revision, slices.Clone(h.Versions)}
+	for i, v := range next.Versions {
+		next.Versions[i].TakenBack = v.TakenBack || taken(v)
+	}
+	return next
+}
+
+// With returns the history with a new version, and the versions that it forgets to make room. These are the ones that
+// were taken back, and then those that started first, so that a rollback finds the most recent ones.
+func (h *History) With(v Version) (next History, forgotten []Version) {
+	next = History{h.Table, h.Revision, append(slices.Clone(h.Versions), v)}
+	for len(next.Versions) > MaxKept {
+		i := slices.IndexFunc(next.Versions, func(v Version) bool { return v.TakenBack })
+		if i < 0 {
+			first := next.timeline()[1].Number
+			i = slices.IndexFunc(next.Versions, func(v Version) bool { return v.Number == first })
+		}
+
+		forgotten = append(forgotten, next.Versions[i])
+		next.Versions = slices.Delete(next.Versions, i, i+1)
+	}
+	return next, forgotten
+}
+
+// Describe returns a version as operators see it at a time.
+func (h *History) Describe(v Version, now time.Time) api.TableVersion {
+	state := api.TableReplaced
+	switch {
+	case v.TakenBack:
+		state = api.TableTakenBack
+	case v.From.After(now):
+		state = api.TableWaiting
+	case h.Since(now)[0].Number == v.Number:
+		state = api.TableInForce
+	}
+
+	return api.TableVersion{
+		Number: v.Number, State: state, Rows: v.Rows, From: v.From, Pushed: v.Pushed, Operator: v.Operator, File: v.File,
+	}
+}
