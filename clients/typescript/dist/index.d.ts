@@ -9,6 +9,7 @@ export type { Store } from './stores.js';
 export type { CallOptions } from './options.js';
 export type { Options, World } from './world.js';
 export { Smoother } from './smoother.js';
+export { openTable, type RowOf, type Table } from './table.js';
 export { Clock } from './time.js';
 export { ServerError, Session };
 export { Reader, Writer, read } from './codec.js';

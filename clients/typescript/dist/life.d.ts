@@ -29,6 +29,8 @@ export declare class Life {
     /** The account that is logged in, or ''. */
     account: string;
     readonly closed: Promise<ServerError>;
+    /** Are called when the client is connected again, and may have missed events. */
+    readonly whenBack: Set<() => void>;
     /** How many sessions have ended. */
     private session;
     private online;

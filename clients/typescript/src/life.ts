@@ -59,6 +59,8 @@ export class Life {
   /** The account that is logged in, or ''. */
   account = ''
   readonly closed: Promise<ServerError>
+  /** Are called when the client is connected again, and may have missed events. */
+  readonly whenBack = new Set<() => void>()
 
   /** How many sessions have ended. */
   private session = 0
@@ -126,6 +128,7 @@ export class Life {
     if (yes === this.online || this.parts.requests.over) return
     this.online = yes
     run(() => this.options.connected?.(yes))
+    if (yes) for (const listener of this.whenBack) listener()
   }
 
   /** The server tells the state of the session. */

@@ -89,6 +89,11 @@ export class Session<G extends Game = Game> {
     return this.line.search.successor
   }
 
+  /** @internal For tables: see Life.whenBack. */
+  get whenBack(): Set<() => void> {
+    return this.life.whenBack
+  }
+
   /** @internal Keeps Vue from wrapping the world in a proxy, as for objects: see Classes. */
   get [Symbol.toStringTag](): string {
     return 'World'
