@@ -17,6 +17,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/operator/api"
 	"github.com/otpd/otpd/internal/operator/tablestore"
+	"github.com/otpd/otpd/internal/web/devlink"
 	"github.com/otpd/otpd/otpdtest"
 	"github.com/otpd/otpd/wire"
 )
@@ -393,6 +394,25 @@ func TestProcessThatHasWaitedForItsRoleHasTheNewestVersion(t *testing.T) {
 	w.Kill("first")
 	w.Advance(5 * time.Second)
 	require.Equal(t, 7, atStart)
+}
+
+func TestOtpdDevReturnsToAFileThatWasSaved(t *testing.T) {
+	host, err := devlink.Listen(t.TempDir(), http.NotFoundHandler())
+	require.NoError(t, err)
+	defer host.Close()
+	variable, value, _ := strings.Cut(host.Prepare(), "=")
+	t.Setenv(variable, value)
+
+	w := newWorld(t)
+	w.push(capAt(7), time.Time{})
+	require.Equal(t, 7, price(w.AI("after a change of the code")))
+
+	saved := Of[string, Item]("items", capAt(99))
+	next, err := w.connect("next", ai.Config{Registry: registryOf(t, saved)})
+	require.NoError(t, err)
+	item, _ := saved.Get(next, "cap")
+	require.EqualValues(t, 99, item.Price)
+	require.Equal(t, "1 taken back, 0 in force", w.states())
 }
 
 func TestGuestFollowsWithoutAnnouncements(t *testing.T) {

@@ -58,7 +58,7 @@ func hasEmptyValue(t *fields.Type) bool {
 
 // outOfLimits says in a designer's words which limit a value breaks.
 func outOfLimits(t *fields.Type, err error) error {
-	switch {
+	switch lo, hi := t.Range(); {
 	case hasParts(t):
 	case errors.Is(err, fields.ErrOneOf):
 		return fmt.Errorf("is none of %s", strings.Join(t.OneOf(), ", "))
@@ -70,22 +70,14 @@ func outOfLimits(t *fields.Type, err error) error {
 			return fmt.Errorf("is too short: it needs %d or more bytes", least)
 		}
 		return fmt.Errorf("has the wrong length: it needs %d to %d bytes", least, most)
-	case errors.Is(err, fields.ErrRange):
-		return outOfRange(t)
-	}
-	return fmt.Errorf("does not fit: %w", err)
-}
-
-func outOfRange(t *fields.Type) error {
-	switch lo, hi := t.Range(); {
 	case lo != "" && hi != "":
 		return fmt.Errorf("is not from %s to %s", lo, hi)
 	case lo != "":
-		return fmt.Errorf("is less than %s, or too large for the type %s", lo, t.Kind())
+		return fmt.Errorf("is less than %s", lo)
 	case hi != "":
-		return fmt.Errorf("is more than %s, or too small for the type %s", hi, t.Kind())
+		return fmt.Errorf("is more than %s", hi)
 	}
-	return fmt.Errorf("is out of the range of the type %s", t.Kind())
+	return fmt.Errorf("does not fit: %w", err)
 }
 
 func (t notation) parseList(elem *fields.Type, cell string) ([]byte, error) {
@@ -143,7 +135,7 @@ func (t notation) parseNumber(typ *fields.Type, text string) ([]byte, error) {
 
 	value, err := typ.Bare().ParseText(plain)
 	if err != nil {
-		return nil, outOfRange(typ)
+		return nil, fmt.Errorf("is outside of what the type %s can hold", typ.Bare())
 	}
 	return value, nil
 }

@@ -119,7 +119,7 @@ func TestBadFilesAreRefusedWithTheirCause(t *testing.T) {
 		head + "cap,Cap,$5":          `row 2, column C (Price): "$5" is not a number`,
 		head + "cap,Cap,2.5":         `"2.5" is not a whole number`,
 		head + "cap,Cap,1.2E+11":     `"1.2E+11" has an exponent`,
-		head + "cap,Cap,99999999999": "too large for the type int32",
+		head + "cap,Cap,99999999999": "is outside of what the type int32 can hold",
 		head + "cap,Cap,1,500":       `row 2, column D: "500" is in a column without a name`,
 		head + `cap,Cap,"1,500"`:     `row 2, column C (Price): "1,500" is ambiguous: write 1500`,
 		head + "cap,Cap,1.000":       `"1.000" is ambiguous`,
