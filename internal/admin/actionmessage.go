@@ -94,7 +94,8 @@ func (r *Request) deliverAction(target do.ID, a rights.Action, args, seen string
 func (r *Request) storeAction(w *belongings.World, o *Snapshot, a rights.Action, args string) (do.ID, error) {
 	class := messagerow.ClassIn(w.Schema)
 	if class == nil || !o.HasRow {
-		return do.ID{}, Errorf(http.StatusUnprocessableEntity, "%s is a message, and %s has no row to take it", a.Name, o.DO)
+		return do.ID{}, Errorf(http.StatusUnprocessableEntity,
+			"%s is a message, and %s has no row to take it", a.Name, o.DO)
 	}
 
 	waiting, err := w.MessagesTo([]do.ID{o.DO})

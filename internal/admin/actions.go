@@ -151,7 +151,9 @@ func (t *turns) answer(_ context.Context, _ api.Role, asked turn) (holder string
 	defer t.mu.Unlock()
 
 	now := time.Now()
-	maps.DeleteFunc(t.byObject, func(_ do.ID, held turn) bool { return held.Token == asked.Token || now.After(held.until) })
+	maps.DeleteFunc(t.byObject, func(_ do.ID, held turn) bool {
+		return held.Token == asked.Token || now.After(held.until)
+	})
 	if held, taken := t.byObject[asked.Object]; taken || asked.Ends {
 		return held.Operator, nil
 	}
@@ -171,7 +173,7 @@ func (r *Request) inTurn(id do.ID, seen string, act func(o *Snapshot) error) err
 
 	holder, err := turnQuestion.AskHost(r, id, mine)
 	if err != nil {
-		return Errorf(http.StatusServiceUnavailable, "nothing was done, because the object's daemon has failed: %v", err)
+		return Errorf(http.StatusServiceUnavailable, "nothing was done, because the object's daemon says: %v", err)
 	}
 	if holder != "" {
 		return Errorf(http.StatusConflict, "nothing was done, because %s is acting on this object right now", holder)

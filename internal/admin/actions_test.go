@@ -24,12 +24,12 @@ func TestActionsOnLiveObjects(t *testing.T) { play(t, "actions_live") }
 // Stall has an action of each sort.
 type Stall struct {
 	do.Object
-	Sign    string           `do:"required,db,operator=viewer"`
-	Goods   map[string]int32 `do:"required,db,operator=moderator"`
-	Crowd   int32            `do:"required,latest,ownrecv,operator=moderator"`
-	Takings int64            `do:"required,db,min=0,operator=support"`
-	Motto   string           `do:"required,db,max=8"`
-	Notes   string           `do:"db,rowonly,operator=moderator"`
+	Sign    string        `do:"required,db,operator=viewer"`
+	Goods   do.Map[int32] `do:"required,db,operator=moderator"`
+	Crowd   int32         `do:"required,latest,ownrecv,operator=moderator"`
+	Takings int64         `do:"required,db,min=0,operator=support"`
+	Motto   string        `do:"required,db,max=8"`
+	Notes   string        `do:"db,rowonly,operator=moderator"`
 
 	Repaint do.Call[Paint, string]  `do:"ai,operator=moderator"`
 	Fine    do.Call[int64, int64]   `do:"ai,operator=support"`
@@ -79,10 +79,7 @@ func (s *StallAI) OnWhisper(string) error {
 }
 
 func (s *StallAI) OnStock(item string) {
-	if s.Goods == nil {
-		s.Goods = map[string]int32{}
-	}
-	s.Goods[item]++
+	s.Goods.Set(item, s.Goods.Get(item)+1)
 }
 
 func (s *StallAI) OnTake(e Everything) error {

@@ -102,6 +102,9 @@ func Digest(class *do.Class, numbers []fields.Number, value func(*do.Field) []by
 		if len(v) == 0 || fields.IsNil(v) {
 			v = f.Initial()
 		}
+		if f.Type.Kind() == fields.KindTime { // a row may have fewer digits than its object in memory
+			v = Time(readTime(v).Truncate(time.Microsecond))
+		}
 		fmt.Fprintf(sum, "%s=%x;", f.Name, f.Type.AppendCanonical(nil, v))
 	}
 

@@ -17,6 +17,9 @@ const pause = 2000 // ms
 /** In the address, it stands for no filter. Without a field there, the list has its usual one. */
 const noFilter = '-'
 
+/** An id has its time behind the four digits of its partition. @type {(a: Listed, b: Listed) => number} */
+const byAge = (a, b) => a.id.slice(4) < b.id.slice(4) ? -1 : 1
+
 /** @type {(c: Class) => ClassField[]} */
 const openFields = c => c.fields.filter(f => f.kind === 'state' && f.operator && !f.hidden)
 
@@ -112,7 +115,7 @@ export function ActionsView({ schema }) {
     ),
     trouble(pages.error, pages.silent),
     h(/** @type {typeof Table<Listed>} */ (Table), {
-      key: of.name, label: of.name, columns: columnsOf(of, schema, query?.field), rows: pages.rows, id: o => o.id,
+      key: of.name, label: of.name, columns: columnsOf(of, schema, query?.field), rows: pages.rows?.toSorted(byAge), id: o => o.id,
       href: o => inspect('object', o.id), selected: params.object,
       empty: pages.more ? 'Nothing so far. Load more to search further.' : `No ${of.name} matches.`,
     }),
