@@ -17,6 +17,7 @@ func _ready() -> void:
 
 
 func first_window() -> void:
+	_check_sentences()
 	await _shows("Menu", "%Status", "No server answers")
 	get_tree().paused = true
 	print("waits for a server")
@@ -34,8 +35,10 @@ func first_window() -> void:
 	var account := Net.account
 	print("waits for a restart")
 	await _shows("World", "Overlay/Hud/%Status", "Reconnecting")
+	assert((_node("Overlay/Hud/%Curtain") as Control).visible)
 	await _until(func() -> bool: return not _player().avatar.here)
 	await _in_world()
+	assert(not (_node("Overlay/Hud/%Curtain") as Control).visible)
 	assert(Net.account == account)
 	await _walk_until_blocked(KEY_LEFT)
 
@@ -50,7 +53,12 @@ func first_window() -> void:
 	print(_player().avatar.name, " waits for a ban")
 	await _shows("Menu", "%Status", "cheating")
 	assert(Net.state == Net.State.ENDED)
-	assert(not (_node("%NewGuest") as Button).visible, "a guest cannot sign out")
+	assert(not (_node("%SignOut") as Button).visible)
+
+	_click("%Play")
+	await _until(func() -> bool: return (_node("%NewGuest") as Button).visible)
+	_click("%NewGuest")
+	assert((_node("%Question") as Window).visible, "a ban ends, so the guest is still worth something")
 
 
 ## Walks up to the first player, who then builds a fence.
@@ -72,6 +80,16 @@ func visit() -> void:
 	print("plays as %s: %s" % [Net.account, (_node("Overlay/Hud/%Status") as Label).text])
 
 
+func _check_sentences() -> void:
+	assert(OtpdError.new("", 0, Game.Reason.LOGGED_IN_ELSEWHERE).message.begins_with("You are playing"))
+	assert(OtpdError.new("session 1a2e", 0, Game.Reason.NO_SESSION).for_player.ends_with("was interrupted."))
+	assert(OtpdError.new("", 0, 501).for_player.ends_with("(reason 501)."))
+	assert(OtpdError.new("game over", 0, 501).for_player == "game over")
+	assert(OtpdError.new("Avatar.Build", Game.Code.RATE).for_player.begins_with("That was too fast"))
+	assert(OtpdError.new("Avatar.Build", Game.Code.DENIED).for_player.begins_with("That is not possible"))
+	assert(OtpdError.new("you are muted: spam", Game.Code.DENIED).for_player == "you are muted: spam")
+
+
 ## The test has put a wall on the map, three tiles above the start.
 func _stops_at_walls_and_fences() -> void:
 	_player().predictor.corrected.connect(func(_from: OtpdStruct, _to: OtpdStruct) -> void: _corrections += 1)
@@ -89,19 +107,36 @@ func _stops_at_walls_and_fences() -> void:
 
 func _keeps_a_registered_player() -> void:
 	var account := Net.account
-	await _tap(KEY_ESCAPE)
-	await _shows("Menu", "%Status", "Connected")
-	(_node("%Password") as LineEdit).text_submitted.emit("")
-	await _shows("Menu", "%Problem", "at least 8")
-	await _submit("%SignIn", "short", "at least 8")
-	await _submit("%SignIn", PASSWORD, "is wrong")
+	await _open_menu("Playing as guest#")
+	assert(not (_node("%SignOut") as Button).visible, "a guest cannot sign out")
+	await _enter("short", "at least 8")
+
+	# The guest has spent some wood.
+	await _enter(PASSWORD, "")
+	var question: ConfirmationDialog = _node("%Question")
+	assert(question.visible)
+	question.get_ok_button().pressed.emit()
+	await _shows("Menu", "%Problem", "is wrong")
 	assert(Net.account == account)
-	await _submit("%SignUp", PASSWORD)
-	assert(Net.account == account and _player().avatar.name == "flippy")
+
+	_click("%SignUp")
+	await _enter(PASSWORD, "differ")
+	(_node("%Repeated") as LineEdit).text = PASSWORD
+	_click("%Submit")
+	await _in_world()
+	await _until(func() -> bool: return _player().avatar.name == "flippy")
+	assert(Net.account == account)
 	assert(not _player().terrain.walls.ray(23.5, 19.5, 24.5, 19.5).clear, "a new scene knows the old fence")
 
 	await _get_thrown_out()
-	await _submit("%SignIn", PASSWORD)
+	await _enter(PASSWORD, "")
+	await _in_world()
+	assert(Net.account == account)
+
+	await _signs_out()
+	await _open_menu("Playing as guest#")
+	await _enter(PASSWORD, "") # a new guest has nothing to lose
+	await _in_world()
 	assert(Net.account == account)
 
 	await _get_thrown_out()
@@ -110,33 +145,54 @@ func _keeps_a_registered_player() -> void:
 	assert(Net.account != account)
 
 
+func _signs_out() -> void:
+	var token := Net.profile.load_token()
+	await _open_menu("Signed in as flippy")
+	_click("%SignOut")
+	await _in_world()
+
+	var other := await _other_device()
+	assert((await other.auth.guest(token)).error.code == Game.Code.DENIED, "the token is revoked")
+	other.queue_free()
+
+
 ## Another device takes the account, and revokes this window's token.
 func _get_thrown_out() -> void:
 	var token := Net.profile.load_token()
-	var other := Game.new()
-	other.address = Net.address
-	add_child(other)
-	await other.connect_to_server()
+	var other := await _other_device()
 	assert((await other.auth.sign_in("flippy", PASSWORD)).error == null)
 	assert((await other.auth.revoke("")).error == null)
 	other.queue_free()
 
-	await _shows("Menu", "%Status", "somewhere else")
-	var sign_out: Button = _node("%NewGuest")
-	assert(sign_out.visible and sign_out.text == "Sign out flippy" and not (_node("%SignUp") as Button).visible)
+	await _shows("Menu", "%Status", "You are playing in another window")
+	assert((_node("%Play") as Button).text == "Play here")
 	_click("%Play")
-	await _shows("Menu", "%Status", "The login was refused")
-	assert(Net.profile.load_token() == token)
+	await _shows("Menu", "%Status", "Please sign in again")
+	assert(Net.profile.load_token() == token and not (_node("%SignUp") as Button).visible)
 
 
-func _submit(button: String, password: String, problem := "") -> void:
+func _other_device() -> Game:
+	var other := Game.new()
+	other.address = Net.address
+	add_child(other)
+	await other.connect_to_server()
+	return other
+
+
+func _open_menu(who: String) -> void:
+	await _tap(KEY_ESCAPE)
+	await _shows("Menu", "%Who", who)
+
+
+## Fills in the form, and presses Enter.
+func _enter(password: String, problem: String) -> void:
 	(_node("%User") as LineEdit).text = "flippy"
-	(_node("%Password") as LineEdit).text = password
-	_click(button)
+	var field: LineEdit = _node("%Password")
+	assert(field.visible)
+	field.text = password
+	field.text_submitted.emit(password)
 	if problem:
 		await _shows("Menu", "%Problem", problem)
-	else:
-		await _in_world()
 
 
 func _build(wood: String, fences: int) -> void:

@@ -7,6 +7,7 @@ extends Control
 @onready var _wood: Label = %Wood
 @onready var _message: Label = %Message
 @onready var _status: Label = %Status
+@onready var _curtain: PanelContainer = %Curtain
 
 
 func _ready() -> void:
@@ -26,6 +27,7 @@ func _process(_delta: float) -> void:
 	_status.text = Net.status
 	if Net.online and players > 1:
 		_status.text += " · %d players are here" % players
+	_curtain.visible = Net.me() == null
 
 	if Net.state != Net.State.PLAYING or Input.is_action_just_pressed("ui_cancel"):
 		_open_menu()

@@ -1,9 +1,6 @@
 extends Game
 ## The autoload Net: the client and its login, which outlive all scenes.
 
-## [member state] or [member status] has changed.
-signal changed
-
 enum State {
 	NEW, ## Nothing has called play yet.
 	CONNECTING, ## Also while it waits to try again.
@@ -17,8 +14,8 @@ const RETRY_SECONDS = 2.0
 var state := State.NEW
 ## A line for the player.
 var status := ""
-## The name with which the player has signed up or in. A guest has none.
-var signed_in_as := ""
+## The account is playing in another window, or on another device.
+var is_elsewhere := false
 var profile := Profile.new()
 
 ## Counts the calls of play, so that an earlier one notices when it is replaced.
@@ -43,25 +40,39 @@ func play() -> void:
 	_retry.stop()
 	close()
 
+	is_elsewhere = false
 	_report(State.CONNECTING, "Connecting…")
 	_try_to_connect()
 
 
 func play_as_new_guest() -> void:
-	profile.save_token("")
-	signed_in_as = ""
+	profile.save_token("", "", Profile.GUEST_DEVICE)
 	play()
+
+
+## The own avatar, or null while there is no session to play in.
+func me() -> Avatar:
+	if state == State.PLAYING and online:
+		for avatar: Avatar in all(Avatar):
+			if avatar.owned:
+				return avatar
+	return null
+
+
+## Revokes this window's token. The account stays signed in on other devices.
+func sign_out() -> OtpdError:
+	var revoked := await auth.revoke(profile.device)
+	if not revoked.error:
+		play_as_new_guest()
+	return revoked.error
 
 
 ## Turns the guest into an account, which keeps everything.
 func sign_up(user: String, password: String) -> OtpdError:
 	var signed := await auth.sign_up(user, password)
-	if signed.error:
-		return signed.error
-
-	signed_in_as = signed.value.name
-	var me: Avatar = await own(Avatar)
-	return (await me.rename()).error if me else null
+	if not signed.error:
+		profile.save_token(profile.load_token(), signed.value.name, profile.device)
+	return signed.error
 
 
 ## A session never changes its account, so a second client fetches the token. After a wrong password the game goes on.
@@ -86,9 +97,10 @@ func _fetch_token(other: Game, user: String, password: String) -> OtpdError:
 	if signed.error:
 		return signed.error
 
-	var token := await other.auth.token(OS.get_name())
+	var device := "%s %x" % [OS.get_name(), randi()]
+	var token := await other.auth.token(device)
 	if not token.error:
-		profile.save_token(token.value.secret)
+		profile.save_token(token.value.secret, signed.value.name, device)
 	return token.error
 
 
@@ -102,7 +114,7 @@ func _try_to_connect() -> void:
 	if not error:
 		_on_connection_changed(true)
 	elif _is_temporary(error):
-		var why := "The server is not ready." if error.code or error.reason == Reason.NOT_READY else error.message
+		var why := error.for_player if error.code or error.reason else error.message
 		_report(State.CONNECTING, why + "\nTrying again…")
 		_retry.start(RETRY_SECONDS)
 	else:
@@ -111,11 +123,13 @@ func _try_to_connect() -> void:
 
 ## Runs at the start of each session: also after the server has restarted.
 func _login() -> OtpdError:
-	var guest := await auth.guest(profile.load_token())
+	var secret := profile.load_token()
+	var guest := await auth.guest(secret)
 	if guest.error:
 		return guest.error
-	profile.save_token(guest.value.token.secret)
-	signed_in_as = "" if guest.value.identity.name.begins_with("guest#") else guest.value.identity.name
+
+	var device := profile.device if guest.value.token.secret == secret else Profile.GUEST_DEVICE
+	profile.save_token(guest.value.token.secret, guest.value.identity.name, device)
 
 	var around := await follow(await own(Avatar))
 	return around.error
@@ -129,7 +143,7 @@ func _is_temporary(error: OtpdError) -> bool:
 
 func _on_connection_changed(connected: bool) -> void:
 	var carrier := "QUIC" if network_carrier == "quic" else "WebSocket"
-	_report(State.PLAYING, "Connected by " + carrier if connected else "Reconnecting…")
+	_report(State.PLAYING, "Connected by " + carrier if connected else "The connection is lost. Reconnecting…")
 	if not connected:
 		_retry.start(RETRY_SECONDS)
 
@@ -145,18 +159,18 @@ func _on_retry_timeout() -> void:
 
 
 func _on_closed(why: OtpdError) -> void:
-	if why.code == Code.DENIED:
-		_report(State.REFUSED, "The login was refused: " + why.message)
-	elif why.reason == Reason.SCHEMA:
-		_report(State.ENDED, "This version of the game does not fit the server. Please update it.")
-		print(why.message)
-	elif why.reason == Reason.LOGGED_IN_ELSEWHERE:
-		_report(State.ENDED, "Your account is now playing somewhere else.")
+	if why.code or why.reason:
+		print(why.message) # for you: it may name a field or a session
+	is_elsewhere = why.reason == Reason.LOGGED_IN_ELSEWHERE
+
+	if why.code != Code.DENIED:
+		_report(State.ENDED, why.for_player)
+	elif "banned" in why.message:
+		_report(State.REFUSED, why.for_player)
 	else:
-		_report(State.ENDED, "Disconnected: " + why.message)
+		_report(State.REFUSED, "You were signed out. Please sign in again.")
 
 
 func _report(new_state: State, text: String) -> void:
 	state = new_state
 	status = text
-	changed.emit()

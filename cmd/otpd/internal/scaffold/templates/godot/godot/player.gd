@@ -27,7 +27,7 @@ func _ready() -> void:
 
 
 func _process(_delta: float) -> void:
-	visible = avatar != null and avatar.here
+	visible = avatar != null and avatar == Net.me()
 	if not visible:
 		return
 
@@ -50,13 +50,13 @@ func _unhandled_input(event: InputEvent) -> void:
 
 ## Builds a fence on the tile ahead, or takes down the one that is there.
 func build() -> void:
-	if not avatar or not avatar.here:
+	if not Net.me():
 		return
 
 	var tile := Rules.tile_ahead(predictor.value, _facing)
 	var built := await avatar.build(tile.x, tile.y)
 	if built.error:
-		answered.emit(built.error.message)
+		answered.emit(built.error.for_player)
 	else:
 		answered.emit("Your fence stays, even if the server restarts." if built.value else "You have the wood back.")
 

@@ -3,11 +3,21 @@ extends RefCounted
 ## Which server this window plays on, and the token that brings its player back to the same account.
 
 const MAX_WINDOWS = 16
+## The device of the tokens that Auth.Guest makes.
+const GUEST_DEVICE = "guest"
+
+## The name of the account that the token is for, or "".
+var account_name: String:
+	get: return _about.get_value("token", "name", "")
+## The server's name for the token, by which it is revoked.
+var device: String:
+	get: return _about.get_value("token", "device", GUEST_DEVICE)
 
 ## Each server has a file of its own, so that none is shown a token for another.
 var _token_file: String
 ## Empty for otpd dev.
 var _address := ""
+var _about := ConfigFile.new()
 var _window_lock := PacketPeerUDP.new()
 
 
@@ -23,6 +33,8 @@ func _init() -> void:
 			server = _address.sha256_text()
 
 	_token_file = "user://%s-%d.token" % [server, _claim_window()]
+	if FileAccess.file_exists(_token_file + ".cfg"):
+		_about.load(_token_file + ".cfg")
 
 
 ## Ask before each attempt, since otpd dev may have been started on another port meanwhile.
@@ -34,12 +46,20 @@ func address() -> String:
 	return FileAccess.get_file_as_string(file).strip_edges() if FileAccess.file_exists(file) else "127.0.0.1:7198"
 
 
+func is_guest() -> bool:
+	return account_name.begins_with("guest#")
+
+
 func load_token() -> String:
 	return FileAccess.get_file_as_string(_token_file) if FileAccess.file_exists(_token_file) else ""
 
 
 ## The token is a guest's only key, so the old file stays until the new one is whole.
-func save_token(secret: String) -> void:
+func save_token(secret: String, p_account_name: String, p_device: String) -> void:
+	_about.set_value("token", "name", p_account_name)
+	_about.set_value("token", "device", p_device)
+	_about.save(_token_file + ".cfg")
+
 	var draft := _token_file + ".new"
 	var file := FileAccess.open(draft, FileAccess.WRITE)
 	if file:

@@ -6,6 +6,7 @@ const STRIDE = 0.15
 const DIAGONAL_STRIDE = 0.11
 const HALF_WIDTH = 0.3
 const FULL_HEALTH = 5
+const FIRST_WOOD = 5
 const HOP_TIME = 0.5
 
 
