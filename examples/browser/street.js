@@ -64,7 +64,7 @@ world.on('Avatar', {
 world.on('Bell', {
   Ring(bell) { rung.set(bell, performance.now() + 1500) },
 })
-world.closed.then(why => { $('place').textContent = `${why.message}. Reload the page to come back.` })
+world.closed.then(why => { $('place').textContent = `${why.forPlayer} Reload the page to come back.` })
 
 /** Begins to play with an avatar: the first one, or another one after the server was restarted. */
 async function play(avatar) {

@@ -308,3 +308,10 @@ func TestALoginGoesOnInTheCave(t *testing.T) {
 		require.InDelta(t, 0.9, ann.me.Body.X, 0.01)
 	})
 }
+
+func TestNewPlayersStartApart(t *testing.T) {
+	play(t, func(t *testing.T, w *world) {
+		ann, bob := w.login("ann", ""), w.login("bob", "")
+		require.Greater(t, ann.me.spot().to(bob.me.spot()), 1.0)
+	})
+}

@@ -7,6 +7,8 @@ import (
 	"embed"
 	"errors"
 	"io/fs"
+	"math"
+	"slices"
 	"time"
 
 	"github.com/otpd/otpd/ai"
@@ -90,9 +92,25 @@ func (g *game) login(ctx context.Context, who auth.Identity) ([]ai.Place, error)
 		return []ai.Place{place}, nil
 	}
 
-	place.ID, err = g.repo.CreateStored(ctx, &Player{Account: who.Account}, place)
+	start := g.freeSpot()
+	place.At = cellAt(surface, start)
+	place.ID, err = g.repo.CreateStored(ctx, &Player{Account: who.Account, Body: Body{X: start.X, Y: start.Y}}, place)
 	if err != nil {
 		return nil, err
 	}
 	return []ai.Place{place}, nil
+}
+
+// freeSpot returns where a new player starts: in the middle of the map, or beside those who stand there.
+func (g *game) freeSpot() Spot {
+	players := ai.FindAll[Player](g.repo)
+
+	for n := 0.0; n < 20; n++ { // the spots form a spiral
+		spot := Spot{2 * math.Sqrt(n) * math.Cos(2.4*n), 2 * math.Sqrt(n) * math.Sin(2.4*n)}
+		isThere := func(p *Player) bool { return p.spot().to(spot) < 1.5 }
+		if !spot.wet() && !slices.ContainsFunc(players, isThere) {
+			return spot
+		}
+	}
+	return Spot{}
 }

@@ -28,7 +28,7 @@ namespace Otpd.Tests
                 LongFrameDoesNotFailConnect, UnknownOutcomeIsNoRefusal, SlowAddressIsNotGivenUp, LoginTests.WithoutItsContextItIsAsQuick,
                 LoginTests.WithItsContextNothingOvertakesIt, HandshakeIsChecked, SearchTests.FormerHeirIsDialed, SearchTests.ClusterIsAskedForUntilItIsKnown,
                 SmallTests.DifferencesAllocateNothing, SmallTests.StaleValueIsStillABase, SmallTests.MalformedRecordsEndTheSession,
-                SmallTests.ProbeIsAnsweredAtOnce, RefusalNamesItsCode,
+                SmallTests.ProbeIsAnsweredAtOnce, RefusalNamesItsCode, PlayersReadOnlyWhatWasWrittenForThem,
                 TimelineTests.FramesAllocateNothing, TimelineTests.PackedFloatsAreNotRounded,
                 TimelineTests.ActionsSurroundTheFrames, TimelineTests.PollAdvancesForAGameThatDoesNot,
                 TimelineTests.OwnWriteIsDrawnAtOnce, TimelineTests.OnlyAMissingSeenIsFilledIn,
@@ -341,6 +341,20 @@ namespace Otpd.Tests
             Equal("The server refused the request with code 35 (DBError).", Refused(35, ""));
             Equal("The server refused the request with code 99.", Refused(99, ""));
             Equal("too poor", Refused(22, "too poor"));
+        }
+
+        private static void PlayersReadOnlyWhatWasWrittenForThem()
+        {
+            static string Read(string text, int code, int reason) => new ServerException(text, code, reason).ForPlayer;
+
+            Equal("You are playing in another window, or on another device.", new ServerException("", 0, 100).Message);
+            Equal("The connection to the server was interrupted.", Read("session 1a2e", 0, 128));
+            Equal("The server has ended your session (reason 501).", Read("", 0, 501));
+            Equal("game over", Read("game over", 0, 501));
+            Equal("too poor", Read("too poor", 22, 0));
+            Equal("you are muted: spam", Read("you are muted: spam", 11, 0));
+            Equal("That is not possible right now.", Read("Avatar.Buy", 11, 0));
+            Equal("That was too fast. Please try again in a moment.", Read("Avatar.Buy", 29, 0));
         }
 
         private static void FullServerIsAskedAgain()

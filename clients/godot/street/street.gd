@@ -43,7 +43,7 @@ func _unhandled_key_input(event: InputEvent) -> void:
 			body.speak("Hello from Godot!") # own events do not come back
 		KEY_B:
 			var receipt := await me.buy("beer")
-			body.speak(receipt.error.message if receipt.error else "A beer for %d gold" % receipt.value.paid)
+			body.speak(receipt.error.for_player if receipt.error else "A beer for %d gold" % receipt.value.paid)
 
 
 func _draw() -> void:
@@ -70,4 +70,4 @@ func _login() -> OtpdError:
 
 
 func _show(why: OtpdError) -> void:
-	status.text = why.message
+	status.text = why.for_player

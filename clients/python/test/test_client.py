@@ -78,6 +78,7 @@ class ClientTest(unittest.TestCase):
         with self.assertRaisesRegex(otpd.Closed, "token") as ended:
             client.wait(client.ready)
         self.assertIsInstance(ended.exception.__cause__, KeyError)
+        self.assertEqual(str(ended.exception), ended.exception.for_player)
 
     def test_a_wrong_option_is_named(self):
         client = self.connect(pin="abc")

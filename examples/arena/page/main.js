@@ -36,7 +36,7 @@ const world = await connect(new URL('.', location.href).href, null, {
   }
   throw error
 })
-world.closed.then(error => show(`${error.message} Reload to play on.`))
+world.closed.then(error => show(`${error.forPlayer} Reload to play on.`))
 show('')
 
 const timeline = timelineOf(world)

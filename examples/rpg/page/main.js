@@ -25,7 +25,7 @@ const world = await connect(new URL('.', location).href, null, {
   }
   throw error
 })
-world.closed.then(error => notice(`${error.message} Reload to play on.`, Infinity))
+world.closed.then(error => notice(`${error.forPlayer} Reload to play on.`, Infinity))
 world.on('Auth', { Notice(_, text) { notice(text, 15000) } }) // from otpd say
 
 const game = play(world)

@@ -23,7 +23,7 @@ export async function attempt(request) {
   try {
     await request()
   } catch (error) {
-    notice(error.message)
+    notice(error.forPlayer ?? error.message)
   }
 }
 

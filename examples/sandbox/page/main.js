@@ -46,7 +46,7 @@ const world = await connect(new URL('.', location.href).href, null, {
   }
   throw error
 })
-world.closed.then(error => notice(`${error.message} Reload to play on.`, Infinity))
+world.closed.then(error => notice(`${error.forPlayer} Reload to play on.`, Infinity))
 world.on('Auth', { Notice(_, text) { notice(text, 15000) } }) // from otpd say
 notice('')
 
@@ -141,8 +141,9 @@ world.on('Thing', { enter: t => t.Kind === 'boat' && smooth(t), Pos: moved, Hits
 async function act(call) {
   if (!game.me || !game.ready()) return false
   actedAt = performance.now()
-  return call(game.me).then(() => true, (/** @type {Error} */ error) => {
-    notice(`${error.message.replace(/^.*: /, '')}.`.replace(/^./, c => c.toUpperCase()))
+  return call(game.me).then(() => true, (/** @type {Error & { forPlayer?: string }} */ error) => {
+    const text = error.forPlayer ?? 'That did not work'
+    notice(text.replace(/\.?$/, '.').replace(/^./, c => c.toUpperCase()))
     return false
   })
 }
