@@ -176,7 +176,7 @@ func TestTemplateTurns(t *testing.T) {
 		pages[i%2].Eval("document.querySelector('#"+move[:2]+"').click(), document.querySelector('#"+move[2:]+"').onclick()", nil)
 	}
 	pages[2].Until("document.querySelector('#h4').textContent === '♛' && document.querySelector('#clocks').textContent.includes('wins by checkmate')")
-	pages[1].Until("document.querySelector('#status').textContent.includes('1 wins')")
+	pages[1].Until("document.querySelector('#status').textContent.includes('1 win.')")
 	bots := p.sh("otpd bots -n 2 bots.otpd")
 	pages[2].Until("world.all('Player').filter(p => p.Wins).length > 1")
 	bots.kill()

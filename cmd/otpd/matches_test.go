@@ -89,6 +89,8 @@ func TestTemplateMatches(t *testing.T) {
 	ann.Shows("#gain", "Rating")
 	fan.Until("!document.querySelector('#result').hidden")
 	ann.FitsPhones("matches-result", "#scores, #result", "0")
+	ann.Emulate(802, 293, nil)
+	ann.Until("innerHeight === 293 && document.querySelector('#back').getBoundingClientRect().bottom <= innerHeight")
 
 	ann.Click("#match", "Back to the lobby")
 	ann.Shows("#rank", "of 4") // with the two from bots.otpd
@@ -109,9 +111,15 @@ func TestTemplateMatches(t *testing.T) {
 	bob.Until("world.all('Match').some(m => m.id !== first)")
 	bots.kill()
 	leave(fan)
-
-	// Meanwhile the season has ended, and the token of the account has expired. That of a guest does not.
 	p.interrupt()
+
+	if tier.All() {
+		checkLongAbsence(p, ann, bob)
+	}
+}
+
+// checkLongAbsence returns when the season has ended, and ann's token has expired. That of the guest bob has not.
+func checkLongAbsence(p *project, ann, bob *browser.Page) {
 	p.developAgain("otpd dev --now 40d")
 	bob.Shows("#rank", "Finish a match")
 	bob.Shows("#season", "ends in")

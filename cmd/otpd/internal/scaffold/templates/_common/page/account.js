@@ -13,13 +13,14 @@ dialog.ariaLabel = 'Account'
 dialog.innerHTML = `
   <form novalidate>
     <h2></h2>
+    <p data-views="sign-in">Sign in if you have an account.</p>
     <p data-views="sign-up">Choose a name and a password. You keep your progress, and can play on other devices.</p>
     <p data-views="question">If you go on, this guest's progress is lost for good.</p>
     <input data-views="sign-in sign-up" name="user" placeholder="Name" aria-label="Name" autocomplete="username"
       autocapitalize="none" spellcheck="false">
     <input data-views="sign-in sign-up" name="password" type="password" placeholder="Password" aria-label="Password">
-    <input data-views="sign-up" name="repeated" type="password" placeholder="Repeat the password"
-      aria-label="Repeat the password" autocomplete="new-password">
+    <input data-views="sign-up" name="repeated" type="password" placeholder="Password again"
+      aria-label="Password again" autocomplete="new-password">
     <p role="alert"></p>
     <div>
       <button data-views="sign-in sign-up" name="go" class="main"></button>

@@ -78,7 +78,7 @@ function scenery(x, y) {
   const chance = noise(x, y), X = x + noise(y, x + 7), Y = y + noise(x + 3, y + 11)
   const wooded = Math.sin(x / 3 + 1) + Math.cos(y / 3 + x / 7) > 0.6
 
-  if (Math.hypot(x, y + 1) < 4.5) return // the camp
+  if (Math.hypot(x, y) < 6) return // the camp, where players start
 
   if (chance < (wooded ? 0.2 : 0.03)) {
     stand({ X, Y }, 0.8, () => tree(noise(y, x)))
