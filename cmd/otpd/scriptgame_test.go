@@ -145,6 +145,9 @@ func runScriptGame() {
 		if os.Getenv("HOOKS") != "" {
 			game = withClub(game)
 		}
+		if os.Getenv("WARES") != "" {
+			game = withWares(game)
+		}
 		whole.Main(withLoginClasses(game))
 	case economyProgram:
 		whole.Main(economyGame())

@@ -98,7 +98,7 @@ func (s emptyServer) logIn(name string) (token string) {
 func TestEveryRouteNeedsItsRole(t *testing.T) {
 	t.Parallel()
 	s, tokens := newEmptyServer(t), map[api.Role]string{}
-	for _, role := range []api.Role{api.RoleViewer, api.RoleModerator} {
+	for _, role := range []api.Role{api.RoleViewer, api.RoleModerator, api.RoleDesigner} {
 		s.add(string(role), role)
 		tokens[role] = s.logIn(string(role))
 	}
@@ -116,6 +116,11 @@ func TestEveryRouteNeedsItsRole(t *testing.T) {
 				if !role.Includes(route.Role) {
 					require.Equal(t, http.StatusForbidden, s.ask(token, route.Method, path, nil).Code, name)
 				}
+			}
+			if route.Path != "/me" && route.Path != "/logout" {
+				ofTables := strings.HasPrefix(route.Path, "/tables")
+				require.Equal(t, ofTables, api.RoleDesigner.Includes(route.Role), name)
+				require.False(t, ofTables && api.RoleSupport.Includes(route.Role), name)
 			}
 			if route.Method != "GET" && route.Path != "/logout" {
 				require.NotEqual(t, api.RoleViewer, route.Role, "a viewer changes nothing: %s", name)

@@ -392,7 +392,7 @@ func parseOperator(c api.OperatorChange) (o sqldb.Operator, facts operatorFacts,
 	switch {
 	case !operatorName.MatchString(c.Name):
 		return o, facts, Errorf(http.StatusBadRequest, "%.70q is not an operator's name: use up to 64 of a to z, 0 to 9, and . _ @ - after the first", c.Name)
-	case c.Role != "" && !c.Role.IsValid():
+	case c.Role != "" && !c.Role.Includes(api.RoleOperator):
 		return o, facts, Errorf(http.StatusBadRequest,
 			"%.60q is not a role: the roles are viewer, moderator, support, developer and designer", c.Role)
 	case c.Password == "":

@@ -20,13 +20,8 @@ var givingRoutes = map[string]bool{
 
 // allows reports whether an operator with a role may use the route.
 func (route Route) allows(role api.Role) bool {
-	switch {
-	case givingRoutes[route.Method+" "+route.Path]:
+	if givingRoutes[route.Method+" "+route.Path] {
 		return role.Includes(api.RoleSupport)
-	case route.Role == api.RoleDesigner:
-		return role == api.RoleDesigner || role.Includes(api.RoleDeveloper)
-	case route.Role == api.RoleOperator:
-		return role.IsValid()
 	}
 	return role.Includes(route.Role)
 }

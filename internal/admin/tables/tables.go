@@ -167,20 +167,14 @@ func change(r *admin.Request, request tablestore.Request, file []byte) (any, err
 			return err
 		}
 		if !answer.Change.Applied {
-			return errNoDifference
+			return admin.Unchanged("the table has these rows already")
 		}
 
 		c.Old, c.New = facts{Version: &answer.Change.Old}, factsOf(request, &answer.Change)
 		return nil
 	})
-	if errors.Is(err, errNoDifference) {
-		err = nil
-	}
 	return answer.Change, err
 }
-
-// errNoDifference is for the audit log. The operator gets an answer, so that a script can push the same file again.
-var errNoDifference = admin.Errorf(http.StatusConflict, "nothing was changed, because the table has these rows already")
 
 // facts is what the audit log says of a change.
 type facts struct {

@@ -226,6 +226,12 @@ const (
 	RoleDeveloper Role = "developer" // changes objects, manages operators
 )
 
+// The roles that stand outside of that order.
+const (
+	RoleOperator Role = "any operator" // of a route for all who have logged in; no operator has it
+	RoleDesigner Role = "designer"     // pushes tables, which of the others only developers may
+)
+
 // Roles returns the roles that all releases know, the weakest first.
 func Roles() []Role { return []Role{RoleViewer, RoleModerator, RoleDeveloper} }
 
@@ -234,8 +240,17 @@ var ranks = slices.Insert(Roles(), 2, RoleSupport)
 
 // Includes reports whether r may do all that least may.
 func (r Role) Includes(least Role) bool {
-	need := slices.Index(ranks, least)
-	return least == RoleAnybody || (need >= 0 && slices.Index(ranks, r) >= need)
+	switch least {
+	case RoleAnybody:
+		return true
+	case RoleOperator:
+		return r == RoleDesigner || slices.Contains(ranks, r)
+	case RoleDesigner:
+		return r == RoleDesigner || r == RoleDeveloper
+	default:
+		need := slices.Index(ranks, least)
+		return need >= 0 && slices.Index(ranks, r) >= need
+	}
 }
 
 // Silent is a daemon whose part is missing from an answer.

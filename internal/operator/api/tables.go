@@ -8,17 +8,6 @@ import (
 	"unicode/utf8"
 )
 
-// The roles that stand outside of the order of the others.
-const (
-	// RoleDesigner may see, export and push tables, and nothing else. Of the other roles, only developers may that, too.
-	RoleDesigner Role = "designer"
-	// RoleOperator is that of a route for all who have logged in. No operator has it.
-	RoleOperator Role = "any operator"
-)
-
-// IsValid reports whether an operator can have the role.
-func (r Role) IsValid() bool { return r == RoleDesigner || r.Includes(RoleViewer) }
-
 // Tables is the answer of GET /api/v1/tables.
 type Tables struct {
 	Tables []Table `json:"tables"`

@@ -38,9 +38,9 @@ export const refusal = error => error instanceof Refusal ? error : new Refusal(-
  * @param {string} method
  * @param {string} path
  * @param {Query} query
- * @param {unknown} [body]
+ * @param {unknown} [body] a Blob is sent as it is, and anything else as JSON
  * @param {number} [patience] in ms
- * @returns {Promise<any>}
+ * @returns {Promise<any>} the JSON of the answer, or a Blob if that is a CSV file
  */
 export async function request(method, path, query, body, patience = timeout) {
   const url = new URL(`../api/v1/${path}`, location.href) // relative, for a proxy that adds a prefix
@@ -53,10 +53,12 @@ export async function request(method, path, query, body, patience = timeout) {
   const sentAt = Date.now()
   const away = () => awaySince.set(awaySince.value || sentAt)
   const watchdog = setTimeout(() => heardAt < sentAt && !document.hidden && away(), silence)
-  let answer, text
+  const sent = body instanceof Blob ? body : JSON.stringify(body)
+  let answer, file, text
   try {
-    answer = await fetch(url, { method, headers, body: JSON.stringify(body), cache: 'no-store', signal: AbortSignal.timeout(patience) })
-    text = await answer.text()
+    answer = await fetch(url, { method, headers, body: sent, cache: 'no-store', signal: AbortSignal.timeout(patience) })
+    if (answer.headers.get('Content-Type')?.startsWith('text/csv')) file = await answer.blob() // text would lose its byte-order mark
+    text = file ? '' : await answer.text()
   } catch {
     // The same as a proxy's page of errors, below.
   }
@@ -69,7 +71,7 @@ export async function request(method, path, query, body, patience = timeout) {
   heardAt = Date.now()
   awaySince.set(0)
   answeredAt = Date.parse(answer.headers.get('Date') ?? '') || answeredAt
-  if (answer.ok) return text ? parseExactly(text) : undefined
+  if (answer.ok) return text ? parseExactly(text) : file
   if (answer.status === 401 && token === localStorage.getItem(tokenKey)) operator.set(null)
   throw new Refusal(answer.status, fromDaemon ? JSON.parse(text).error : `${answer.status}: ${text.slice(0, 200)}`)
 }
@@ -128,7 +130,10 @@ const roles = ['viewer', 'moderator', 'support', 'developer']
  * Reports whether the operator has a role or a stronger one. The daemon decides; this only disables what it would refuse.
  * @param {T.Role} role
  */
-export const may = role => roles.indexOf(operator.value?.role ?? '') >= roles.indexOf(role)
+export function may(role) {
+  const own = operator.value?.role ?? ''
+  return role === 'designer' ? own === role || own === 'developer' : roles.indexOf(own) >= roles.indexOf(role)
+}
 
 /** Returns the role for a button that sets a field. Support may set only some, and the daemon says which. */
 export const setter = () => may('support') ? 'support' : 'developer'
@@ -266,6 +271,18 @@ export async function deleteAccount(id, seen) {
 export const previewRestore = (id, body) => slow('POST', `${part(id)}/restore`, {}, { ...body, dry_run: true })
 /** @type {(id: string, body: T.RestoreRequest) => Promise<T.Restoration>} */
 export const restoreAccount = (id, body) => slow('POST', `${part(id)}/restore`, {}, body).finally(countChange)
+
+/** @type {() => Promise<T.Tables>} */
+export const tables = () => get('tables')
+/** @type {(table: string, version: number) => Promise<Blob>} */
+export const tableFile = (table, version) => request('GET', `tables/${part(table)}/file`, { version }, undefined, 150_000)
+/** @type {(method: string, path: string, query: Query, file?: Blob) => Promise<T.TableChange>} */
+const changeTable = (method, path, query, file) =>
+  request(method, path, query, file, 150_000).finally(() => query.dry_run || countChange())
+/** @type {(table: string, file: Blob, query: Query) => Promise<T.TableChange>} */
+export const pushTable = (table, file, query) => changeTable('POST', `tables/${part(table)}/versions`, query, file)
+/** @type {(table: string, version: number, query: Query) => Promise<T.TableChange>} */
+export const takeBack = (table, version, query) => changeTable('DELETE', `tables/${part(table)}/versions/${version}`, query)
 
 /** @type {() => Promise<T.WorldMap>} */
 export const map = () => get('map')

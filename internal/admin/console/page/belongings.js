@@ -2,7 +2,7 @@
 import * as api from './api.js'
 import { count, counted, parseExactly, title } from './format.js'
 import { h, html, useState } from './lib/preact.js'
-import { Ask, button, dialog, grid, note, section, sentence, trouble, typed } from './parts.js'
+import { Ask, button, dialog, grid, note, saveFile, section, sentence, trouble, typed } from './parts.js'
 import { usePoll } from './poll.js'
 
 /** @import { Content } from './lib/preact.js' */
@@ -30,11 +30,7 @@ function Export({ account, name }) {
     verb: 'Download',
     async action() {
       const text = JSON.stringify(await api.exportAccount(account), null, 2)
-      const link = document.createElement('a')
-      link.href = URL.createObjectURL(new Blob([text, '\n'], { type: 'application/json' }))
-      link.download = `account-${account}.json`
-      link.click()
-      setTimeout(() => URL.revokeObjectURL(link.href), 60_000)
+      saveFile(`account-${account}.json`, new Blob([text, '\n'], { type: 'application/json' }))
       return `Exported ${name}.`
     },
   })

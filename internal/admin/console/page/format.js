@@ -33,6 +33,9 @@ export const clock = time => clockTime.format(new Date(time))
 /** Returns the local date and time. @param {string} time */
 export const date = time => fullTime.format(new Date(time))
 
+/** @param {string} time */
+export const weekdayAndDate = time => `${new Date(time).toLocaleDateString('en', { weekday: 'short' })} ${date(time)}`
+
 /** Returns the end of an id, because ids that were made at about the same time begin alike. @param {string} id */
 export const short = id => id.length > 12 ? id.slice(-6) : id
 

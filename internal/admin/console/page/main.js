@@ -17,10 +17,12 @@ import { views } from './views.js'
 import { online, troubled } from './views/cluster.js'
 
 /** @import { Content } from './lib/preact.js' */
+/** @import { View } from './views.js' */
 /** @import { Operator, Schema, Status } from './shapes.js' */
 
 const brand = () => html`<div class="brand"><img src="icon.svg" alt="" /><span class="label">otpd</span></div>`
-const search = () => dialog.set(h(Palette, {}))
+const search = () => api.may('viewer') && dialog.set(h(Palette, {}))
+const ownViews = () => views.filter(v => api.may(v.name === 'tables' ? 'designer' : 'viewer'))
 
 function App() {
   const operator = api.operator.use()
@@ -66,21 +68,22 @@ function Login() {
 function Console({ operator, away }) {
   const { view: name, params } = route.use()
   theme.use()
-  const view = views.find(v => v.name === name)
-  const status = usePoll([], api.status, 5000).data
-  const schema = usePoll([], api.schema, 15000).data
-  const alarm = usePoll([], () => api.sums({ since: '1s' }), 10000).data?.sums.some(s => s.alarm)
-  const panel = inspector(params, schema)
+  const looks = api.may('viewer') // a designer sees nothing of the world
+  const view = looks ? views.find(v => v.name === name) : ownViews()[0]
+  const status = usePoll([looks], () => looks ? api.status() : undefined, 5000).data
+  const schema = usePoll([looks], () => looks ? api.schema() : undefined, 15000).data
+  const alarm = usePoll([looks], () => looks ? api.sums({ since: '1s' }) : undefined, 10000).data?.sums.some(s => s.alarm)
+  const panel = looks && inspector(params, schema)
   useEffect(() => void (document.title = `${view?.title ?? 'Console'} · otpd`), [view])
   useLayoutEffect(() => { // keys work as soon as the page is there
     addEventListener('keydown', onKeyDown)
     return () => removeEventListener('keydown', onKeyDown)
   }, [])
   return html`<div class="app ${away ? 'away' : ''}">
-    ${navigation(operator, status, !!alarm)}
+    ${navigation(operator, view, status, !!alarm)}
     <main tabindex="-1">
       ${away > 0 && note('warn', `The daemon has not answered since ${clock(away)}. This is what it said last; the page keeps trying.`)}
-      ${h(MaintenanceBanner, {})}
+      ${looks && h(MaintenanceBanner, {})}
       ${h(Guard, { key: name, content: view ? h(view.component, { schema, status }) : html`<p class="empty">There is no such view.</p>` })}
     </main>
     ${panel && html`<aside class="inspector" aria-label="Inspector" tabindex="-1" key=${panel.key}>${h(Region, { content: h(Guard, { content: panel }) })}</aside>`}
@@ -106,8 +109,8 @@ function Guard({ content }) {
   return error ? note('bad', html`This view has failed: ${String(error)} <button class="small" onClick=${retry}>Try again</button>`) : content
 }
 
-/** @type {(operator: Operator, status: Status | undefined, alarm: boolean) => Content} */
-function navigation(operator, status, alarm) {
+/** @type {(operator: Operator, view: View | undefined, status: Status | undefined, alarm: boolean) => Content} */
+function navigation(operator, view, status, alarm) {
   /** @type {Record<string, Content>} */
   const badges = {
     sessions: status && html`<span class="dim">${count(online(status))}</span>`,
@@ -116,10 +119,10 @@ function navigation(operator, status, alarm) {
   }
   return html`<nav class="side" aria-label="Views">
     ${brand()}
-    <button class="search" onClick=${search}>${icon('M7 2.5a4.5 4.5 0 100 9 4.5 4.5 0 000-9zM10.3 10.3l3.2 3.2')}<span class="label grow">Search</span><kbd>/</kbd></button>
-    ${views.map(v => html`
+    ${api.may('viewer') && html`<button class="search" onClick=${search}>${icon('M7 2.5a4.5 4.5 0 100 9 4.5 4.5 0 000-9zM10.3 10.3l3.2 3.2')}<span class="label grow">Search</span><kbd>/</kbd></button>`}
+    ${ownViews().map(v => html`
       ${v.group && html`<h3>${v.group}</h3>`}
-      <a href=${link(v.name)} title="${v.title} (g ${v.key})" aria-current=${v.name === route.value.view ? 'page' : undefined}
+      <a href=${link(v.name)} title="${v.title} (g ${v.key})" aria-current=${v === view ? 'page' : undefined}
         onClick=${() => location.hash === link(v.name) && refresh()}>
         ${icon(v.icon)}<span class="label grow">${v.title}</span><span class="label">${badges[v.name]}</span>
       </a>`)}

@@ -114,6 +114,15 @@ export const more = load => load && html`<button onClick=${load}>Load more</butt
 
 export const spacer = () => html`<span class="grow" />`
 
+/** Has the browser save a file. @type {(name: string, content: Blob) => void} */
+export function saveFile(name, content) {
+  const link = document.createElement('a')
+  link.href = URL.createObjectURL(content)
+  link.download = name
+  link.click()
+  setTimeout(() => URL.revokeObjectURL(link.href), 60_000)
+}
+
 /** The text that confirms the last action. */
 export const toast = signal('')
 let toastTimer = 0

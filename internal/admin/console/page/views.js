@@ -10,6 +10,7 @@ import { ObjectsView } from './views/objects.js'
 import { AccountsView, SessionsView } from './views/players.js'
 import { SchemaView } from './views/schema.js'
 import { SumsView } from './views/sums.js'
+import { TablesView } from './views/tables.js'
 import { UndeliveredView } from './views/undelivered.js'
 
 /** @import { Content } from './lib/preact.js' */
@@ -37,6 +38,7 @@ export const views = [
   { name: 'history', title: 'History', key: 'h', component: HistoryView, icon: 'M8 2a6 6 0 100 12A6 6 0 008 2zM8 4.8V8l2.2 1.5' },
   { name: 'ledger', title: 'Ledger', key: 'b', component: LedgerView, icon: 'M8 4C6.5 2.8 4 2.7 2 3v9.5c2-.3 4.5-.2 6 1 1.5-1.2 4-1.3 6-1V3c-2-.3-4.5-.2-6 1v9.5' },
   { name: 'sums', title: 'Sums', key: 'u', component: SumsView, icon: 'M12 4.5V3H4l4.5 5L4 13h8v-1.5' },
+  { name: 'tables', title: 'Tables', key: 'p', component: TablesView, icon: 'M2 3h12v10H2zM2 6.5h12M2 9.8h12M6.5 3v10' },
   { group: 'Players', name: 'sessions', title: 'Sessions', key: 's', component: SessionsView, icon: 'M1.5 8h3l2-5 3 10 2-5h3' },
   { name: 'accounts', title: 'Accounts', key: 'a', component: AccountsView, icon: 'M8 2.5a2.7 2.7 0 100 5.4 2.7 2.7 0 000-5.4zM2.8 13.7c.5-4.7 9.9-4.7 10.4 0' },
   {
