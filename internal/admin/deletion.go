@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/otpd/otpd/database"
@@ -53,7 +54,16 @@ func (s *Server) deleteObject(r *Request) (any, error) {
 	}
 	deletion.Deleted = true
 	change := Change{Action: "object delete", Target: id.String(), Old: old, Filing: r.FilingOf(o)}
-	return deletion, r.Audit(change, func(*Change) error { return r.destroy(id) })
+	return deletion, r.Audit(change, func(*Change) error {
+		present := strconv.Itoa(len(deletion.Below))
+		if deletion.Owned {
+			present += " owned"
+		}
+		if err := CheckSeen(r.Param("seen"), present, "the owner of the object, or what is below it,"); err != nil {
+			return err
+		}
+		return r.destroy(id)
+	})
 }
 
 // destroy deletes an object with its row, and waits for the database.

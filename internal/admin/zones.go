@@ -127,6 +127,9 @@ func (r *Request) tendZones(action string, mode tending.Mode) (any, error) {
 			}
 		}
 
+		if err == nil && len(touched) == 0 && !asked.DryRun && len(asked.Zones) > 0 {
+			return Unchanged("all zones were spared or empty")
+		}
 		if err == nil {
 			c.New = touched
 		} else if len(touched) > 0 && !asked.DryRun {

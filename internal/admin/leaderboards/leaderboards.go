@@ -197,5 +197,10 @@ func removeScores(r *admin.Request, w *belongings.World) (api.Scores, error) {
 		old = append(old, loggedScore{score.Board, score.ID, score.Points, score.Tiebreak})
 	}
 	change := admin.Change{Action: "scores remove", Target: s.player.Name, Old: old}.Of(s.player.ID)
-	return s.shown, r.Audit(change, func(*admin.Change) error { return s.boards.RemoveAll(r.Context(), s.standings) })
+	return s.shown, r.Audit(change, func(*admin.Change) error {
+		if len(s.standings) == 0 {
+			return admin.Unchanged("the player has no such scores")
+		}
+		return s.boards.RemoveAll(r.Context(), s.standings)
+	})
 }
