@@ -13,6 +13,7 @@ import (
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/stored/sanctions"
 	"github.com/otpd/otpd/internal/test/browser"
 	"github.com/otpd/otpd/wire"
 )
@@ -113,7 +114,10 @@ func TestAModeratorAnswersAReportOnACluster(t *testing.T) {
 	})
 	backend, err := sqldb.Open(t.Context(), db)
 	require.NoError(t, err)
-	require.NoError(t, backend.SetMute(t.Context(), account, &sqldb.Terms{Reason: "again"}, time.Now()))
+	_, err = backend.Sanctions(t.Context(), sanctions.Request{
+		Op: sanctions.SetMute, Now: time.Now(), Account: account, Terms: &sanctions.Terms{Reason: "again"},
+	})
+	require.NoError(t, err)
 	require.NoError(t, backend.Close())
 	page.Shows("aside .note", "Muted forever: again")
 

@@ -103,14 +103,6 @@ func restrictionsOf(rows []sqlRow) Restrictions {
 	return r
 }
 
-// SetMute, for otpd's own packages, stores the mute of a player, or removes it if terms is nil. It also removes the
-// mutes that have ended by now.
-func (b *Backend) SetMute(ctx context.Context, player do.ID, terms *Terms, now time.Time) error {
-	request := sanctions.Request{Op: sanctions.SetMute, Now: now, Account: player, Terms: (*sanctions.Terms)(terms)}
-	_, err := b.Sanctions(ctx, request)
-	return err
-}
-
 func (b *Backend) removeEndedMutes(now time.Time) statement {
 	ended := builder{d: b.d}
 	ended.text("DELETE FROM %s WHERE id LIKE '%s %%' AND ends <> '' AND ends < %s",
@@ -129,19 +121,6 @@ func (b *Backend) EraseMute(ctx context.Context, account do.ID) error {
 	// At the zero time every mute still lasts, so one that has ended is removed, too.
 	_, err := b.Sanctions(ctx, sanctions.Request{Op: sanctions.Mute, Account: account})
 	return err
-}
-
-// SetMaintenance, for otpd's own packages, replaces the maintenance and its staff, or removes them if terms is nil.
-func (b *Backend) SetMaintenance(ctx context.Context, terms *Terms, staff []do.ID) error {
-	changes := []statement{
-		b.putRestriction(maintenanceRow, terms),
-		{sql: "DELETE FROM " + restrictionName + " WHERE id LIKE '" + staffRow + " %'"},
-	}
-	for _, account := range staff {
-		changes = append(changes, b.putRestriction(staffRow+" "+account.String(), &Terms{}))
-	}
-
-	return b.restrict(ctx, changes...)
 }
 
 // SetStaff, for otpd's own packages, says whether an account may play during the present maintenance.

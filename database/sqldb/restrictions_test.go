@@ -8,6 +8,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/stored/sanctions"
 )
 
 func TestRestrictionsAreStoredAndCopied(t *testing.T) {
@@ -30,12 +31,12 @@ func TestRestrictionsAreStoredAndCopied(t *testing.T) {
 		reread(b)
 		require.Zero(t, stored, "there is no table yet")
 
-		require.NoError(t, b.SetMute(t.Context(), ann, &hour, now))
-		require.NoError(t, b.SetMaintenance(t.Context(), &hour, []do.ID{cy, bob}))
+		setMute(t, b, ann, &hour, now)
+		require.NoError(t, b.SetMaintenanceIf(t.Context(), &hour, []do.ID{cy, bob}, func(*Terms) error { return nil }))
 		reread(b)
 		require.Equal(t, Restrictions{stored.Version, map[do.ID]Terms{ann: hour}, &hour, []do.ID{bob, cy}}, stored)
 
-		require.NoError(t, b.SetMute(t.Context(), bob, &forever, now))
+		setMute(t, b, bob, &forever, now)
 	})
 
 	_, err := Copy(t.Context(), from, to, nil)
@@ -44,12 +45,18 @@ func TestRestrictionsAreStoredAndCopied(t *testing.T) {
 	for _, url := range []string{from, to} {
 		whileOpen(t, url, func(b *Backend) {
 			// A change removes the mutes that have ended, but not a maintenance that is late.
-			require.NoError(t, b.SetMute(t.Context(), cy, nil, now.Add(2*time.Hour)))
+			setMute(t, b, cy, nil, now.Add(2*time.Hour))
 			require.NoError(t, b.SetStaff(t.Context(), bob, false))
 			reread(b)
 			require.Equal(t, Restrictions{stored.Version, map[do.ID]Terms{bob: forever}, &hour, []do.ID{cy}}, stored)
 		})
 	}
+}
+
+func setMute(t *testing.T, b *Backend, player do.ID, terms *Terms, now time.Time) {
+	request := sanctions.Request{Op: sanctions.SetMute, Now: now, Account: player, Terms: (*sanctions.Terms)(terms)}
+	_, err := b.Sanctions(t.Context(), request)
+	require.NoError(t, err)
 }
 
 // The reason of a mute is personal data, whether the mute has ended or not.
@@ -60,8 +67,8 @@ func TestErasingRemovesAMuteThatHasEnded(t *testing.T) {
 	ended, forever := Terms{then.Add(time.Hour), "rude"}, Terms{Reason: "spam"}
 
 	whileOpen(t, newSQLite(t), func(b *Backend) {
-		require.NoError(t, b.SetMute(t.Context(), ann, &ended, then))
-		require.NoError(t, b.SetMute(t.Context(), bob, &forever, then))
+		setMute(t, b, ann, &ended, then)
+		setMute(t, b, bob, &forever, then)
 		require.NoError(t, b.EraseMute(t.Context(), ann))
 
 		stored, err := b.Restrictions(t.Context(), Restrictions{})
