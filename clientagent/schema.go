@@ -187,7 +187,7 @@ func (sc *schemas) fingerprintFor(f *wire.ClientHello) []byte {
 // tell sends the cluster's schema in the form that the client reads.
 func (sc *schemas) tell(t *session, reads wire.Reads) {
 	if reads&wire.ReadsSchemaJSON == 0 {
-		t.conn.send(&wire.ClientSchema{Text: evolve.Unguarded(sc.current)})
+		t.conn.send(&wire.ClientSchema{Text: evolve.ForClients(sc.current)})
 		return
 	}
 	if sc.json == nil {
