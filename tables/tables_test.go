@@ -413,6 +413,16 @@ func TestOtpdDevReturnsToAFileThatWasSaved(t *testing.T) {
 	item, _ := saved.Get(next, "cap")
 	require.EqualValues(t, 99, item.Price)
 	require.Equal(t, "1 taken back, 0 in force", w.states())
+
+	type Item struct {
+		ID    string `do:"clrecv,max=24"`
+		Price int32  `do:"clrecv,min=1"`
+		Size  uint8
+	}
+	w.push(capAt(7), time.Time{})
+	_, err = w.connect("with a new column", ai.Config{Registry: registryOf(t, Of[string, Item]("items", nil))})
+	require.NoError(t, err)
+	require.Equal(t, "2 taken back, 1 taken back, 0 in force", w.states())
 }
 
 func TestGuestFollowsWithoutAnnouncements(t *testing.T) {
