@@ -231,7 +231,17 @@ func (*Server) retryMessages(r *Request) (any, error) {
 func (*Server) dropMessages(r *Request) (any, error) {
 	anyState := append(slices.Clone(stuckStates), messagerow.Waiting)
 	return r.changeMessages("messages drop", anyState, func(w *belongings.World, m *messagerow.Row) error {
-		return w.DropMessages(*m)
+		if !m.IsAction() || m.IsRefused() {
+			return w.DropMessages(*m)
+		}
+
+		// The daemon that has sent an action takes a row that is gone for a delivery.
+		_, err := w.Ask(do.Control(do.RoleDatabase), func(context uint32) wire.Body {
+			write := m.Refuse(messagerow.Refused, "an operator has dropped it", w.Now())
+			write.Context = context
+			return write
+		})
+		return err
 	})
 }
 

@@ -43,6 +43,9 @@ var (
 func (o *outliner) value(key string, raw json.RawMessage, wanted bool) string {
 	text := string(raw)
 	wanted = wanted || slices.Contains(o.only, key) || key == "error" || key == "silent"
+	if key == "id" && o.w.readable(unquote(text)) == "(id)" { // it has no name
+		o.w.values["id"] = unquote(text)
+	}
 	ofField := slices.Contains([]string{"value", "old", "new", "current", "zero", "default"}, key) // where zero matters
 	switch {
 	case slices.Contains(o.without, key):

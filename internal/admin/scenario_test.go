@@ -58,7 +58,7 @@ func TestDaemonsInTrouble(t *testing.T)        { play(t, "trouble") }
 //
 // WHO is viewer, moderator, developer, key, anybody, or newcomer, who has the token of the last login. The request goes to the daemon "first"
 // by default. only and without choose what is printed of the answer. as names the first change in it, whose cause is then @NAME.cause.
-// @NAME stands for an id or a moment, and @next, @cursor and @seen for what the last answers had.
+// @NAME stands for an id or a moment, and @next, @cursor, @seen and @id for what the last answers had.
 //
 // Besides the requests to a state server of package scenario, which ai2 sends, these commands prepare the world:
 //
