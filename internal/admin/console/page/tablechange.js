@@ -90,7 +90,7 @@ export function PushDialog({ table }) {
     disabled: !shown || shown.problem_count > 0 || shown.old === shown.new,
     content: html`
       <div class="row wrap">
-        <label class="button">Choose a CSV or JSON file<input class="unseen" type="file" onChange=${onChoose} /></label>
+        <label class="button">Choose a CSV or JSON file<input class="covered" type="file" onChange=${onChoose} /></label>
         <span class="text">${inOrder(file?.name ?? '')}</span>
       </div>
       <div class="row wrap">
