@@ -44,7 +44,7 @@ func TestEachPageHasTheOneAccountDialog(t *testing.T) {
 	require.NoError(t, err)
 
 	for name, folder := range map[string]string{
-		"world": "page/", "turns": "page/", "matches": "page/", "vite": "web/", "phaser": "web/",
+		"world": "page/", "turns": "page/", "matches": "page/", "social": "page/", "vite": "web/", "phaser": "web/",
 	} {
 		files, err := templateFiles(name)
 		require.NoError(t, err)

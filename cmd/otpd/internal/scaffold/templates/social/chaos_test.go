@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"testing"
@@ -9,20 +11,25 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/rig/tier"
 	"github.com/otpd/otpd/otpdtest"
 	"github.com/otpd/otpd/otpdtest/chaos"
 	"github.com/otpd/otpd/server"
+	"github.com/otpd/otpd/uberdog"
 )
 
-func TestCoinsAddUpInChaos(t *testing.T) {
-	tier.Integration(t)
+// These tests let players act at random, with double clicks, logouts, updates and crashes in between. Add an action for
+// each new feature, and a check for each rule that must always hold.
 
+const seeds = 4 // OTPDTEST_SEEDS=1-100 tries more
+
+func TestCoinsAddUpInChaos(t *testing.T) {
 	chaos.Run(t, chaos.Test[Avatar]{
-		Game:    func() server.Game { return (&game{capacity: 2}).program() },
+		Game:    withDesigner,
 		Options: []otpdtest.Option{otpdtest.FailOnAdviceOf("0.8.0")},
+		Seeds:   seeds,
 		Login:   enterTown,
 		Actions: chaos.Actions[Avatar]{
 			"go home": func(ctx context.Context, _ *chaos.Player, me *Avatar) error {
@@ -31,23 +38,87 @@ func TestCoinsAddUpInChaos(t *testing.T) {
 			"go out": func(ctx context.Context, _ *chaos.Player, me *Avatar) error {
 				return chaos.Call(ctx, &me.GoOut, none{})
 			},
+			"buy": func(ctx context.Context, p *chaos.Player, me *Avatar) error {
+				return chaos.Call(ctx, &me.Buy, Order{"chair", 5 + p.Rand.Int32N(2)})
+			},
+			"sell": func(ctx context.Context, _ *chaos.Player, me *Avatar) error {
+				return chaos.Call(ctx, &me.Sell, firstItem(me))
+			},
 			"furnish": func(ctx context.Context, p *chaos.Player, me *Avatar) error {
-				return chaos.Call(ctx, &me.Furnish, Piece{Kind: "chair", X: uint8(p.Rand.IntN(10))})
+				return chaos.Call(ctx, &me.Furnish, Placement{firstItem(me), Tile{X: uint8(p.Rand.IntN(10))}})
 			},
-			"sell": func(ctx context.Context, p *chaos.Player, me *Avatar) error {
-				return chaos.Call(ctx, &me.Sell, chaos.Pick[Furniture](p).ID())
+			"pick up": func(ctx context.Context, p *chaos.Player, me *Avatar) error {
+				return chaos.Call(ctx, &me.PickUp, chaos.Pick[Furniture](p).ID())
 			},
+			"say": func(ctx context.Context, _ *chaos.Player, me *Avatar) error {
+				return chaos.Call(ctx, &me.Say, "hello")
+			},
+			"push prices": pushPrices,
 		},
 		Check: func(t testing.TB, s *chaos.Snapshot) {
 			s = s.WithDeleted()
 
-			surplus := price * len(chaos.All[Furniture](s))
+			var surplus int32
 			for _, a := range chaos.All[Avatar](s) {
-				surplus += int(a.Coins) - 30
+				surplus += a.Coins - startingCoins
+				for _, item := range a.Bag {
+					surplus += item.Paid
+				}
+			}
+			for _, furniture := range chaos.All[Furniture](s) {
+				surplus += furniture.Item.Paid
 			}
 			require.Zero(t, surplus, "coins were doubled or lost")
 		},
 	})
+}
+
+func firstItem(a *Avatar) uint32 {
+	if len(a.Bag) == 0 {
+		return 0
+	}
+	return a.Bag[0].Number
+}
+
+var designerID = do.WellKnown(99)
+
+// Designer exists only in this test. It lets an action push a table, which players cannot do.
+type Designer struct {
+	do.Object
+	Push do.Call[string, none] `do:"clsend,rate=10,max=200"`
+}
+
+type DesignerUD struct {
+	Designer
+	repo *ai.Repository
+}
+
+func (d *DesignerUD) OnPush(ctx context.Context, rows string) (none, error) {
+	return none{}, pushWares(ctx, d.repo, rows)
+}
+
+func withDesigner() server.Game {
+	g := &game{capacity: 2}
+	program := g.program()
+	program.Classes = func(r *do.Registry) error {
+		behaviour := func() *DesignerUD { return &DesignerUD{repo: g.repo} }
+		return errors.Join(g.classes(r), r.UberDOG(designerID, Designer{}, false), r.Behave(behaviour))
+	}
+	program.Start = func(repo *ai.Repository) error {
+		return errors.Join(g.start(repo), uberdog.Serve(repo, designerID, &DesignerUD{repo: repo}))
+	}
+	return program
+}
+
+// pushPrices changes the price of the chair, or removes it from the shop.
+func pushPrices(ctx context.Context, p *chaos.Player, _ *Avatar) error {
+	designer, err := client.UberDOG[Designer](p.Client, designerID)
+	if err != nil {
+		return err
+	}
+
+	rows := []string{"chair,Chair,chair,#c98a4b,5", "chair,Chair,chair,#c98a4b,6", "bed,Bed,bed,#5581c4,25"}
+	return chaos.Call(ctx, &designer.Push, rows[p.Rand.IntN(len(rows))])
 }
 
 func enterTown(ctx context.Context, p *chaos.Player) (*Avatar, error) {
@@ -65,11 +136,10 @@ func enterTown(ctx context.Context, p *chaos.Player) (*Avatar, error) {
 }
 
 func TestFriendshipsAreMutualInChaos(t *testing.T) {
-	tier.Integration(t)
-
 	chaos.Run(t, chaos.Test[Profile]{
 		Game:    func() server.Game { return (&game{capacity: 2}).program() },
 		Options: []otpdtest.Option{otpdtest.FailOnAdviceOf("0.8.0")},
+		Seeds:   seeds,
 		Login:   chaos.Guest[Profile],
 		Actions: chaos.Actions[Profile]{
 			"befriend": func(ctx context.Context, p *chaos.Player, me *Profile) error {
@@ -102,20 +172,62 @@ func TestFriendshipsAreMutualInChaos(t *testing.T) {
 	})
 }
 
-func TestClansInChaos(t *testing.T) {
-	tier.Integration(t)
+func TestBlockingAndReportsInChaos(t *testing.T) {
+	// Each action is about a random player.
+	about := func(call func(*Profile) *do.Call[do.ID, none]) func(context.Context, *chaos.Player, *Profile) error {
+		return func(ctx context.Context, p *chaos.Player, me *Profile) error {
+			return chaos.Call(ctx, call(me), chaos.Pick[Profile](p).ID())
+		}
+	}
 
+	chaos.Run(t, chaos.Test[Profile]{
+		Game:    func() server.Game { return (&game{capacity: 2}).program() },
+		Options: []otpdtest.Option{otpdtest.FailOnAdviceOf("0.8.0")},
+		Seeds:   seeds,
+		Login:   chaos.Guest[Profile],
+		Actions: chaos.Actions[Profile]{
+			"befriend": about(func(me *Profile) *do.Call[do.ID, none] { return &me.Befriend }),
+			"block":    about(func(me *Profile) *do.Call[do.ID, none] { return &me.Block }),
+			"unblock":  about(func(me *Profile) *do.Call[do.ID, none] { return &me.Unblock }),
+			"whisper": func(ctx context.Context, p *chaos.Player, me *Profile) error {
+				return chaos.Call(ctx, &me.Whisper, Draft{To: chaos.Pick[Profile](p).ID(), Text: "psst"})
+			},
+			"report": func(ctx context.Context, p *chaos.Player, me *Profile) error {
+				return chaos.Call(ctx, &me.Report, Complaint{About: chaos.Pick[Profile](p).ID(), Text: "rude"})
+			},
+		},
+		Check: func(t testing.TB, s *chaos.Snapshot) {
+			for _, p := range chaos.All[Profile](s) {
+				for _, other := range chaos.All[Profile](s) {
+					if p.blocks(other.ID()) {
+						require.NotContains(t, slices.Concat(p.Friends, p.Requests), other.ID())
+						require.NotContains(t, slices.Concat(other.Friends, other.Requests), p.ID())
+					}
+				}
+				for _, line := range p.Inbox {
+					require.False(t, p.blocks(line.From.ID), "a blocked player has whispered")
+				}
+			}
+
+			reports := chaos.All[Report](s.WithDeleted())
+			require.GreaterOrEqual(t, len(reports), s.Succeeded("report"), "a report was lost")
+		},
+	})
+}
+
+func TestClansInChaos(t *testing.T) {
 	var sawEmptyTown sync.Map // by world
 	chaos.Run(t, chaos.Test[Profile]{
 		Game:    func() server.Game { return (&game{capacity: 2}).program() },
 		Options: []otpdtest.Option{otpdtest.FailOnAdviceOf("0.8.0")},
+		Seeds:   seeds,
 		Login:   chaos.Guest[Profile],
 		Actions: chaos.Actions[Profile]{
 			"found": func(ctx context.Context, p *chaos.Player, me *Profile) error {
 				return chaos.Call(ctx, &me.Found, []string{"Wolves", "WOLVES", "Owls", "Eels"}[p.Rand.IntN(4)])
 			},
 			"join": func(ctx context.Context, p *chaos.Player, me *Profile) error {
-				return chaos.Call(ctx, &me.Join, chaos.Pick[Clan](p).ID())
+				return chaos.Call(ctx, &me.Join, cmp.Or(chaos.Pick[Clan](p).Name, "Nobody"))
 			},
 			"leave": func(ctx context.Context, _ *chaos.Player, me *Profile) error {
 				return chaos.Call(ctx, &me.Leave, none{})
@@ -125,10 +237,10 @@ func TestClansInChaos(t *testing.T) {
 			},
 		},
 		Check: func(t testing.TB, s *chaos.Snapshot) {
-			members, online := map[do.ID][]Member{}, 0
+			members, online := map[do.ID][]Person{}, 0
 			for _, p := range chaos.All[Profile](s) {
 				if !p.Clan.IsZero() {
-					members[p.Clan] = append(members[p.Clan], Member{p.ID(), p.Name})
+					members[p.Clan] = append(members[p.Clan], Person{p.ID(), p.Name})
 				}
 				if s.InMemory(p.ID()) {
 					online++
@@ -153,19 +265,14 @@ func TestClansInChaos(t *testing.T) {
 	})
 }
 
-func TestShopAndCalendarInChaos(t *testing.T) {
-	tier.Integration(t)
-
+func TestCalendarInChaos(t *testing.T) {
 	zones := []string{"Pacific/Kiritimati", "Asia/Tokyo", "Europe/Berlin", "America/Lima", "Etc/GMT+12", "Local"}
 	chaos.Run(t, chaos.Test[Avatar]{
 		Game:    func() server.Game { return (&game{capacity: 2}).program() },
 		Options: []otpdtest.Option{otpdtest.FailOnAdviceOf("0.8.0")},
+		Seeds:   seeds,
 		Login:   enterTown,
 		Actions: chaos.Actions[Avatar]{
-			"buy": func(ctx context.Context, p *chaos.Player, me *Avatar) error {
-				hat := []string{"cap", "beret", "crown"}[p.Rand.IntN(3)]
-				return chaos.Call(ctx, &me.Buy, Order{hat, chaos.Pick[Shop](p).Prices[hat]})
-			},
 			"check in": func(ctx context.Context, p *chaos.Player, me *Avatar) error {
 				return chaos.Call(ctx, &me.CheckIn, zones[p.Rand.IntN(len(zones))])
 			},
@@ -174,25 +281,11 @@ func TestShopAndCalendarInChaos(t *testing.T) {
 			},
 		},
 		Check: func(t testing.TB, s *chaos.Snapshot) {
-			checkShop(t, s)
 			checkRewards(t, s)
 			checkParty(t, s)
 			checkPrizes(t, s)
 		},
 	})
-}
-
-func checkShop(t testing.TB, s *chaos.Snapshot) {
-	require.True(t, s.InMemory(shopID), "the shop has not reopened")
-	require.Len(t, chaos.All[Shopkeeper](s), 1)
-
-	shop := chaos.All[Shop](s)[0]
-	for _, a := range chaos.All[Avatar](s.WithDeleted()) {
-		for _, hat := range a.Hats {
-			shop.Takings -= shop.Prices[hat]
-		}
-	}
-	require.Zero(t, shop.Takings, "a hat was not paid for once")
 }
 
 // The earth has at most three dates at a time.

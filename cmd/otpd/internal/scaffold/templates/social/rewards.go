@@ -12,9 +12,10 @@ import (
 )
 
 const (
-	winners   = 3
-	prize     = 50 // coins
-	castEvery = 5 * time.Second
+	dailyCoins = 10 // as in page/daily.js, like the next three
+	winners    = 3
+	prize      = 50 // coins
+	castEvery  = 5 * time.Second
 )
 
 // OnCheckIn pays a daily reward, which grows for a week. The client names its time zone.
@@ -24,7 +25,7 @@ func (a *AvatarAI) OnCheckIn(zone string) (none, error) {
 	}
 
 	a.CheckIns++
-	a.Coins += min(a.Day.Streak, 7)
+	a.Coins += dailyCoins * min(a.Day.Streak, 7)
 	return none{}, nil
 }
 
@@ -38,12 +39,27 @@ func (a *AvatarAI) OnFish(none) (none, error) {
 		return none{}, errors.New("nothing bites yet")
 	}
 
-	catch := boards.Score{Points: 1}
+	catch := boards.Score{Points: 1, Name: a.Name}
 	if _, party := weekend.At(now); party {
 		catch.Points = 2
 	}
 	a.LastCatch = now
 	return none{}, boards.Named(a.game.repo, week(now)).Add(a.ID(), catch)
+}
+
+// Angler is a line of the contest's leaderboard.
+type Angler struct {
+	Name string
+	Fish int32
+}
+
+// OnAnglers returns the leaders of this week's contest.
+func (a *AvatarAI) OnAnglers(ctx context.Context, _ none) (anglers []Angler, err error) {
+	top, err := boards.Named(a.game.repo, week(a.game.repo.Now())).Top(ctx, "", 5)
+	for _, entry := range top.Entries {
+		anglers = append(anglers, Angler{entry.Name, int32(entry.Points)})
+	}
+	return anglers, err
 }
 
 // OnEndWeek closes the contest that has ended at due. After a downtime it runs once for each week.

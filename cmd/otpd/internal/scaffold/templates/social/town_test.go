@@ -1,13 +1,11 @@
 package main
 
 import (
-	"context"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/client"
 )
 
@@ -19,23 +17,6 @@ func (w *world) skip(d time.Duration) {
 	w.Advance(10 * time.Second)
 }
 
-func TestTheShopReopensWithItsPrices(t *testing.T) {
-	play(t, func(t *testing.T, w *world) {
-		w.Do(w.game.repo, func(context.Context) error {
-			ai.Find[Shop](w.game.repo, shopID).Prices["cap"] = 7
-			return nil
-		})
-		w.crash()
-
-		anna := w.join("anna")
-		require.Len(t, client.FindAll[Shopkeeper](anna.Repository), 1)
-		require.EqualValues(t, 7, client.Find[Shop](anna.Repository, shopID).Prices["cap"])
-		refused(anna, &anna.avatar.Buy, Order{"cap", 5}, "at that price")
-		call(anna, &anna.avatar.Buy, Order{"cap", 7})
-		require.EqualValues(t, 23, anna.avatar.Coins)
-	})
-}
-
 func TestAStreakGrowsUntilADayIsMissed(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		anna := w.join("anna")
@@ -44,7 +25,7 @@ func TestAStreakGrowsUntilADayIsMissed(t *testing.T) {
 			refused(anna, &anna.avatar.CheckIn, "Pacific/Kiritimati", "tomorrow")
 			w.skip(pause)
 		}
-		require.EqualValues(t, 30+1+2+3+1, anna.avatar.Coins)
+		require.EqualValues(t, startingCoins+dailyCoins*(1+2+3+1), anna.avatar.Coins)
 	})
 }
 
@@ -76,12 +57,13 @@ func TestAPrizeComesOnceAlthoughItsWeekIsLongOver(t *testing.T) {
 		anna, won := w.join("anna"), week(w.Now())
 		call(anna, &anna.avatar.Fish, none{})
 		refused(anna, &anna.avatar.Fish, none{}, "nothing bites")
+		require.Equal(t, []Angler{{anna.avatar.Name, 1}}, call(anna, &anna.avatar.Anglers, none{}))
 		anna.logout()
 
 		w.skip(20 * day)
 		w.crash()
 		anna = anna.back()
 		require.Equal(t, []string{won}, anna.avatar.Trophies)
-		require.EqualValues(t, 30+prize, anna.avatar.Coins)
+		require.EqualValues(t, startingCoins+prize, anna.avatar.Coins)
 	})
 }

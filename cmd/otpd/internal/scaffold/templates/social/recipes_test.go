@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"math"
 	"strconv"
 	"testing"
 	"time"
@@ -25,7 +26,9 @@ func TestARushFillsEachDistrictToItsLimit(t *testing.T) {
 		}
 		w.Advance(3 * time.Second)
 		for _, id := range districts {
-			require.Len(t, ai.In[Avatar](w.game.repo, id), 2)
+			pair := ai.In[Avatar](w.game.repo, id)
+			require.Len(t, pair, 2)
+			require.Greater(t, distance(pair[0], pair[1]), 2.0)
 		}
 
 		late := w.login("late", "")
@@ -37,7 +40,12 @@ func TestARushFillsEachDistrictToItsLimit(t *testing.T) {
 		late.enter()
 		refused(first, &first.avatar.GoOut, none{}, "the town is full")
 		require.Equal(t, "indoors", first.profile.Status)
+		require.True(t, first.avatar.Body.Indoors)
 	})
+}
+
+func distance(a, b *Avatar) float64 {
+	return math.Hypot(float64(a.Body.X-b.Body.X), float64(a.Body.Y-b.Body.Y))
 }
 
 func TestGoingOutOverflowsIntoTheNextDistrict(t *testing.T) {
@@ -55,7 +63,7 @@ func TestGoingOutOverflowsIntoTheNextDistrict(t *testing.T) {
 func TestFurnitureOutlastsUnloadingAndACrash(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		anna, bert := w.friends()
-		lamp := Piece{Kind: "lamp", X: 3, Y: 4}
+		lamp := Placement{anna.buy("lamp"), Tile{3, 4}}
 		call(anna, &anna.avatar.Visit, anna.id())
 		id := call(anna, &anna.avatar.Furnish, lamp)
 		require.Empty(t, bert.furniture())
@@ -65,16 +73,17 @@ func TestFurnitureOutlastsUnloadingAndACrash(t *testing.T) {
 		require.Empty(t, ai.FindAll[House](w.game.repo))
 		call(bert, &bert.avatar.Visit, anna.id())
 		require.Len(t, bert.furniture(), 1)
-		require.Equal(t, lamp, bert.furniture()[0].Piece)
+		require.Equal(t, lamp.Tile, bert.furniture()[0].Tile)
 
 		bert.logout()
 		w.crash()
 		anna = anna.back()
-		require.EqualValues(t, 20, anna.avatar.Coins)
+		require.EqualValues(t, startingCoins-10, anna.avatar.Coins)
 		call(anna, &anna.avatar.Visit, anna.id())
-		call(anna, &anna.avatar.Sell, id)
-		refused(anna, &anna.avatar.Sell, id, "not your furniture")
-		require.EqualValues(t, 30, anna.avatar.Coins)
+		call(anna, &anna.avatar.PickUp, id)
+		refused(anna, &anna.avatar.PickUp, id, "not your furniture")
+		call(anna, &anna.avatar.Sell, lamp.Number)
+		require.EqualValues(t, startingCoins, anna.avatar.Coins)
 		require.Empty(t, anna.furniture())
 	})
 }
@@ -88,18 +97,21 @@ func TestOnlyFriendsVisitAndOnlyTheOwnerFurnishes(t *testing.T) {
 		begin(anna, &anna.avatar.Visit, anna.id())
 		begin(bert, &bert.avatar.Visit, anna.id())
 		w.Advance(2 * time.Second)
-		chair := Piece{Kind: "chair"}
-		for range 3 {
-			call(anna, &anna.avatar.Furnish, chair)
-		}
-		refused(anna, &anna.avatar.Furnish, chair, "cannot afford")
-		require.Len(t, bert.furniture(), 3)
+		require.Greater(t, distance(anna.avatar, bert.avatar), 2.0)
+
+		chair := Placement{Number: anna.buy("chair")}
+		call(anna, &anna.avatar.Furnish, chair)
+		refused(anna, &anna.avatar.Furnish, chair, "not in your bag")
+		refused(anna, &anna.avatar.Furnish, Placement{Number: anna.buy("fern")}, "stands there already")
+		refused(anna, &anna.avatar.Furnish, Placement{anna.buy("cap"), Tile{1, 1}}, "on your head")
+		require.Len(t, anna.avatar.Bag, 2)
+		require.Len(t, bert.furniture(), 1)
 
 		id := bert.furniture()[0].ID()
 		refused(bert, &bert.avatar.Furnish, chair, "not at home")
-		refused(bert, &bert.avatar.Sell, id, "not your furniture")
+		refused(bert, &bert.avatar.PickUp, id, "not your furniture")
 		call(bert, &bert.avatar.Visit, bert.id())
-		refused(bert, &bert.avatar.Sell, id, "not your furniture")
+		refused(bert, &bert.avatar.PickUp, id, "not your furniture")
 	})
 }
 
@@ -107,7 +119,7 @@ func TestADeletedAccountTakesItsHouseAlong(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		anna, bert := w.friends()
 		call(anna, &anna.avatar.Visit, anna.id())
-		call(anna, &anna.avatar.Furnish, Piece{Kind: "table"})
+		call(anna, &anna.avatar.Furnish, Placement{Number: anna.buy("table")})
 		account := ai.Find[Profile](w.game.repo, anna.id()).Account
 		anna.logout()
 		w.Advance(20 * time.Second)
@@ -143,6 +155,7 @@ func TestPlayersBecomeFriendsWithoutMeeting(t *testing.T) {
 
 		bert = bert.back()
 		require.Equal(t, []do.ID{anna.id()}, bert.profile.Requests)
+		require.Equal(t, []Person{anna.profile.person()}, call(bert, &bert.profile.Names, none{}))
 		call(bert, &bert.profile.Befriend, anna.id())
 		require.Empty(t, bert.profile.Requests)
 		require.Equal(t, "offline", bert.statusOf(anna))
@@ -184,7 +197,7 @@ func TestWhispersSurviveLogoutsAndACrash(t *testing.T) {
 		anna, bert := w.friends()
 		var sent []Line
 		next := func() Draft {
-			line := Line{Number: uint32(len(sent) + 1), From: anna.profile.Name, Text: strconv.Itoa(len(sent))}
+			line := Line{Number: uint32(len(sent) + 1), From: anna.profile.person(), Text: strconv.Itoa(len(sent))}
 			sent = append(sent, line)
 			return Draft{To: bert.id(), Text: line.Text}
 		}

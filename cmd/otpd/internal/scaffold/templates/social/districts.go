@@ -50,7 +50,7 @@ func square(district do.ID) do.Location { return do.Location{Parent: district, Z
 // tryDistricts calls enter for one district after the other, until one is not full.
 func tryDistricts(enter func(do.Location) error) error {
 	for _, id := range districts {
-		err := enter(do.Location{Parent: id, Zone: 1})
+		err := enter(square(id))
 		if !errors.Is(err, ai.CodeFull) {
 			return err
 		}
@@ -75,8 +75,12 @@ func (u *GateUD) OnEnter(ctx context.Context, _ none) (none, error) {
 
 // OnGoOut moves the avatar to the first district that has room.
 func (a *AvatarAI) OnGoOut(ctx context.Context, _ none) (none, error) {
+	if a.Host.ID.IsZero() {
+		return none{}, nil
+	}
+
 	return none{}, tryDistricts(func(at do.Location) error {
-		a.setStatus("in town")
+		a.arrive(at, Person{})
 		if err := a.Move(at); err != nil {
 			return err
 		}

@@ -27,7 +27,7 @@ func TestAClanIsLoadedForItsMembers(t *testing.T) {
 		w.Advance(30 * time.Second)
 		require.Nil(t, ai.Find[Clan](w.game.repo, id))
 
-		call(bert, &bert.profile.Join, id)
+		call(bert, &bert.profile.Join, "wolves")
 		require.Len(t, bert.clan().Posts, maxPosts)
 
 		w.crash()
@@ -37,7 +37,7 @@ func TestAClanIsLoadedForItsMembers(t *testing.T) {
 		call(anna, &anna.profile.Leave, none{})
 		require.Equal(t, bert.id(), bert.clan().Members[0].ID)
 		call(bert, &bert.profile.Leave, none{})
-		refused(anna, &anna.profile.Join, id, "no such object")
+		refused(anna, &anna.profile.Join, "Wolves", "no clan has that name")
 	})
 }
 
@@ -46,7 +46,7 @@ func TestClanAndFriendsHearOfARenameAndADeletion(t *testing.T) {
 		anna, bert := w.friends()
 		call(anna, &anna.profile.Found, "Wolves")
 		call(anna, &anna.profile.Post, "I lead")
-		call(bert, &bert.profile.Join, anna.profile.Clan)
+		call(bert, &bert.profile.Join, "Wolves")
 
 		a, err := client.UberDOG[auth.Auth](anna.Repository, auth.ID())
 		require.NoError(t, err)
@@ -55,12 +55,13 @@ func TestClanAndFriendsHearOfARenameAndADeletion(t *testing.T) {
 		require.NoError(t, w.RenameAccount(anna.Session().Account, "annabel"))
 		w.Advance(time.Second)
 		require.Equal(t, "annabel", bert.clan().Members[0].Name)
+		require.Equal(t, "annabel", anna.avatar.Name)
 
 		account := anna.Session().Account
 		anna.logout()
 		require.NoError(t, w.DeleteAccount(account))
 		w.Advance(time.Second)
-		require.Equal(t, []Member{{bert.id(), bert.profile.Name}}, bert.clan().Members)
+		require.Equal(t, []Person{{bert.id(), bert.profile.Name}}, bert.clan().Members)
 		require.Empty(t, bert.clan().Posts)
 		require.Empty(t, bert.profile.Friends)
 	})

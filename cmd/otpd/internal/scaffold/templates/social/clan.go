@@ -17,17 +17,11 @@ const (
 // Clan is on no map. Its members see it by their field Clan, which also keeps it in memory.
 type Clan struct {
 	do.Object `do:"persistent"`
-	Name      string   `do:"required,db,broadcast,unique,nocase,minlen=1,max=24"`
-	Members   []Member `do:"required,db,broadcast"` // the first one leads
+	Name      string   `do:"required,db,broadcast,unique,nocase,nolookalike,minlen=1,max=48"`
+	Members   []Person `do:"required,db,broadcast"` // the first one leads
 	Posts     []Post   `do:"required,db,broadcast"`
 	Forget    do.Message[do.ID]
-	Rename    do.Message[Member]
-}
-
-// Member is a profile in a clan.
-type Member struct {
-	ID   do.ID
-	Name string
+	Rename    do.Message[Person]
 }
 
 // Post is a line of a clan's chat.
@@ -45,15 +39,23 @@ func (p *ProfileAI) OnFound(name string) (none, error) {
 		return none{}, errors.New("leave your clan first")
 	}
 
-	clan := &ClanAI{Clan{Name: name, Members: []Member{{p.ID(), p.Name}}}}
+	clan := &ClanAI{Clan{Name: name, Members: []Person{p.person()}}}
 	err := p.game.repo.Create(clan, do.Location{})
 	p.Clan = clan.ID()
 	return none{}, err
 }
 
 // OnJoin adds the player to a clan, which may have no member online.
-func (p *ProfileAI) OnJoin(ctx context.Context, id do.ID) (none, error) {
-	clan, err := ai.Open[Clan](ctx, p.game.repo, id)
+func (p *ProfileAI) OnJoin(ctx context.Context, name string) (none, error) {
+	rows, err := ai.Query[Clan](ctx, p.game.repo, "Name", name, 1)
+	if err != nil {
+		return none{}, err
+	}
+	if len(rows) == 0 {
+		return none{}, errors.New("no clan has that name")
+	}
+
+	clan, err := ai.Open[Clan](ctx, p.game.repo, rows[0].ID)
 	switch {
 	case err != nil:
 		return none{}, err
@@ -63,8 +65,8 @@ func (p *ProfileAI) OnJoin(ctx context.Context, id do.ID) (none, error) {
 		return none{}, errors.New("that clan is full")
 	}
 
-	clan.Members = append(clan.Members, Member{p.ID(), p.Name})
-	p.Clan = id
+	clan.Members = append(clan.Members, p.person())
+	p.Clan = clan.ID()
 	return none{}, nil
 }
 
@@ -104,7 +106,7 @@ func (p *ProfileAI) openClan(ctx context.Context) (*ClanAI, error) {
 
 // OnForget removes a member, and ends the clan with its last one.
 func (c *ClanAI) OnForget(id do.ID) error {
-	c.Members = slices.DeleteFunc(c.Members, func(m Member) bool { return m.ID == id })
+	c.Members = slices.DeleteFunc(c.Members, func(m Person) bool { return m.ID == id })
 	c.Posts = slices.DeleteFunc(c.Posts, func(p Post) bool { return p.Author == id })
 	if len(c.Members) == 0 {
 		return c.Delete()
@@ -113,8 +115,8 @@ func (c *ClanAI) OnForget(id do.ID) error {
 }
 
 // OnRename gives a member another name.
-func (c *ClanAI) OnRename(renamed Member) {
-	if i := slices.IndexFunc(c.Members, func(m Member) bool { return m.ID == renamed.ID }); i >= 0 {
+func (c *ClanAI) OnRename(renamed Person) {
+	if i := slices.IndexFunc(c.Members, func(m Person) bool { return m.ID == renamed.ID }); i >= 0 {
 		c.Members[i] = renamed
 	}
 }
@@ -123,4 +125,4 @@ func (c *ClanAI) OnRename(renamed Member) {
 func (*ClanAI) OnForgetGone(do.ID, do.ID) {}
 
 // OnRenameGone has nothing to return.
-func (*ClanAI) OnRenameGone(Member, do.ID) {}
+func (*ClanAI) OnRenameGone(Person, do.ID) {}

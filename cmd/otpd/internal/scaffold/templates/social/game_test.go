@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -12,8 +13,34 @@ import (
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/otpdtest"
+	"github.com/otpd/otpd/otpdtest/steptest"
 	"github.com/otpd/otpd/uberdog/auth"
 )
+
+// TestDeployment says what it takes to ship this code (go test -v), and fails if the server would have to stop for a
+// migration.
+func TestDeployment(t *testing.T) {
+	classes := do.NewRegistry()
+	require.NoError(t, new(game).classes(classes))
+	otpdtest.CheckDeployment(t, "deployed.dc", classes, otpdtest.NeedsMigration)
+}
+
+// TestPagePredictsTheSameStep fails if you change step on one side only. It is skipped if Node.js is missing.
+func TestPagePredictsTheSameStep(t *testing.T) {
+	classes := do.NewRegistry()
+	require.NoError(t, new(game).classes(classes))
+
+	steptest.Compare(t, steptest.Rule[Body, Stick]{
+		Classes: classes,
+		Class:   "Avatar",
+		Step:    step,
+		Starts: []Body{ // at the fountain and the gardens, and in the corners
+			{X: 2, Y: 1}, {X: -2, Y: -1}, {X: 5, Y: 2}, {X: -9.5, Y: -0.5}, {X: -11, Y: -3}, {X: 11, Y: 4.5},
+			{X: 0.5, Y: 0.5, Indoors: true}, {X: 9.5, Y: 5.75, Indoors: true},
+		},
+		Input: func(r *rand.Rand) Stick { return Stick{X: int8(r.IntN(3) - 1), Y: int8(r.IntN(3) - 1)} },
+	}, "page/rules.js")
+}
 
 type world struct {
 	*otpdtest.World
@@ -54,18 +81,29 @@ type player struct {
 	gate        *Gate
 	profile     *Profile
 	avatar      *Avatar // nil before enter
+	heard       []string
 }
+
+// avatarView records what a player hears.
+type avatarView struct {
+	Avatar
+	player *player
+}
+
+func (v *avatarView) OnHear(speech Speech) { v.player.heard = append(v.player.heard, speech.Text) }
 
 // login connects a guest: a new one, or the one that has the token.
 func (w *world) login(name, token string) *player {
 	w.t.Helper()
+	p := &player{w: w, name: name}
 	registry := do.NewRegistry()
 	require.NoError(w.t, new(game).classes(registry))
+	require.NoError(w.t, registry.Behave(func() *avatarView { return &avatarView{player: p} }))
 	w.SetLink(name, otpdtest.Link{RoundTrip: 100 * time.Millisecond, Loss: 0.05})
 	c, err := client.Dial(w.Context(name), "", client.Config{Registry: registry})
 	require.NoError(w.t, err)
 
-	p := &player{Repository: c, w: w, name: name}
+	p.Repository = c
 	a, err := client.UberDOG[auth.Auth](c, auth.ID())
 	require.NoError(w.t, err)
 	p.token = call(p, &a.Guest, auth.Resumption{Secret: token}).Token.Secret
@@ -124,6 +162,19 @@ func (p *player) statusOf(other *player) string {
 }
 
 func (p *player) furniture() []*Furniture { return client.FindAll[Furniture](p.Repository) }
+
+// buy buys a ware at today's price, and returns the number of the item.
+func (p *player) buy(id string) uint32 {
+	p.w.t.Helper()
+	var ware Ware
+	p.w.Do(p.w.game.repo, func(context.Context) error {
+		ware, _ = wares.Get(p.w.game.repo, id)
+		return nil
+	})
+
+	call(p, &p.avatar.Buy, Order{id, ware.Price})
+	return p.avatar.Bag[len(p.avatar.Bag)-1].Number
+}
 
 // call makes a call that must succeed, and lets its effects reach everybody.
 func call[Req, Res any](p *player, c *do.Call[Req, Res], req Req) Res {

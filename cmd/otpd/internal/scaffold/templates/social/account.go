@@ -24,8 +24,11 @@ func (p *ProfileAI) OnAccountRenamed(name string) error {
 	if p.Clan.IsZero() {
 		return nil
 	}
-	return ai.To[Clan](p.game.repo, p.Clan).Rename.Send(Member{p.ID(), name})
+	return ai.To[Clan](p.game.repo, p.Clan).Rename.Send(p.person())
 }
+
+// OnAccountRenamed changes the name above the avatar.
+func (a *AvatarAI) OnAccountRenamed(name string) { a.Name = name }
 
 // OnForget ends the friendship with a player who was deleted.
 func (p *ProfileAI) OnForget(id do.ID) { p.forget(id) }

@@ -15,13 +15,13 @@ const maxUnread = 100
 // Draft is a whisper as its sender writes it.
 type Draft struct {
 	To   do.ID
-	Text string `do:"minlen=1,max=200"`
+	Text string `do:"minlen=1,max=400"`
 }
 
 // Line is a whisper in an inbox. The lines of each inbox are numbered from 1.
 type Line struct {
 	Number uint32
-	From   string
+	From   Person
 	Text   string
 }
 
@@ -38,11 +38,15 @@ func (p *ProfileAI) OnWhisper(ctx context.Context, draft Draft) (none, error) {
 		return none{}, errors.New("that inbox is full")
 	}
 
-	return none{}, to.Object.Deliver.Send(Line{From: p.Name, Text: draft.Text})
+	return none{}, to.Object.Deliver.Send(Line{From: p.person(), Text: draft.Text})
 }
 
 // OnDeliver changes only db fields, so it also works on the row of a player who is offline.
 func (p *ProfileAI) OnDeliver(line Line) {
+	if p.blocks(line.From.ID) { // the line was on its way already
+		return
+	}
+
 	p.Received++
 	line.Number = p.Received
 	p.Inbox = append(p.Inbox, line)

@@ -1,10 +1,12 @@
-// Hangout is the server of a social world, with districts, houses, friends, whispers, clans, a shop, and rewards by the
-// calendar. docs/games/social.md explains its code. It has no page: its tests play it.
+// This is the server of mygame. Run it with otpd dev.
 package main
 
 import (
 	"context"
+	"embed"
 	"errors"
+	"io/fs"
+	"time"
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/ai/boards"
@@ -14,6 +16,11 @@ import (
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/uberdog/auth/accounts"
 )
+
+const startingCoins = 100
+
+//go:embed all:page
+var files embed.FS
 
 type none = struct{}
 
@@ -30,19 +37,28 @@ func main() {
 }
 
 func (g *game) program() server.Game {
-	return server.Game{Name: "hangout", Classes: g.classes, Start: g.start, Restore: g.restore}
+	page, _ := fs.Sub(files, "page") // fails only for a malformed name
+	return server.Game{
+		Name: "mygame", Page: page, Classes: g.classes, Start: g.start, Restore: g.restore,
+
+		// Outside of dev mode, a handler that blocks for longer ends the program.
+		AI: ai.Config{HangTimeout: 5 * time.Second},
+
+		// In a cluster, start may run again in this process: set up all variables there.
+		Restartable: true,
+	}
 }
 
 func (g *game) classes(r *do.Registry) error {
 	return errors.Join(
-		auth.Register(r), accounts.Register(r), boards.Register(r),
-		r.Class(District{}), r.Class(House{}), r.Class(Furniture{}),
-		r.Class(Shop{}), r.Class(Shopkeeper{}), r.Class(Bonfire{}),
+		auth.Register(r), accounts.Register(r), boards.Register(r), wares.Register(r),
+		r.Class(District{}), r.Class(House{}), r.Class(Furniture{}), r.Class(Bonfire{}),
 		r.UberDOG(gateID, Gate{}, false),
 		r.Behave(func() *GateUD { return &GateUD{game: g} }),
 		r.Behave(func() *AvatarAI { return &AvatarAI{game: g} }),
 		r.Behave(func() *ProfileAI { return &ProfileAI{game: g} }),
 		r.Behave(func() *ClanAI { return &ClanAI{} }),
+		r.Behave(func() *ReportAI { return &ReportAI{} }),
 		r.Behave(func() *TownAI { return &TownAI{repo: g.repo} }),
 	)
 }
@@ -58,9 +74,6 @@ func (g *game) start(repo *ai.Repository) (err error) {
 
 func (g *game) restore(ctx context.Context, repo *ai.Repository) error {
 	if err := g.openDistricts(ctx, repo); err != nil {
-		return err
-	}
-	if err := openShop(ctx, repo); err != nil {
 		return err
 	}
 	return openTown(ctx, repo)
@@ -85,6 +98,6 @@ func (g *game) login(ctx context.Context, who auth.Identity) ([]ai.Place, error)
 	if err != nil {
 		return nil, err
 	}
-	_, err = ai.Insert(g.repo, &Avatar{Account: who.Account, Profile: profile, Coins: 30})
+	_, err = ai.Insert(g.repo, &Avatar{Account: who.Account, Profile: profile, Name: who.Name, Coins: startingCoins})
 	return []ai.Place{{ID: profile}}, err
 }
