@@ -1,6 +1,6 @@
 import type { Game } from './schema.js';
 import { type Store } from './stores.js';
-import type { Session } from './world.js';
+import type { World } from './world.js';
 /** The rows of the version in force, with the columns that players get. As a store, it gives `rows`. */
 export interface Table<Row> extends Store<readonly Row[]> {
     /** In the order of their file. A new version is a new array. */
@@ -20,4 +20,4 @@ export type RowOf<Dog> = 0 extends 1 & Dog ? any : Dog extends {
  *
  * @param name that of the table's struct, with Table after it.
  */
-export declare function openTable<G extends Game, K extends keyof G['uberdogs'] & `${string}Table`>(world: Session<G>, name: K): Promise<Table<RowOf<G['uberdogs'][K]>>>;
+export declare function openTable<G extends Game, K extends keyof G['uberdogs'] & `${string}Table`>(world: World<G>, name: K): Promise<Table<RowOf<G['uberdogs'][K]>>>;

@@ -4,7 +4,7 @@ import { ServerError } from './errors.js'
 import { sleep } from './requests.js'
 import type { Game } from './schema.js'
 import { Snapshots, type Store } from './stores.js'
-import type { Session } from './world.js'
+import type { Session, World } from './world.js'
 
 /** The rows of the version in force, with the columns that players get. As a store, it gives `rows`. */
 export interface Table<Row> extends Store<readonly Row[]> {
@@ -54,7 +54,7 @@ const opened = new WeakMap<Source, Download>()
  * @param name that of the table's struct, with Table after it.
  */
 export async function openTable<G extends Game, K extends keyof G['uberdogs'] & `${string}Table`>(
-  world: Session<G>,
+  world: World<G>,
   name: K,
 ): Promise<Table<RowOf<G['uberdogs'][K]>>> {
   const source = (world as unknown as Record<string, Source | undefined>)[name]
