@@ -81,10 +81,15 @@ func read(text string, now time.Time, direction int, side string) (time.Time, er
 	}
 
 	for _, layout := range dateLayouts {
-		t, err := time.ParseInLocation(layout, strings.Replace(text, " ", "T", 1), now.Location())
-		if err == nil && t.Year() >= firstYear && t.Year() <= lastYear {
-			return t, nil
+		t, err := time.Parse(layout, strings.Replace(text, " ", "T", 1))
+		if err != nil || t.Year() < firstYear || t.Year() > lastYear {
+			continue
 		}
+
+		if !strings.HasSuffix(layout, "Z07:00") {
+			t = onClocks(t, now.Location())
+		}
+		return t, nil
 	}
 	return time.Time{}, fmt.Errorf(
 		"%.60q is neither a time such as 2026-01-31T20:14:00Z, nor a duration %s now such as 90s", text, side)
@@ -134,5 +139,17 @@ const (
 // onDay returns the time of day of clock, some days after now.
 func onDay(now time.Time, days int, clock time.Time) time.Time {
 	hour, minute, second := clock.Clock()
-	return time.Date(now.Year(), now.Month(), now.Day()+days, hour, minute, second, clock.Nanosecond(), now.Location())
+	wall := time.Date(now.Year(), now.Month(), now.Day()+days, hour, minute, second, clock.Nanosecond(), time.UTC)
+	return onClocks(wall, now.Location())
+}
+
+// onClocks returns when the clocks of a zone show what wall shows in UTC. If they skip that time, the result is after
+// their jump, as in browsers. time.Date may choose either side.
+func onClocks(wall time.Time, zone *time.Location) time.Time {
+	hour, minute, second := wall.Clock()
+	t := time.Date(wall.Year(), wall.Month(), wall.Day(), hour, minute, second, wall.Nanosecond(), zone)
+
+	_, offset := t.Zone()
+	shown := t.UTC().Add(time.Duration(offset) * time.Second)
+	return t.Add(max(0, wall.Sub(shown)))
 }

@@ -84,3 +84,17 @@ func FuzzDuration(f *testing.F) {
 		require.Equal(t, got, again)
 	})
 }
+
+func TestTimeThatTheClocksSkipIsAfterTheirJump(t *testing.T) {
+	for name, day := range map[string]int{"America/New_York": 14, "Europe/Berlin": 28} {
+		zone, err := time.LoadLocation(name)
+		require.NoError(t, err)
+		saturday := time.Date(2027, time.March, day-1, 12, 0, 0, 0, zone)
+
+		for _, text := range []string{"Sun 02:30", saturday.AddDate(0, 0, 1).Format(time.DateOnly) + " 02:30"} {
+			got, err := Future(text, saturday)
+			require.NoError(t, err)
+			require.Equal(t, "Sun 03:30", got.Format("Mon 15:04"), name)
+		}
+	}
+}
