@@ -61,6 +61,7 @@ func TestModeratorsCloseReports(t *testing.T) {
 		p.Until(fmt.Sprintf(`([...document.querySelectorAll('main [role=row]')]
 			.find(row => row.textContent.includes(%q)).querySelector('button').click(), true)`, text))
 		p.Shows("dialog [data-field=Text]", text)
+		p.Until(`document.querySelector('dialog select').value === ''`)
 		p.Eval(fmt.Sprintf(`(e => { e.value = %q; e.dispatchEvent(new Event('input')) })
 			(document.querySelector('dialog select'))`, finding), nil)
 	}

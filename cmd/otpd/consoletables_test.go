@@ -138,6 +138,9 @@ func TestDesignerChangesAPriceForFriday(t *testing.T) {
 	page.Shows("main tr", "2waitingFri")
 	page.Shows("main tr", "18:00")
 
+	page.Emulate(375, 667, nil)
+	page.Until(`[...document.querySelectorAll('main td button')].every(b => b.getBoundingClientRect().right <= 375)`)
+
 	t.Log("a download is the file, and the version can be taken back")
 	page.Eval(`URL.createObjectURL = blob => (blob.text().then(text => (saved = text)), '#/tables')
 		HTMLAnchorElement.prototype.click = () => {}`, nil)

@@ -31,6 +31,9 @@ type Verdict struct {
 type ReportAI struct{ Report }
 
 func (r *ReportAI) OnClose(v Verdict) error {
+	if r.State == "closed" {
+		return errors.New("this report is closed already")
+	}
 	if v.Finding == "upheld" && v.Note == "" {
 		return errors.New("say in the note what the player has done")
 	}

@@ -66,7 +66,7 @@ export async function request(method, path, query, body, patience = timeout) {
   const fromDaemon = answer?.ok || answer?.headers.get('Content-Type')?.includes('json')
   if (!answer || text === undefined || !fromDaemon && answer.status >= 502) {
     away()
-    throw new Refusal(0, method === 'GET' ? 'The daemon does not answer.' : 'The daemon did not answer, so the outcome is unknown. The audit log will show it.')
+    throw new Refusal(0, method === 'GET' || query.dry_run ? 'The daemon does not answer.' : 'The daemon did not answer, so the outcome is unknown. The audit log will show it.')
   }
   heardAt = Date.now()
   awaySince.set(0)

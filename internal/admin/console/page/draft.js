@@ -29,6 +29,12 @@ export function draftOf(type, value = type.zero, key = '') {
   return { type, key, text: '', parts: entries.map(([k, v]) => draftOf(elem, v, type.kind === 'map' ? k : '')) }
 }
 
+/** Takes back the first choice among allowed texts, so that the user has to make one. @type {(draft: Draft) => Draft} */
+export function unchosen(draft) {
+  const choices = draft.type.kind === 'string' ? draft.type.one_of : undefined
+  return { ...draft, text: choices && choices.length > 1 ? '' : draft.text, parts: draft.parts?.map(unchosen) }
+}
+
 /**
  * Returns the value of a draft, and sets the errors of its parts.
  * @param {Draft} draft

@@ -1,4 +1,4 @@
-import { draftOf, hasError, valueOf } from './draft.js'
+import { draftOf, hasError, unchosen, valueOf } from './draft.js'
 import { html, useLayoutEffect, useRef, useState } from './lib/preact.js'
 import { actions, sentence, spacer, typed } from './parts.js'
 import { useAction } from './poll.js'
@@ -23,10 +23,10 @@ export const isRepeatedClick = e => e.detail > 1
  * @param {string} props.verb
  * @param {(value: unknown) => Promise<void>} props.submit
  * @param {() => void} props.cancel
- * @param {boolean} [props.inDialog]
+ * @param {boolean} [props.inDialog] it is the form of an action, which starts without a value
  */
 export function ValueForm({ name, type, value, verb, submit, cancel, inDialog }) {
-  const [draft] = useState(() => draftOf(type, value))
+  const [draft] = useState(() => inDialog ? unchosen(draftOf(type)) : draftOf(type, value))
   const [, refresh] = useState({})
   const { busy, error, run } = useAction()
   const form = useRef(/** @type {HTMLFormElement | null} */ (null))

@@ -27,14 +27,14 @@ function versions(table, download) {
     count(v.rows),
     v.operator ?? '',
     v.number ? inOrder(v.file ?? '') : html`<span class="dim">shipped with the game</span>`,
-    html`<div class="row"><button class="small" onClick=${() => download(v.number)}>Download</button>${takeBack(v)}</div>`,
+    html`<div class="row pinned"><button class="small" onClick=${() => download(v.number)}>Download</button>${takeBack(v)}</div>`,
   ]))
 }
 
 /** @param {Table} table */
 const columns = table => grid(['Column', 'Type and limits', 'If empty', 'Players'], table.columns.map((c, i) => [
   [c.name, ' ', i === 0 && tag('key')],
-  html`<code class="text">${c.type}</code>`,
+  html`<code>${c.type}</code>`,
   c.default ?? '',
   c.clients ? 'see it' : html`<span class="dim">do not see it</span>`,
 ]))
