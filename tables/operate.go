@@ -162,7 +162,10 @@ func (k *keeper[K, T]) push(ctx context.Context, r tablestore.Request, file []by
 	}
 
 	change.Diff, v.Rows = d.diff, d.rows
-	if d.diff.IsEmpty() && !repairs {
+
+	// A version that starts later counts even without differences: it ends the versions that are pushed to start before it.
+	isRepeat := change.From.IsZero() || old.From.Equal(v.From)
+	if d.diff.IsEmpty() && isRepeat && !repairs {
 		change.New = change.Old
 	}
 	if r.DryRun || change.New == change.Old {
@@ -183,13 +186,14 @@ func (k *keeper[K, T]) newVersion(r tablestore.Request, h *tablestore.History) (
 	const farthest = 10 * 365 * 24 * time.Hour
 	switch {
 	case r.From.IsZero():
-		v.From = now
+		v.From = h.NotBeforeLastPush(now)
+		v.Pushed = v.From
 	case !r.From.After(now):
 		return v, refuse(http.StatusBadRequest, "the start, %s, has passed: choose a later one, or start at once",
 			r.From.Format(time.RFC3339))
 	case r.From.Sub(now) > farthest:
 		return v, refuse(http.StatusBadRequest, "the start, %s, is more than ten years away", r.From.Format(time.RFC3339))
-	case len(h.Since(now)) > tablestore.MaxWaiting:
+	case len(h.Since(now)) > tablestore.MaxWaiting && !h.Since(v.From)[0].From.Equal(v.From):
 		return v, refuse(http.StatusUnprocessableEntity,
 			"%d versions wait for their start, which is the limit: take one back", tablestore.MaxWaiting)
 	}

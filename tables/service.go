@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/internal/operator/sheet"
 	"github.com/otpd/otpd/internal/operator/tablestore"
 	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/internal/web/devlink"
@@ -26,9 +27,12 @@ const (
 
 func (s service[K, T]) Name() string { return s.table.name }
 
-func (s service[K, T]) Check(packed []byte) error {
-	_, err := s.table.unpack(packed)
-	return err
+func (s service[K, T]) Check(packed []byte) (*sheet.Sheet, error) {
+	c, err := s.table.unpack(packed)
+	if err != nil {
+		return nil, err
+	}
+	return c.sheet, nil
 }
 
 // Load gives a repository the table. It waits for the database, since the shipped file may have outdated prices.
@@ -77,6 +81,11 @@ func (k *keeper[K, T]) loadFirst(ctx context.Context) error {
 	if v := k.inForce(); err == nil && v.Number != 0 && v.Shipped != sum {
 		k.log.Info("tables: the game's file has changed, but a pushed version stays in force; "+
 			"use otpd table push to apply the file", "version", v.Number)
+	}
+	for _, v := range k.versions {
+		if deviation := v.sheet.Deviation(); deviation != "" && v.Number != 0 {
+			k.log.Info("tables: a pushed version has other columns: "+deviation, "version", v.Number)
+		}
 	}
 	return err
 }

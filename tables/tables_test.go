@@ -75,7 +75,7 @@ func newWorld(t testing.TB, options ...otpdtest.Option) *world {
 
 func (w *world) push(file []byte, from time.Time) {
 	w.Do(w.game, func(ctx context.Context) error { return items.Push(ctx, w.game, file, from) })
-	w.Settle()
+	w.Advance(time.Microsecond) // so that no two start at once
 }
 
 // ask does what an operator asks of the table items.
@@ -212,6 +212,33 @@ func TestVersionStartsAtItsTime(t *testing.T) {
 	w.Skip(72 * time.Hour)
 	w.other = w.AI("after the downtime")
 	w.requirePrice(4)
+}
+
+func TestEndOfASaleCanBePushedBeforeTheSale(t *testing.T) {
+	w := newWorld(t)
+	friday, monday := w.Now().Add(time.Hour), w.Now().Add(73*time.Hour)
+	w.push(capAt(5), monday)
+	w.push(capAt(5), monday) // a script that runs twice
+	w.push(capAt(2), friday)
+
+	w.Skip(monday.Sub(w.Now()))
+	w.requirePrice(5)
+	require.Equal(t, "2 replaced, 1 in force, 0 replaced", w.states())
+}
+
+func TestCorrectionReplacesTheVersionWithItsStart(t *testing.T) {
+	w := newWorld(t)
+	w.push(capAt(6), time.Time{})
+	friday := w.Now().Add(time.Hour)
+	for price := range tablestore.MaxKept + 5 {
+		w.push(capAt(100+price), friday)
+	}
+	require.Contains(t, w.states(), "56 waiting, 55 replaced")
+	require.Contains(t, w.states(), "1 in force")
+
+	preview := w.change(tablestore.Request{Action: tablestore.Push, DryRun: true}, capAt(7))
+	require.Equal(t, 56, preview.Next.Number)
+	require.Equal(t, 55, w.rollback(56).New)
 }
 
 func TestRollback(t *testing.T) {

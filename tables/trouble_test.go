@@ -101,6 +101,23 @@ func TestRollbackWhileAProcessLoadsTheVersion(t *testing.T) {
 	}
 }
 
+func TestPushReplacesOneFromAClockThatIsAhead(t *testing.T) {
+	w := newWorld(t)
+	w.push(capAt(6), time.Time{})
+	w.Do(w.game, func(ctx context.Context) error {
+		k, _ := items.keeperIn(w.game)
+		store, h, err := k.history(ctx)
+		require.NoError(t, err)
+		ahead := w.Now().Add(time.Second)
+		h.Versions[0].From, h.Versions[0].Pushed = ahead, ahead
+		return store.Save(ctx, h)
+	})
+
+	w.push(capAt(7), time.Time{})
+	w.Advance(time.Second)
+	w.requirePrice(7)
+}
+
 func TestStartWaitsForTheDatabase(t *testing.T) {
 	w := newWorld(t)
 	w.push(capAt(7), time.Time{})

@@ -64,6 +64,10 @@ func (c *tableExportCmd) Run() error {
 		params["format"] = "json"
 	}
 
+	if _, err := os.Lstat(c.File); err == nil {
+		return fmt.Errorf("%s exists, and may have your changes: remove it, or choose another name", c.File)
+	}
+
 	return c.With(func(ctx context.Context, d *Client) error {
 		resp, err := d.send(ctx, http.MethodGet, Path("tables", c.Table, "file")+params.String(), nil)
 		if err != nil {

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -101,7 +102,7 @@ func (t notation) parseList(elem *fields.Type, cell string) ([]byte, error) {
 func (t notation) parseScalar(typ *fields.Type, text string) ([]byte, error) {
 	switch kind := typ.Kind(); {
 	case kind == fields.KindString:
-		return fields.AppendString(nil, spelledAsAllowed(typ, text)), nil
+		return fields.AppendString(nil, spelledAsAllowed(typ, text)), checkText(text)
 	case kind == fields.KindBool:
 		return parseBool(text)
 	case kind == fields.KindDuration:
@@ -138,6 +139,21 @@ func (t notation) parseNumber(typ *fields.Type, text string) ([]byte, error) {
 		return nil, fmt.Errorf("is outside of what the type %s can hold", typ.Bare())
 	}
 	return value, nil
+}
+
+// formulaErrors are what spreadsheets save for a formula that has failed.
+var formulaErrors = []string{"#REF!", "#N/A", "#VALUE!", "#DIV/0!", "#NAME?", "#NUM!", "#NULL!", "#SPILL!", "#ERROR!"}
+
+func checkText(text string) error {
+	isControl := func(r rune) bool { return unicode.IsControl(r) && !unicode.IsSpace(r) }
+
+	switch {
+	case slices.Contains(formulaErrors, text):
+		return errors.New("is the error of a formula")
+	case strings.ContainsFunc(text, isControl):
+		return errors.New("has a control character")
+	}
+	return nil
 }
 
 // spelledAsAllowed returns the one value of oneof= that differs from text only in case, or else text.

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"strings"
 
+	"golang.org/x/text/unicode/norm"
+
 	"github.com/otpd/otpd/internal/operator/api"
 )
 
@@ -99,7 +101,9 @@ func (d *differ) note(kind api.TableRowKind, before, after *Row) {
 // capitalize words and drop leading zeros by themselves, while players' rows still have the old key.
 func (s *Sheet) CheckKeys(before *Sheet) error {
 	key := &s.Columns[0]
-	loosely := func(r Row) string { return strings.TrimLeft(strings.ToLower(key.Text(r.Key())), "0") }
+	loosely := func(r Row) string {
+		return strings.TrimLeft(strings.ToLower(norm.NFKC.String(key.Text(r.Key()))), "0")
+	}
 
 	old, now := before.byKey(), s.byKey()
 	removed := map[string]Row{}

@@ -137,7 +137,9 @@ func (f *csvFile) placeColumns() {
 			f.problems.Add(problem)
 		case known:
 			f.place[column] = at
-		case heading != "" && !isNote(heading) && !f.stored:
+		case f.stored:
+			f.sheet.unused = append(f.sheet.unused, heading)
+		case heading != "" && !isNote(heading):
 			problem.Text = f.sheet.unknown(heading)
 			f.problems.Add(problem)
 		}

@@ -14,6 +14,25 @@ import (
 type Sheet struct {
 	*Layout
 	Rows []Row
+
+	defaulted []string // the columns that the file lacks
+	unused    []string // those of a stored form that the layout lacks
+}
+
+// Deviation says in which columns a stored form differs from the layout, or returns "".
+func (s *Sheet) Deviation() string {
+	defaulted := "all rows get the default of " + strings.Join(s.defaulted, ", ")
+	unused := "the stored " + strings.Join(s.unused, ", ") + " is not used"
+
+	switch {
+	case s.defaulted != nil && s.unused != nil:
+		return defaulted + ", and " + unused + ": if a column was renamed, give it was="
+	case s.defaulted != nil:
+		return defaulted
+	case s.unused != nil:
+		return unused
+	}
+	return ""
 }
 
 // Row is a row of a Sheet.
@@ -180,7 +199,11 @@ func (b *builder) result(err error) (*Sheet, error) {
 // checkHeadings notes the columns that a file lacks, unless they have a default.
 func (b *builder) checkHeadings(row int, has func(column int) bool) {
 	for i, c := range b.sheet.Columns {
-		if !has(i) && c.Default == nil {
+		switch {
+		case has(i):
+		case c.Default != nil:
+			b.sheet.defaulted = append(b.sheet.defaulted, c.Name)
+		default:
 			b.problems.Add(api.TableProblem{Row: row, Text: "the column " + c.Name + " is missing"})
 		}
 	}

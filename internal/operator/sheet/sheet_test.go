@@ -123,6 +123,8 @@ func TestBadFilesAreRefusedWithTheirCause(t *testing.T) {
 		head + "cap,Cap,1,500":       `row 2, column D: "500" is in a column without a name`,
 		head + `cap,Cap,"1,500"`:     `row 2, column C (Price): "1,500" is ambiguous: write 1500`,
 		head + "cap,Cap,1.000":       `"1.000" is ambiguous`,
+		head + "cap,#REF!,5":         `"#REF!" is the error of a formula`,
+		head + "cap,Ca\x00p,5":       "has a control character",
 		head + "cap,,5":              "row 2, column B (Name): the cell is too short",
 		head + ",Cap,5":              "row 2, column A (ID): the cell is empty, but each row needs its ID",
 		head + "a,A,1\n\na,B,2":      `row 4, column A (ID): "a" is in row 2, too`,
@@ -238,6 +240,8 @@ func TestStoredFormFitsOtherStructsByItsNames(t *testing.T) {
 	s, err := layoutOf[later](t).Unpack(packed)
 	require.NoError(t, err)
 	require.Equal(t, "ID,Level,Cost\ncap,3,5\nshawl,3,1500\n", plainCSV(s))
+	require.Equal(t, "all rows get the default of Level, and the stored Name, Weight, Kind, OnSale is not used: "+
+		"if a column was renamed, give it was=", s.Deviation())
 
 	_, err = layoutOf[tighter](t).Unpack(packed)
 	require.ErrorContains(t, err, `row 3, column Price: "1500" is more than 100`)
@@ -321,11 +325,12 @@ func TestCompare(t *testing.T) {
 
 func TestKeysThatASpreadsheetHasRewrittenAreRefused(t *testing.T) {
 	const head = "ID,Name,Price\n"
-	before := read[item](t, head+"cap,A,1\n007,B,2\n")
+	before := read[item](t, head+"cap,A,1\n007,B,2\nch\u00e2le,C,3\n")
 
-	err := read[item](t, head+"Cap,A,1\n7,B,2\n").CheckKeys(before)
+	err := read[item](t, head+"Cap,A,1\n7,B,2\ncha\u0302le,C,3\n").CheckKeys(before)
 	require.ErrorContains(t, err, `row 2, column ID: "Cap" was "cap" so far`)
 	require.ErrorContains(t, err, `row 3, column ID: "7" was "007" so far`)
+	require.ErrorContains(t, err, "row 4, column ID")
 	require.NoError(t, read[item](t, head+"cap,A,1\nCap,B,2\n").CheckKeys(before))
 }
 

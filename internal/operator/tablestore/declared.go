@@ -16,8 +16,8 @@ import (
 type Declared interface {
 	// Name returns the name by which operators know the table.
 	Name() string
-	// Check returns a *sheet.Problems unless the game can use the stored form of a version.
-	Check(packed []byte) error
+	// Check reads the stored form of a version. The error is a *sheet.Problems if the game cannot use it.
+	Check(packed []byte) (*sheet.Sheet, error)
 }
 
 // DeclaredIn returns the tables of a game.
@@ -39,8 +39,9 @@ type MisfitError struct {
 
 func (e *MisfitError) Error() string {
 	return fmt.Sprintf("version %d of the table %s was pushed by an operator, and does not fit this release:\n%v\n"+
-		"Give a new column a default=. Or, while the earlier release runs, push a version that fits both, "+
-		"or take this one back with: otpd table rollback %[2]s %[1]d", e.Version, e.Table, e.Problems)
+		"A column that is missing needs a default=, or was= if it was renamed. For anything else, push a corrected "+
+		"version while the earlier release runs, or take this one back with: otpd table rollback %[2]s %[1]d",
+		e.Version, e.Table, e.Problems)
 }
 
 // Misfit returns a *MisfitError if err has the problems of a version, and otherwise err.
@@ -90,13 +91,19 @@ func (s *Store) review(ctx context.Context, table Declared, v Version, r *Review
 		return err
 	}
 
-	err = Misfit(table.Name(), v, table.Check(packed))
-	if misfit, ok := errors.AsType[*MisfitError](err); ok {
+	read, err := table.Check(packed)
+	if misfit, ok := errors.AsType[*MisfitError](Misfit(table.Name(), v, err)); ok {
 		r.Misfits = append(r.Misfits, misfit)
 		return nil
 	}
+	if err != nil {
+		return err
+	}
 
-	r.Kept = append(r.Kept, fmt.Sprintf("version %d of the table %s fits, and takes the place of the game's file",
-		v.Number, table.Name()))
-	return err
+	subject := fmt.Sprintf("version %d of the table %s", v.Number, table.Name())
+	r.Kept = append(r.Kept, subject+" fits, and takes the place of the game's file")
+	if deviation := read.Deviation(); deviation != "" {
+		r.Kept = append(r.Kept, "in "+subject+", "+deviation)
+	}
+	return nil
 }

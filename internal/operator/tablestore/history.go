@@ -39,10 +39,12 @@ type History struct {
 	Versions []Version
 }
 
-// timeline returns the versions that are not taken back, in the order of their starts, after version 0.
+// timeline returns version 0, and then the versions that are not taken back, in the order of their starts. Of several
+// with the same start, it has only the newest.
 func (h *History) timeline() []Version {
 	line := slices.DeleteFunc(slices.Clone(h.Versions), func(v Version) bool { return v.TakenBack })
-	slices.SortFunc(line, func(a, b Version) int { return cmp.Or(a.From.Compare(b.From), a.Number-b.Number) })
+	slices.SortFunc(line, func(a, b Version) int { return cmp.Or(a.From.Compare(b.From), b.Number-a.Number) })
+	line = slices.CompactFunc(line, func(a, b Version) bool { return a.From.Equal(b.From) })
 	return append([]Version{{}}, line...)
 }
 
@@ -72,6 +74,17 @@ func (h *History) NextNumber() int {
 	return h.Versions[len(h.Versions)-1].Number + 1
 }
 
+// NotBeforeLastPush returns the start for a version that is pushed now. The last push may have been made by a process
+// whose clock is ahead, and must not replace the new one.
+func (h *History) NotBeforeLastPush(now time.Time) time.Time {
+	for _, v := range h.Versions {
+		if v.From.Equal(v.Pushed) && v.From.After(now) {
+			now = v.From
+		}
+	}
+	return now
+}
+
 // Without returns the history in which some versions are taken back.
 func (h *History) Without(taken func(Version) bool) History {
 	next := History{h.Table, h.Revision, slices.Clone(h.Versions)}
@@ -82,14 +95,14 @@ func (h *History) Without(taken func(Version) bool) History {
 }
 
 // With returns the history with a new version, and the versions that it forgets to make room. These are the ones that
-// were taken back, and then those that started first, so that a rollback finds the most recent ones.
+// are not in the timeline, and then those that started first, so that a rollback finds the most recent ones.
 func (h *History) With(v Version) (next History, forgotten []Version) {
 	next = History{h.Table, h.Revision, append(slices.Clone(h.Versions), v)}
 	for len(next.Versions) > MaxKept {
-		i := slices.IndexFunc(next.Versions, func(v Version) bool { return v.TakenBack })
+		line := next.timeline()
+		i := slices.IndexFunc(next.Versions, func(v Version) bool { return !slices.Contains(line, v) })
 		if i < 0 {
-			first := next.timeline()[1].Number
-			i = slices.IndexFunc(next.Versions, func(v Version) bool { return v.Number == first })
+			i = slices.Index(next.Versions, line[1])
 		}
 
 		forgotten = append(forgotten, next.Versions[i])
@@ -101,12 +114,12 @@ func (h *History) With(v Version) (next History, forgotten []Version) {
 // Describe returns a version as operators see it at a time.
 func (h *History) Describe(v Version, now time.Time) api.TableVersion {
 	state := api.TableReplaced
-	switch {
+	switch place := slices.IndexFunc(h.Since(now), func(other Version) bool { return other.Number == v.Number }); {
 	case v.TakenBack:
 		state = api.TableTakenBack
-	case v.From.After(now):
+	case place > 0:
 		state = api.TableWaiting
-	case h.Since(now)[0].Number == v.Number:
+	case place == 0:
 		state = api.TableInForce
 	}
 
