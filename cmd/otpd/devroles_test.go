@@ -22,14 +22,13 @@ func TestDevRunsAllRoles(t *testing.T) {
 			Start: func(repo *ai.Repository) error { meadow.repo = repo; return nil },
 		}}
 		server.Main(logins)
-	}
-
-	func (a *AvatarAI) OnGenerate() { println("first avatar in", a.game.name) }`,
+	}`,
 		"struct{ repo *ai.Repository }", "struct{ name string; repo *ai.Repository }", "At: cellAt(0, 0)", "At: cellAt(0, 0), NoAI: true")
+	p.edit("game.go", "OnGenerate() {", `OnGenerate() { println("first avatar in", a.game.name)`)
 	p.develop("otpd dev --bots 1")
 	p.dev.says("first avatar in meadow")
 
-	p.editUntil("second avatar in meadow", "main.go", "first avatar", "second avatar")
+	p.editUntil("second avatar in meadow", "game.go", "first avatar", "second avatar")
 	require.NotContains(t, p.dev.out.String(), "starts over")
 
 	p.editUntil("Play at", "game.go", "\tScore ", "\tHat string `do:\"required,broadcast\"`\n\tScore ")
