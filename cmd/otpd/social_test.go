@@ -41,21 +41,29 @@ func TestTemplateSocial(t *testing.T) {
 		ann.FitsPhones("social-"+panel, "#sign, aside, nav", "0")
 	}
 
-	p.interrupt()
-	ann.Shows("#curtain", "Reconnecting")
-	ann.Until(showsOnlyTheCurtain)
-	p.developAgain("otpd dev")
-	for _, page := range []*browser.Page{ann, bob} {
-		page.Until(isPlaying + " && world.all('Avatar').length === 2")
-		page.Shows("#place", "Maple Square")
-	}
-	ann.Shows("#coins", "85")
-
 	reportAndBlock(p, ann, bob)
 
+	ann.Click("nav", "Go out")
 	bots := p.sh("otpd bots -n 1 bots.otpd")
-	ann.Until("world.all('Avatar').some(a => a.Body.Input && !a.owned)")
+	ann.Until("world.all('Avatar').some(a => a.parent === '#10' && a.Body.Input && !a.owned)")
 	bots.kill()
+	p.interrupt()
+
+	if tier.All() {
+		checkTownAfterRestart(p, ann, bob)
+	}
+}
+
+func checkTownAfterRestart(p *project, ann, bob *browser.Page) {
+	bob.Shows("#curtain", "Reconnecting")
+	bob.Until(showsOnlyTheCurtain)
+
+	p.developAgain("otpd dev")
+	bob.Shows("#place", "Maple Square")
+	ann.Until(isPlaying + " && world.all('Avatar').length === 2")
+	ann.Click("nav", "Home")
+	showPanel(ann, "bag")
+	ann.Shows("#placed", "Blue bed")
 	p.interrupt()
 }
 
@@ -95,7 +103,9 @@ func meetInTown(ann, bob *browser.Page) {
 	submitLine(ann, "#say", "<i>hello")
 	bob.Shows("#heard", "<i>hello")
 
-	tapTile(bob, 0, -2) // on ann
+	bob.Eval("import('./scene.js').then(scene => void (window.scene = scene))", nil)
+	bob.Until("[-0.4, 0.4].every(X => scene.thingAt({ X, Y: -2 }).Name)") // ann is drawn a little late
+	tapTile(bob, 0, -2)
 	bob.Click("#person", "Add friend")
 	showPanel(ann, "friends")
 	ann.Click("#requests", "Accept")

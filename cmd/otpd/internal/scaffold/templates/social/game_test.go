@@ -35,8 +35,14 @@ func TestPagePredictsTheSameStep(t *testing.T) {
 		Class:   "Avatar",
 		Step:    step,
 		Starts: []Body{ // at the fountain and the gardens, and in the corners
-			{X: 2, Y: 1}, {X: -2, Y: -1}, {X: 5, Y: 2}, {X: -9.5, Y: -0.5}, {X: -11, Y: -3}, {X: 11, Y: 4.5},
-			{X: 0.5, Y: 0.5, Indoors: true}, {X: 9.5, Y: 5.75, Indoors: true},
+			{X: 2, Y: 1},
+			{X: -2, Y: -1},
+			{X: 5, Y: 2},
+			{X: -9.5, Y: -0.5},
+			{X: -11, Y: -3},
+			{X: 11, Y: 4.5},
+			{X: 0.5, Y: 0.5, Indoors: true},
+			{X: 9.5, Y: 5.75, Indoors: true},
 		},
 		Input: func(r *rand.Rand) Stick { return Stick{X: int8(r.IntN(3) - 1), Y: int8(r.IntN(3) - 1)} },
 	}, "page/rules.js")
