@@ -49,10 +49,15 @@ func manyWares(rows int) string {
 func visitWares(page *browser.Page, at *server) {
 	page.Eval(fmt.Sprintf(`(async () => {
 		globalThis.world?.close()
-		world = await present.connect(%q, null, { carrier: 'websocket', login: w => w.Auth.Guest({ Secret: '' }) })
-		const { Page } = world.WareTable
 		downloaded = changes = 0
-		world.WareTable.Page = name => (downloaded++, Page.call(world.WareTable, name))
+		opened = []
+		async function login(world) {
+			await world.Auth.Guest({ Secret: '' })
+			const { Page } = world.WareTable
+			if (!opened.length) world.WareTable.Page = name => (downloaded++, Page.call(world.WareTable, name))
+			opened.push(await present.openTable(world, 'WareTable'))
+		}
+		world = await present.connect(%q, null, { carrier: 'websocket', login })
 		wares = await present.openTable(world, 'WareTable')
 		wares.subscribe(() => changes++)
 	})()`, "http://"+at.addr), nil)
@@ -82,6 +87,11 @@ func TestBrowserKeepsALargeTable(t *testing.T) {
 	push(strings.Replace(file, "cap,Cap,6,2", "cap,Cap,6,3", 1))
 	visitWares(page, s)
 	page.Until(`wares.rows.length === 50000 && wares.get('cap').Price === 6 && downloaded === 0`)
+
+	t.Log("after a new login it is the same table, with what was pushed in between")
+	page.Eval(`world.life.ended(new present.ServerError('', 0, 128))`, nil)
+	push(shippedWares)
+	page.Until(`opened.length === 2 && opened[1] === wares && wares.rows.length === 1`)
 }
 
 func TestDesignerChangesAPriceForFriday(t *testing.T) {

@@ -16,7 +16,7 @@ export type RowOf<Dog> = 0 extends 1 & Dog ? any : Dog extends {
 } ? Row : never;
 /**
  * Returns a table of the game, and keeps it up to date until the world is closed. The player has to be logged in. A browser
- * stores the rows, and downloads only the parts that have changed since its last visit.
+ * stores the rows, and downloads only the parts that have changed since its last visit. Later calls return the same table.
  *
  * @param name that of the table's struct, with Table after it.
  */

@@ -2,7 +2,7 @@
 
 import { ServerError } from './errors.js'
 import { sleep } from './requests.js'
-import type { Game } from './schema.js'
+import type { Game, Thing } from './schema.js'
 import { Snapshots, type Store } from './stores.js'
 import type { Session, World } from './world.js'
 
@@ -20,9 +20,7 @@ export interface Table<Row> extends Store<readonly Row[]> {
 export type RowOf<Dog> = 0 extends 1 & Dog ? any : Dog extends { Page(name: string): Promise<readonly (infer Row)[]> } ? Row : never
 
 /** The UberDOG of a table. */
-interface Source {
-  readonly id: string
-  readonly type: string
+interface Source extends Thing {
   Pages(): Promise<readonly string[]>
   Page(name: string): Promise<readonly object[]>
 }
@@ -49,7 +47,7 @@ const opened = new WeakMap<Source, Download>()
 
 /**
  * Returns a table of the game, and keeps it up to date until the world is closed. The player has to be logged in. A browser
- * stores the rows, and downloads only the parts that have changed since its last visit.
+ * stores the rows, and downloads only the parts that have changed since its last visit. Later calls return the same table.
  *
  * @param name that of the table's struct, with Table after it.
  */
@@ -57,13 +55,12 @@ export async function openTable<G extends Game, K extends keyof G['uberdogs'] & 
   world: World<G>,
   name: K,
 ): Promise<Table<RowOf<G['uberdogs'][K]>>> {
-  const source = (world as unknown as Record<string, Source | undefined>)[name]
+  const source = world.uberdog(name) as Source | undefined
   if (!source?.Pages) throw new TypeError(`The game has no table ${name}.`)
 
   const table = opened.get(source) ?? new Download(world as Session<any>, source)
   opened.set(source, table)
-  await table.refresh()
-  table.follow()
+  await table.open(world[name] as Source)
   return table as unknown as Table<RowOf<G['uberdogs'][K]>>
 }
 
@@ -88,14 +85,25 @@ class Download implements Table<object> {
     return this.index.get(key)
   }
 
+  /** @param via the UberDOG as the caller has it. During a login, calls through any other wait for its end. */
+  async open(via: Source): Promise<void> {
+    if (this.following) return
+    await this.enqueue(via)
+    this.follow()
+  }
+
   refresh(): Promise<void> {
-    const next = this.last.then(() => this.download())
+    return this.enqueue(this.source)
+  }
+
+  private enqueue(via: Source): Promise<void> {
+    const next = this.last.then(() => this.download(via))
     this.last = next.catch(() => {})
     return next
   }
 
   /** Refreshes the table after each change, after each lost connection, and now and then. */
-  follow(): void {
+  private follow(): void {
     if (this.following) return
     this.following = true
 
@@ -120,13 +128,13 @@ class Download implements Table<object> {
     }, pause)
   }
 
-  private async download(): Promise<void> {
+  private async download(via: Source): Promise<void> {
     const known = (this.pages ??= await stored(this.source.id))
     for (let restart = 0; ; restart++) {
       try {
-        const names = await this.source.Pages()
+        const names = await via.Pages()
         const missing = names.filter(name => !known.has(name))
-        for (const name of missing) known.set(name, await this.source.Page(name))
+        for (const name of missing) known.set(name, await via.Page(name))
         return this.show(names, missing.length > 0)
       } catch (error) {
         if (restart === restarts || !(error instanceof ServerError && error.code === noObject)) throw error

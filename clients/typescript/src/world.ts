@@ -89,6 +89,11 @@ export class Session<G extends Game = Game> {
     return this.line.search.successor
   }
 
+  /** @internal For tables: an UberDOG itself, also during a login, which is given a stand-in. */
+  uberdog(type: string): Thing | undefined {
+    return this.uberdogs.find(o => o.type === type)
+  }
+
   /** @internal For tables: see Life.whenBack. */
   get whenBack(): Set<() => void> {
     return this.life.whenBack

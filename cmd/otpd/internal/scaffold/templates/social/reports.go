@@ -60,9 +60,14 @@ func (p *ProfileAI) OnReport(ctx context.Context, complaint Complaint) (none, er
 }
 
 // OnClose records a moderator's decision.
-func (r *ReportAI) OnClose(v Verdict) {
+func (r *ReportAI) OnClose(v Verdict) error {
+	if r.State == "closed" {
+		return errors.New("this report is closed already")
+	}
+
 	r.State = "closed"
 	r.Outcome = v.Finding + " by " + v.Operator + ". " + v.Note
+	return nil
 }
 
 // OnCloseGone has nothing to undo.
