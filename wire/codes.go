@@ -320,8 +320,8 @@ var reasons = []ReasonInfo{
 		sentenceBug,
 	},
 	{
-		ReasonBadType, "BadType", "an unknown frame, or one that the session's state does not allow", FaultClient, AdviceStay,
-		sentenceBug,
+		ReasonBadType, "BadType", "an unknown frame, or one that the session's state does not allow",
+		FaultClient, AdviceStay, sentenceBug,
 	},
 	{
 		ReasonTruncated, "Truncated", "a frame or a value did not decode", FaultClient, AdviceStay,

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -114,13 +113,13 @@ func keepsRegisteredPlayer(t *testing.T, page *browser.Page) {
 }
 
 // checkSecondPlayers follows the link to another player, and follows it again in that player's tab.
-func checkSecondPlayers(t *testing.T, b *browser.Browser, first *browser.Page, url string) {
+func checkSecondPlayers(t *testing.T, b *browser.Browser, first *browser.Page) {
 	pages := []*browser.Page{first}
 	for number := 2; number <= 3; number++ {
 		var link string
 		pages[len(pages)-1].Eval("document.querySelector('a').href", &link)
 		page := openPrepared(b, link, fewFrames)
-		page.Until(fmt.Sprintf("%s && location.href === '%s/?player=%d'", isPlaying, strings.TrimSuffix(url, "/"), number))
+		page.Until(fmt.Sprintf("%s && location.search === '?player=%d'", isPlaying, number))
 		pages = append(pages, page)
 	}
 

@@ -97,7 +97,7 @@ func TestTemplateWorldKeepsLanternsAndPlayers(t *testing.T) {
 	page = openPrepared(b, p.url+"?utm_source=friend", fewFrames)
 	page.Until("world.account === '" + account + "'")
 
-	checkSecondPlayers(t, b, page, p.url)
+	checkSecondPlayers(t, b, page)
 	checkSecondWindow(t, b, page, p.url)
 	checkSigningIn(t, b, page, p.url)
 	p.interrupt()
