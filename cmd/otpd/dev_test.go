@@ -171,6 +171,15 @@ func TestTemplateTurns(t *testing.T) {
 			pages[i].Eval("document.querySelector('#play').onclick()", nil)
 		}
 	}
+	pages[0].Shows("#clocks", "It is your turn")
+	pages[1].Shows("#clocks", "It is not your turn")
+
+	// The game waits for the player to move, who goes on in another tab.
+	pages[0].Eval("world.close()", nil)
+	pages[2].Until("world.all('Player').length === 2")
+	pages[2].Eval("new Promise(resolve => setTimeout(resolve, 300))", nil) // the referee has looked
+	pages[0] = b.Open(p.url + "?player=white")
+
 	for i, move := range []string{"f2f3", "e7e5", "g2g4", "d8h4"} {
 		pages[i%2].Until("world.all('Table')[0].Legal.includes('" + move + "')")
 		pages[i%2].Eval("document.querySelector('#"+move[:2]+"').click(), document.querySelector('#"+move[2:]+"').onclick()", nil)
@@ -180,6 +189,13 @@ func TestTemplateTurns(t *testing.T) {
 	bots := p.sh("otpd bots -n 2 bots.otpd")
 	pages[2].Until("world.all('Player').filter(p => p.Wins).length > 1")
 	bots.kill()
+
+	if tier.All() {
+		pages[2].Eval("document.querySelector('#play').onclick()", nil)
+		p.interrupt()
+		p.developAgain("otpd dev")
+		pages[2].Shows("#clocks", "Your game ended while you were disconnected")
+	}
 	p.interrupt()
 }
 

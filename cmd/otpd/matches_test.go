@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/otpd/otpd/internal/rig/tier"
 	"github.com/otpd/otpd/internal/test/browser"
 )
@@ -44,6 +46,9 @@ func TestTemplateMatches(t *testing.T) {
 	bob.Shows("#status", "no party has that code")
 	bob.Eval(recordStatus, nil)
 	joinParty(ann, bob)
+	var status string
+	bob.Eval("document.querySelector('#status').textContent", &status)
+	require.Empty(t, status, "the last error is out of date")
 	reload(ann)
 	ann.Shows("#news", "Your search was interrupted")
 

@@ -32,7 +32,16 @@ func TestTemplateSocial(t *testing.T) {
 	ann.Until("(([a, b]) => Math.hypot(a.X - b.X, a.Y - b.Y) > 2)(world.all('Avatar').map(a => a.Body))")
 	walkAroundFountain(ann)
 
+	// Only a guest who has something to lose is asked.
+	openAccount(bob)
+	signIn(bob, "nobody", password)
+	bob.Shows("[role=alert]", "is wrong")
+	bob.Click("dialog", "Close")
 	meetInTown(ann, bob)
+	openAccount(bob)
+	signIn(bob, "nobody", password)
+	bob.Click("dialog", "Keep the guest")
+
 	shopWhilePricesChange(p, ann)
 	furnishAndVisit(ann, bob)
 
@@ -118,6 +127,10 @@ func meetInTown(ann, bob *browser.Page) {
 	showPanel(bob, "whispers")
 	bob.Shows("#lines", "<i>psst")
 	bob.Until("world.all('Profile').find(p => p.owned).Inbox.length === 0")
+	reload(bob)
+	bob.Until(isPlaying)
+	showPanel(bob, "whispers")
+	bob.Shows("#lines", "<i>psst")
 
 	showPanel(ann, "clan")
 	submitLine(ann, "#found", "<i>Owls")

@@ -150,6 +150,18 @@ func checkSecondWindow(t *testing.T, b *browser.Browser, first *browser.Page, ur
 	leave(second)
 }
 
+// checkLiftedBan bans a guest, who comes back without losing anything.
+func checkLiftedBan(t *testing.T, p *project, page *browser.Page) {
+	account := accountOf(page)
+	p.sh("otpd account ban " + account + " spam --for=1h").succeeds()
+	reload(page)
+	page.Shows("#curtain", "banned")
+
+	p.sh("otpd account unban " + account).succeeds()
+	page.Click("#curtain", "Try again")
+	require.Equal(t, account, accountOf(page))
+}
+
 // checkSigningIn takes a guest to the account flippy on two devices, and signs out on one.
 func checkSigningIn(t *testing.T, b *browser.Browser, page *browser.Page, url string) {
 	const isFlippy = isPlaying + " && " + ownAvatar + ".Name === 'flippy'"

@@ -99,6 +99,7 @@ func TestTemplateWorldKeepsLanternsAndPlayers(t *testing.T) {
 
 	checkSecondPlayers(t, b, page)
 	checkSecondWindow(t, b, page, p.url)
+	checkLiftedBan(t, p, page)
 	checkSigningIn(t, b, page, p.url)
 	p.interrupt()
 }

@@ -80,7 +80,7 @@ function editor(draft, path, changed, label = '') {
   if (!parts) {
     const hint = draft.json ? 'JSON' : type.kind === 'duration' ? `${type.text}, in nanoseconds` : type.text
     return html`<label class="stack grow">
-      ${label !== '-' && html`<span class="cut" title=${hint}>${label} <code>${hint}</code></span>`}${input(draft, path, changed)}${error}
+      ${label !== '-' && html`<span class="cut" title=${hint}>${label} ${!type.one_of && html`<code>${hint}</code>`}</span>`}${input(draft, path, changed)}${error}
     </label>`
   }
   const { elem } = type

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/ai/boards"
 	"github.com/otpd/otpd/do"
 )
 
@@ -27,8 +28,11 @@ func (p *ProfileAI) OnAccountRenamed(name string) error {
 	return ai.To[Clan](p.game.repo, p.Clan).Rename.Send(p.person())
 }
 
-// OnAccountRenamed changes the name above the avatar.
-func (a *AvatarAI) OnAccountRenamed(name string) { a.Name = name }
+// OnAccountRenamed changes the name above the avatar, and in this week's contest.
+func (a *AvatarAI) OnAccountRenamed(name string) error {
+	a.Name = name
+	return boards.Named(a.game.repo, week(a.game.repo.Now())).Rename(a.ID(), name)
+}
 
 // OnForget ends the friendship with a player who was deleted.
 func (p *ProfileAI) OnForget(id do.ID) { p.forget(id) }

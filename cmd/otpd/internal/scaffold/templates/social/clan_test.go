@@ -47,6 +47,7 @@ func TestClanAndFriendsHearOfARenameAndADeletion(t *testing.T) {
 		call(anna, &anna.profile.Found, "Wolves")
 		call(anna, &anna.profile.Post, "I lead")
 		call(bert, &bert.profile.Join, "Wolves")
+		call(anna, &anna.avatar.Fish, none{})
 
 		a, err := client.UberDOG[auth.Auth](anna.Repository, auth.ID())
 		require.NoError(t, err)
@@ -56,6 +57,7 @@ func TestClanAndFriendsHearOfARenameAndADeletion(t *testing.T) {
 		w.Advance(time.Second)
 		require.Equal(t, "annabel", bert.clan().Members[0].Name)
 		require.Equal(t, "annabel", anna.avatar.Name)
+		require.Equal(t, "annabel", call(bert, &bert.avatar.Anglers, none{})[0].Name)
 
 		account := anna.Session().Account
 		anna.logout()

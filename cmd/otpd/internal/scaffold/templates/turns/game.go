@@ -149,15 +149,14 @@ func (g *game) win(t *Table, side int, how string) {
 	}
 }
 
-// referee ends a game when the player to move is out of time or has left, and clears tables away.
+// referee ends a game when the player to move is out of time, and clears tables away. A player who has left may come
+// back until then, in another tab or on another device.
 func (g *game) referee(context.Context) error {
 	for _, t := range ai.FindAll[Table](g.repo) {
 		switch running := len(t.Legal) > 0; {
 		case running && t.left(g.repo.Now()) <= 0:
 			t.Seats[t.turn()].Left = 0
 			g.win(t, 1-t.turn(), "on time")
-		case running && ai.Find[Player](g.repo, t.Seats[t.turn()].Player) == nil:
-			g.win(t, 1-t.turn(), "by forfeit")
 		case t.Result != "" && g.repo.Now().Sub(t.Since) > 20*time.Second,
 			t.Result == "" && !running && ai.Find[Player](g.repo, t.Seats[0].Player) == nil:
 			if err := t.Delete(); err != nil {

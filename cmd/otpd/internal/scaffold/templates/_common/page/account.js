@@ -68,13 +68,15 @@ export function offerAccount(playing, progress) {
 /**
  * For session.js: lets the player choose what follows a login that was refused.
  * @param {string} why
+ * @param {Record<string, () => unknown>} [choices] come first.
  */
-export function askToSignIn(why) {
+export function askToSignIn(why, choices) {
   world = undefined
   hasProgress = () => true // without a session, nobody can tell
   form.user.value = isGuest() ? '' : accountName()
 
   cover(why, {
+    ...choices,
     'Sign in': openAccount,
     'Start as a new guest': () => leaveGuest(() => {
       forgetToken()

@@ -96,8 +96,10 @@ function ended(error) {
 
   if (!(error instanceof ServerError)) {
     cover('The game cannot be started.', { 'Try again': () => reload() })
+  } else if (isRefusal(error) && error.message.includes('banned')) {
+    askToSignIn(error.forPlayer, { 'Try again': () => reload() }) // a ban may end
   } else if (isRefusal(error)) {
-    askToSignIn(error.message.includes('banned') ? error.forPlayer : 'You were signed out. Please sign in again.')
+    askToSignIn('You were signed out. Please sign in again.')
   } else {
     cover(error.forPlayer, { [error.reason === loggedInElsewhere ? 'Play here' : 'Try again']: () => reload() })
   }

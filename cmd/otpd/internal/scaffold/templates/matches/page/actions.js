@@ -1,5 +1,7 @@
 // Buttons that ask the server for something.
 
+import { say } from './show.js'
+
 /** @typedef {import('../gen/game').OwnPlayer} Me */
 
 let isWaiting = false
@@ -18,6 +20,7 @@ export function onClick(world, button, action) {
     if (isWaiting || event.detail > 1) return
 
     isWaiting = true
+    say('') // an error of the last action is out of date
     try {
       await action(await world.own('Player')) // a new session has a new Player
     } finally {

@@ -7,8 +7,15 @@ import { $, element, onSubmit, panel, showNews, showRows } from './ui.js'
 /** What was said nearby, oldest first. @type {{ avatar: string, from: string, name: string, text: string, at: number }[]} */
 let heard = []
 
-/** The whispers since the page was loaded. @type {{ other: string, label: string, text: string, isOwn: boolean }[]} */
-const whispers = []
+/** @typedef {{ other: string, label: string, text: string, isOwn: boolean }} Whisper */
+
+/**
+ * The server forgets a whisper once it is read. The tab keeps the newest in its history, which survives a reload.
+ * @returns {Whisper[]}
+ */
+const whispers = () => (history.state?.whispers?.of === profile.id ? history.state.whispers.lines : [])
+const keptWhispers = 200
+
 /** The numbers of the newest line that is shown, and of the newest one that the server was asked to remove. */
 let shown = 0, marked = 0
 
@@ -37,8 +44,14 @@ onSubmit('#whisper', async text => {
   if (!to) return $('#whisper-to').focus()
 
   await profile.Whisper({ To: to.ID, Text: text })
-  whispers.push({ other: to.ID, label: `To ${to.Name}`, text, isOwn: true })
+  keep([{ other: to.ID, label: `To ${to.Name}`, text, isOwn: true }])
 })
+
+/** @param {Whisper[]} lines */
+function keep(lines) {
+  const kept = [...whispers(), ...lines].slice(-keptWhispers)
+  history.replaceState({ ...history.state, whispers: { of: profile.id, lines: kept } }, '')
+}
 
 export function showChat() {
   heard = heard.filter(line => !isBlocked(line.from) && Date.now() < line.at + 30_000)
@@ -52,17 +65,18 @@ export function showChat() {
 
   if (panel === 'whispers') readInbox()
   showNews('whispers', profile.Inbox.filter(line => line.Number > shown).length)
-  showRows('#lines', whispers.filter(line => !isBlocked(line.other)).slice(-200), line => {
+  showRows('#lines', whispers().filter(line => !isBlocked(line.other)), line => {
     return element(line.isOwn ? 'li.own' : 'li', element('small', line.label), line.text)
   })
 }
 
 /** The server keeps each whisper until the player has had it on the screen. */
 function readInbox() {
-  for (const { Number, From, Text } of profile.Inbox.filter(line => line.Number > shown)) {
-    whispers.push({ other: From.ID, label: From.Name, text: Text, isOwn: false })
-    shown = Number
-    if (!$('#whisper').matches(':focus-within, :has(input:not(:placeholder-shown))')) receiver.value = From.ID
+  const unread = profile.Inbox.filter(line => line.Number > shown), newest = unread.at(-1)
+  if (newest) {
+    keep(unread.map(({ From, Text }) => ({ other: From.ID, label: From.Name, text: Text, isOwn: false })))
+    shown = newest.Number
+    if (!$('#whisper').matches(':focus-within, :has(input:not(:placeholder-shown))')) receiver.value = newest.From.ID
   }
   if (marked === shown) return
 

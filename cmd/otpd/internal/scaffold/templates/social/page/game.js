@@ -4,6 +4,8 @@ import { openTable } from './otpd.js'
 import { join } from './session.js'
 import { say } from './ui.js'
 
+const startingCoins = 100 // as in main.go
+
 /** The player's avatar. Each session has a new one. @type {import('../gen/game').OwnAvatar} */
 export let me
 /** @type {import('../gen/game').OwnProfile} */
@@ -16,7 +18,14 @@ export const world = await join({
     await openTable(world, 'WareTable')
   },
   say,
+  hasProgress,
 })
+
+function hasProgress() {
+  const hasBought = me.Coins !== startingCoins
+  const hasEarned = me.CheckIns > 0 || me.LastCatch.getTime() > 0
+  return hasBought || hasEarned || profile.Friends.length > 0 || Boolean(profile.Clan)
+}
 
 // A reloaded page resumes its session without enter, so the objects are picked up here.
 world.on('Avatar', { enter: avatar => void (avatar.owned && (me = avatar)) })
