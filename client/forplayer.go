@@ -52,7 +52,10 @@ func isForPlayer(e *wire.Error) bool {
 
 // mayPass reports whether a refusal is typical of a server that is starting, or has too much to do.
 func mayPass(c wire.Code) bool {
-	return (c.Temporary() && c != wire.CodeEpoch) || c == wire.CodeNoAI || c == wire.CodeNoParent || c == wire.CodeClosed
+	if c == wire.CodeNoAI || c == wire.CodeNoParent || c == wire.CodeClosed {
+		return true
+	}
+	return c.Temporary() && c != wire.CodeEpoch
 }
 
 // isLost reports whether the network has failed, or the session is over.

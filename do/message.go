@@ -30,8 +30,8 @@ import (
 // and can send the goods back. A behaviour with OnPay needs that method, which may be empty, unless T is an empty
 // struct. Such a message is removed if it has neither a target nor that method.
 //
-// T is any type that a field can have, except a [Map]. A tag is optional: it may have limits, secret, was= and operator=.
-// Clients know nothing of messages, and they take no field numbers. See
+// T is any type that a field can have, except a [Map]. A tag is optional: it may have limits, secret, was= and
+// operator=. Clients know nothing of messages, and they take no field numbers. See
 // https://github.com/otpd/otpd/blob/main/docs/games/messages.md.
 type Message[T any] struct{ messageHandle }
 
@@ -107,7 +107,8 @@ func (w *walker) message(class *decl.Class, f reflect.StructField, base uintptr)
 		return fmt.Errorf("%w: %w", ErrSchema, err)
 	}
 	if hasFieldWords(tag) {
-		return fmt.Errorf("%w: the tag of a message has only limits for its argument, secret, operator= and was=", ErrSchema)
+		return fmt.Errorf(
+			"%w: the tag of a message has only limits for its argument, secret, operator= and was=", ErrSchema)
 	}
 
 	m := &tracking.Message{Offset: base + f.Offset, Kind: &messagekind.Kind{

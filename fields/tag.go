@@ -72,7 +72,8 @@ type Tag struct {
 }
 
 // tagWords are the words with a value, for error messages.
-const tagWords = "min= max= minlen= maxlen= len= pattern= oneof= as= scale= mod= elem= key= default= rate= timeout= save= of= thenby= was= operator="
+const tagWords = "min= max= minlen= maxlen= len= pattern= oneof= as= scale= mod= elem= key= " +
+	"default= rate= timeout= save= of= thenby= was= operator="
 
 // operatorLevels are the access levels that operator= can name.
 var operatorLevels = []string{"viewer", "moderator", "support", "developer"}

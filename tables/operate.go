@@ -163,7 +163,8 @@ func (k *keeper[K, T]) push(ctx context.Context, r tablestore.Request, file []by
 
 	change.Diff, v.Rows = d.diff, d.rows
 
-	// A version that starts later counts even without differences: it ends the versions that are pushed to start before it.
+	// A version that starts later counts even without differences: it ends the versions that are pushed to start
+	// before it.
 	isRepeat := change.From.IsZero() || old.From.Equal(v.From)
 	if d.diff.IsEmpty() && isRepeat && !repairs {
 		change.New = change.Old
@@ -192,7 +193,8 @@ func (k *keeper[K, T]) newVersion(r tablestore.Request, h *tablestore.History) (
 		return v, refuse(http.StatusBadRequest, "the start, %s, has passed: choose a later one, or start at once",
 			r.From.Format(time.RFC3339))
 	case r.From.Sub(now) > farthest:
-		return v, refuse(http.StatusBadRequest, "the start, %s, is more than ten years away", r.From.Format(time.RFC3339))
+		return v, refuse(http.StatusBadRequest,
+			"the start, %s, is more than ten years away", r.From.Format(time.RFC3339))
 	case len(h.Since(now)) > tablestore.MaxWaiting && !h.Since(v.From)[0].From.Equal(v.From):
 		return v, refuse(http.StatusUnprocessableEntity,
 			"%d versions wait for their start, which is the limit: take one back", tablestore.MaxWaiting)
@@ -241,7 +243,8 @@ func (k *keeper[K, T]) rollback(ctx context.Context, r tablestore.Request) (api.
 	case !ok:
 		return api.TableChange{}, k.noVersion(r.Version)
 	case v.Number == 0:
-		return api.TableChange{}, refuse(http.StatusBadRequest, "version 0 is the game's file, and cannot be taken back")
+		return api.TableChange{}, refuse(http.StatusBadRequest,
+			"version 0 is the game's file, and cannot be taken back")
 	case v.TakenBack:
 		return api.TableChange{}, refuse(http.StatusConflict, "version %d has been taken back already", v.Number)
 	}

@@ -340,7 +340,8 @@ func TestBadPushChangesNothing(t *testing.T) {
 func TestExportPushedBackMakesNoVersion(t *testing.T) {
 	w := newWorld(t)
 	for _, asJSON := range []bool{false, true} {
-		_, file, err := w.ask(tablestore.Request{Action: tablestore.Export, Version: tablestore.InForce, JSON: asJSON}, nil)
+		export := tablestore.Request{Action: tablestore.Export, Version: tablestore.InForce, JSON: asJSON}
+		_, file, err := w.ask(export, nil)
 		require.NoError(t, err)
 		require.False(t, w.change(tablestore.Request{Action: tablestore.Push}, file).Applied)
 	}
@@ -384,7 +385,8 @@ func TestReleaseThatCannotUseAPushedVersionDoesNotStart(t *testing.T) {
 	w.push([]byte(costly), w.Now().Add(time.Hour))
 
 	_, err = w.connect("next", next)
-	require.ErrorContains(t, err, "version 1 of the table items was pushed by an operator, and does not fit this release")
+	require.ErrorContains(t, err,
+		"version 1 of the table items was pushed by an operator, and does not fit this release")
 	require.ErrorContains(t, err, `row 2, column Cost: "11" is more than 10`)
 
 	w.rollback(1)

@@ -130,7 +130,8 @@ func TestDesignerChangesAPriceForFriday(t *testing.T) {
 	page.Click("main", "Push a file")
 	choose("ID;Name;Price\n" + strings.Repeat("cap;Cap;1,500\n", 60))
 	page.Shows("dialog tr", `2C (Price)"1,500" is ambiguous`)
-	page.Until(`(b => b.disabled && b.getBoundingClientRect().bottom < innerHeight)(document.querySelector('dialog .primary'))`)
+	page.Until(`(b => b.disabled && b.getBoundingClientRect().bottom < innerHeight)(
+		document.querySelector('dialog .primary'))`)
 
 	t.Log("a colleague is faster, so the first click is refused")
 	choose("ID;Name;Price;Cost\ncap;<img src=x>;4,00;2\n")

@@ -24,7 +24,8 @@ var headings = []heading{
 	}},
 	{"Looking after players", []string{"sessions", "account", "say", "kick", "why", "top"}},
 	{"Looking after the world", []string{
-		"object", "map", "zones", "messages", "scores", "ledger", "history", "undo", "sums", "trace", "costs", "ais",
+		"object", "map", "zones", "messages", "table", "scores", "ledger", "history", "undo", "sums",
+		"trace", "costs", "ais",
 	}},
 	{"Operators", []string{"console", "operator", "audit"}},
 	{"Trying otpd itself", []string{"demo", "bench", "conform", "replay"}},

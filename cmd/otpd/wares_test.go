@@ -9,8 +9,8 @@ import (
 	"github.com/otpd/otpd/tables"
 )
 
-// What games get on top for the tests of tables. Scripts name the shipped file by WARES, and get a release with one more
-// column by WEIGHTS=1.
+// What games get on top for the tests of tables. Scripts name the shipped file by WARES, and get a release with one
+// more column by WEIGHTS=1.
 
 // Ware is a row of the table wares.
 type Ware struct {

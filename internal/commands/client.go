@@ -144,7 +144,8 @@ func (c *Client) Get(ctx context.Context, path string, params query, answer any)
 	return c.Do(ctx, http.MethodGet, path+params.String(), nil, answer)
 }
 
-// request is what a command asks of the admin API. Its body is nil, a value to be sent as JSON, a rawBody or a laterBody.
+// request is what a command asks of the admin API. Its body is nil, a value to be sent as JSON, a rawBody or a
+// laterBody.
 type request struct {
 	method, path string
 	body         any

@@ -166,7 +166,8 @@ type objectCallCmd struct {
 
 // Run makes the call, and prints its result.
 func (c *objectCallCmd) Run() error {
-	err := show(&c.Flags, request{http.MethodPost, Path("objects", c.ID, "calls"), laterBody(c.body)}, func(p *Printer, called api.Called) {
+	call := request{http.MethodPost, Path("objects", c.ID, "calls"), laterBody(c.body)}
+	err := show(&c.Flags, call, func(p *Printer, called api.Called) {
 		if called.Waiting {
 			p.Linef("stored: the message waits for the game, and takes effect unless the object has changed by then")
 			return
@@ -228,7 +229,9 @@ func (c *objectFindCmd) Run() error {
 	}
 	field, value, _ := strings.Cut(where, "=")
 	return c.With(func(ctx context.Context, d *Client) error {
-		params := query{"q": c.Text, "class": c.Class, "zone": c.Zone, "field": field, "value": value, "in": c.In, "after": c.After}
+		params := query{
+			"q": c.Text, "class": c.Class, "zone": c.Zone, "field": field, "value": value, "in": c.In, "after": c.After,
+		}
 		if c.Values {
 			params["values"] = "true"
 		}

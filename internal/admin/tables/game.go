@@ -52,7 +52,8 @@ func tableOf(r *admin.Request) (served, error) {
 	name := strings.ToLower(r.Param("table"))
 	i := slices.IndexFunc(all, func(t served) bool { return t.id == tablestore.ID(name) })
 	if i < 0 {
-		return served{}, admin.Errorf(http.StatusNotFound, "the game has no table %.70q: otpd table list shows them", name)
+		return served{}, admin.Errorf(http.StatusNotFound,
+			"the game has no table %.70q: otpd table list shows them", name)
 	}
 	return served{name, all[i].id, all[i].operate}, nil
 }

@@ -34,8 +34,8 @@ func Subject() admin.Subject {
 		{
 			Method: "POST", Path: "/tables/{table}/versions", Role: api.RoleDesigner, Handle: push,
 			MaxBody: sheet.MaxFileBytes,
-			Summary: "Pushes the body, a CSV or JSON file. Takes `at`, the name of the `file`, `dry_run` for a preview, " +
-				"and the `seen` of a preview.",
+			Summary: "Pushes the body, a CSV or JSON file. Takes `at`, the name of the `file`, " +
+				"`dry_run` for a preview, and the `seen` of a preview.",
 		},
 		{
 			Method: "DELETE", Path: "/tables/{table}/versions/{version}", Role: api.RoleDesigner, Handle: rollback,

@@ -243,7 +243,7 @@ func (c *Column) Text(value []byte) string {
 	return string(text)
 }
 
-// listText returns the elements of a list with separators between them, if parseCell would read the same list from that.
+// listText returns the elements of a list with separators between them, if parseCell would read them back.
 func listText(t *fields.Type, value []byte) (_ string, ok bool) {
 	if !isPlainList(t) {
 		return "", false

@@ -119,7 +119,8 @@ func (s *Sheet) CheckKeys(before *Sheet) error {
 			continue
 		}
 		if similar, ok := removed[loosely(r)]; ok {
-			text := fmt.Sprintf("%.60q was %.60q so far, and the game would take it for another row: write it as before",
+			text := fmt.Sprintf(
+				"%.60q was %.60q so far, and the game would take it for another row: write it as before",
 				key.Text(r.Key()), key.Text(similar.Key()))
 			problems.Add(api.TableProblem{Row: r.Number, Column: key.Name, Text: text})
 		}

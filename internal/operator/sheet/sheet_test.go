@@ -80,19 +80,21 @@ func TestSheetsAsPeopleSaveThemEqualTheCleanOne(t *testing.T) {
 		"shawl\tChâle\t1500\t1234.5\tscarf\tFALSE\n"
 
 	for name, file := range map[string]string{
-		"clean":          clean,
-		"mark and CRLF":  "\ufeff" + strings.ReplaceAll(clean, "\n", "\r\n"),
-		"old Mac":        strings.ReplaceAll(clean, "\n", "\r"),
-		"no last break":  strings.TrimSpace(clean),
-		"tabs":           tabs,
-		"Unicode text":   inUTF16(tabs),
-		"title":          "Prices, winter 5\" edition\n[draft],,\nName\n\n" + clean,
-		"bracket title":  "[Shop]\n" + clean,
-		"empty rows":     strings.Replace(clean, "true\n", "true\n,,,,,\n\n  ,\n", 1) + ",,,,,\n",
-		"spaces":         strings.ReplaceAll(strings.Replace(clean, "5,0.25", "5\u00a0,0.25 ", 1), ",h", ", h"),
-		"letter case":    strings.NewReplacer("OnSale", "on sale", "ID", "id", "hat", "Hat", "true", "Yes").Replace(clean),
-		"decimal commas": "sep=;\nID;Name;Price;Weight;Kind;OnSale\ncap;Cap, red;5,00;0,25;hat;1\nshawl;Châle;1 500;1.234,5;scarf;0\n",
-		"grouped":        strings.Replace(clean, "1500,1234.5", `"1,500.00","1,234.5"`, 1),
+		"clean":         clean,
+		"mark and CRLF": "\ufeff" + strings.ReplaceAll(clean, "\n", "\r\n"),
+		"old Mac":       strings.ReplaceAll(clean, "\n", "\r"),
+		"no last break": strings.TrimSpace(clean),
+		"tabs":          tabs,
+		"Unicode text":  inUTF16(tabs),
+		"title":         "Prices, winter 5\" edition\n[draft],,\nName\n\n" + clean,
+		"bracket title": "[Shop]\n" + clean,
+		"empty rows":    strings.Replace(clean, "true\n", "true\n,,,,,\n\n  ,\n", 1) + ",,,,,\n",
+		"spaces":        strings.ReplaceAll(strings.Replace(clean, "5,0.25", "5\u00a0,0.25 ", 1), ",h", ", h"),
+		"letter case": strings.NewReplacer(
+			"OnSale", "on sale", "ID", "id", "hat", "Hat", "true", "Yes").Replace(clean),
+		"decimal commas": "sep=;\nID;Name;Price;Weight;Kind;OnSale\n" +
+			"cap;Cap, red;5,00;0,25;hat;1\nshawl;Châle;1 500;1.234,5;scarf;0\n",
+		"grouped": strings.Replace(clean, "1500,1234.5", `"1,500.00","1,234.5"`, 1),
 		"moved columns": ",# Notes,OnSale,Price,ID,Name,Weight,Kind\n,cheap,true,5,cap,\"Cap, red\",0.25\n" +
 			",only a note\n,,,1500,shawl,Châle,1234.5,scarf\n",
 		"JSON": `[{"id": "cap", "Name": "Cap, red", "Price": 5, "Weight": 0.25, "on_sale": true, "#": [1]},
@@ -106,8 +108,9 @@ func TestBadFilesAreRefusedWithTheirCause(t *testing.T) {
 	const head = "ID,Name,Price\n"
 
 	for file, want := range map[string]string{
-		"":                     "the file is empty",
-		"PK\x03\x04" + clean:   `the file is a workbook, such as .xlsx or .numbers, or another zip archive: save the sheet`,
+		"": "the file is empty",
+		"PK\x03\x04" + clean: `the file is a workbook, such as .xlsx or .numbers, or another zip archive: ` +
+			`save the sheet`,
 		head + "a,Ch\xe2le,1":  `line 2 has letters of a legacy code page: save the sheet as "CSV UTF-8"`,
 		"cap,Cap,5":            "the file has no row with the names of the columns: ID, Name, Price, Weight",
 		"ID,Name\ncap,Cap":     "row 1: the column Price is missing",
@@ -157,7 +160,8 @@ func TestEachBadCellIsNamed(t *testing.T) {
 	require.ErrorAs(t, err, &problems)
 	require.Equal(t, 1200, problems.Count)
 	require.Len(t, problems.List, maxListed)
-	require.Equal(t, api.TableProblem{Row: 4, Letter: "C", Column: "Price", Text: `"x" is not a number`}, problems.List[2])
+	want := api.TableProblem{Row: 4, Letter: "C", Column: "Price", Text: `"x" is not a number`}
+	require.Equal(t, want, problems.List[2])
 	require.Equal(t, "AB", letter(27))
 }
 
@@ -196,7 +200,8 @@ func TestThreeDigitsAfterAMarkNeedEvidence(t *testing.T) {
 
 const allKinds = `ID,Text,Big,Ratio,Angle,Flag,Wait,Until,Tags,Steps,Drops,Stats
 7,"two
-lines",9007199254740993,-1.125,12.5,true,1d12h,2027-01-15T17:00:00Z,red hat|blue,1|2,"[{""Item"":""a"",""Chance"":0.1}]","{""hp"":3}"
+lines",9007199254740993,-1.125,12.5,true,1d12h,2027-01-15T17:00:00Z,red hat|blue,1|2,` +
+	`"[{""Item"":""a"",""Chance"":0.1}]","{""hp"":3}"
 8,,0,1e+21,0,false,0s,,[],,[],{}
 `
 

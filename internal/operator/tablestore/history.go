@@ -124,6 +124,7 @@ func (h *History) Describe(v Version, now time.Time) api.TableVersion {
 	}
 
 	return api.TableVersion{
-		Number: v.Number, State: state, Rows: v.Rows, From: v.From, Pushed: v.Pushed, Operator: v.Operator, File: v.File,
+		Number: v.Number, State: state, Rows: v.Rows, From: v.From,
+		Pushed: v.Pushed, Operator: v.Operator, File: v.File,
 	}
 }

@@ -95,7 +95,8 @@ func TestEachFunctionOfAIIsInAGuide(t *testing.T) {
 }
 
 // forGames are the packages that games import. do/dc is for otpd's commands.
-var forGames = regexp.MustCompile(`^(do$|(ai|calendar|client|link|migrate|otpdtest|server|tables|tiles|tracing|uberdog)(/|$))`)
+var forGames = regexp.MustCompile(
+	`^(do$|(ai|calendar|client|link|migrate|otpdtest|server|tables|tiles|tracing|uberdog)(/|$))`)
 
 // shownComments returns the comments that go doc -all shows of a package, including those of struct members.
 func shownComments(p *doc.Package) []string {
