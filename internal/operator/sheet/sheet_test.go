@@ -45,8 +45,10 @@ type everything struct {
 	Steps []int32
 	Drops []drop
 	Stats map[string]int8
-	cache int `do:"-"` //nolint:unused // LayoutOf has to skip it
+	cache int `do:"-"`
 }
+
+var _ = everything{}.cache // only LayoutOf sees it, and has to skip it
 
 func layoutOf[T any](t require.TestingT) *Layout {
 	l, err := LayoutOf(reflect.TypeFor[T]())
