@@ -51,6 +51,7 @@ func TestTemplateSocial(t *testing.T) {
 	}
 
 	reportAndBlock(p, ann, bob)
+	checkNextPlayerFindsNoWhispers(t, bob)
 
 	ann.Click("nav", "Go out")
 	bots := p.sh("otpd bots -n 1 bots.otpd")
@@ -63,12 +64,28 @@ func TestTemplateSocial(t *testing.T) {
 	}
 }
 
+// checkNextPlayerFindsNoWhispers hands a tab to a new guest, as signing out does.
+func checkNextPlayerFindsNoWhispers(t *testing.T, page *browser.Page) {
+	var kept string
+	page.Eval("JSON.stringify(history.state)", &kept)
+	require.Contains(t, kept, "psst")
+
+	page.Eval("import('./login.js').then(login => (login.forgetToken(), world.close()))", nil)
+	reload(page)
+	page.Shows("#place", "Maple Square")
+	page.Eval("JSON.stringify(history.state)", &kept)
+	require.NotContains(t, kept, "psst")
+}
+
 func checkTownAfterRestart(p *project, ann, bob *browser.Page) {
 	bob.Shows("#curtain", "Reconnecting")
 	bob.Until(showsOnlyTheCurtain)
 
+	ann.Eval("window.stale = true", nil)
 	p.developAgain("otpd dev")
 	bob.Shows("#place", "Maple Square")
+	ann.Until("!window.stale") // otpd dev reloads the page, whose buttons work from its first frame
+	ann.Shows("#place", "Maple Square")
 	ann.Until(isPlaying + " && world.all('Avatar').length === 2")
 	ann.Click("nav", "Home")
 	showPanel(ann, "bag")

@@ -54,6 +54,8 @@ function keep(lines) {
 }
 
 export function showChat() {
+  if (history.state?.whispers?.of !== profile.id) keep([]) // erases those of the player before
+
   heard = heard.filter(line => !isBlocked(line.from) && Date.now() < line.at + 30_000)
   showRows('#heard', heard.slice(-4), line => element('li', element('b', line.name), ' ', line.text))
 
